@@ -1,15 +1,17 @@
 /**
- * Reuses the buffers through which large values pass: client input, peer messages, log batches and table blocks.
+ * A pool for the buffers that hold large values: client input, peer messages, log batches and table blocks.
  *
  * Copying 16 MiB into a new buffer causes 4,096 page faults, and takes ten times as long as copying it into a used one.
  * Discarded buffers also stay resident until V8's next full collection, and trigger such collections.
  *
- * 1. Each thread has one pool, because a value's buffers belong to different layers, and few are in use at once.
- * 2. Reuse is invisible: an array has exactly the requested length, whichever buffer lies behind it.
+ * 1. All layers of a thread share one pool, because a value passes through each of them, and few buffers are in use at
+ *    once.
+ * 2. `take` returns an array of exactly the requested length, although its underlying buffer may be larger.
  * 3. Spare buffers take at most `MAX_SPARE_BYTES`, and are freed after `IDLE_MS` without use.
  * 4. A returned buffer of 1 MiB or more is detached from its views. Code that wrongly keeps a view then fails, instead
  *    of reading or overwriting another client's bytes. This does not protect a buffer that the kernel is still using.
- * 5. Without a host, nothing is kept. The simulator and embedded nodes have none.
+ * 5. Until `enable` is called, the pool only allocates and keeps nothing. The simulator and the main thread of an
+ *    embedded node never call it.
  */
 import { detachViews, freeBufferNow } from './bytes.ts';
 
@@ -25,7 +27,7 @@ export const LARGE_BUFFER_SLACK_BYTES: number = MIB / 4;
 const MAX_SPARE_BYTES = 96 * MIB;
 const IDLE_MS = 2000;
 
-/** The amount of discarded shared memory that is worth a full collection. */
+/** A full garbage collection is forced once this much shared memory has been discarded. */
 const COLLECT_BYTES = 32 * MIB;
 
 export interface LargeBufferHost {
@@ -80,7 +82,7 @@ export class LargeBufferPool {
     if (host === undefined || this.#discardedSharedBytes >= COLLECT_BYTES) return;
     this.#discardedSharedBytes += sizeBytes;
     if (this.#discardedSharedBytes < COLLECT_BYTES) return;
-    // The caller may still refer to the memory.
+    // Collect in a later turn, because the caller may still hold a reference to the memory.
     host.setTimer(0, () => {
       this.#discardedSharedBytes = 0;
       host.collectGarbage();
@@ -114,8 +116,8 @@ export class SpareBuffers<T extends ArrayBufferLike> {
   }
 
   /**
-   * Removes the smallest buffer that has `length` bytes. One of over twice that size is not used, because memory limits
-   * count only the requested length.
+   * Removes and returns the smallest buffer of at least `length` bytes. A buffer of more than twice that size is not
+   * used, because memory limits count only the requested length.
    */
   take(length: number): T | undefined {
     let best = -1;

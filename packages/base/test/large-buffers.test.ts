@@ -21,7 +21,7 @@ test('a buffer is reused for a similar length, and not for one of less than half
   assert.deepEqual([second[0], second.length], [7, 17 * MIB]);
 });
 
-test('a view that outlives its return can neither read nor release the bytes of the next user', () => {
+test('a stale view of a returned buffer can neither read nor release the bytes of the next user', () => {
   const { pool } = enabledPool();
   const stale = pool.take(MIB);
   pool.give(stale);

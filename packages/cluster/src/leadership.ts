@@ -427,8 +427,8 @@ export class Leadership {
   }
 
   /**
-   * Returns the latest time at which a majority is known to have followed this node in a partition that it serves, or
-   * -Infinity. No other leader had been elected by then. Like a read, the call makes the leader renew its lease.
+   * Returns the last time at which a majority confirmed this node as the partition's leader, or -Infinity if it does
+   * not serve the partition. No other leader had been elected by then. Like a read, the call triggers a lease renewal.
    */
   renewLease(partition: number, nowMs: number): number {
     const state = this.#leaderStateOf(partition);

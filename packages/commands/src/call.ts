@@ -63,7 +63,7 @@ class CallOrigin {
   partition = 0;
   /** Present if a forwarded command or transaction runs scripts. */
   scriptContext: ForwardedScriptContext | undefined;
-  /** The request that carries those scripts. */
+  /** The id of the forwarded request that runs those scripts. It tells client-side caching whose reads they are. */
   scriptRequest: RequestId | undefined;
   /**
    * The ring position of a script's first key, while the script runs on the fast path: at the leader, directly on its

@@ -37,13 +37,16 @@ export function readKey(call: Call, arg: number, db: number = call.db): boolean 
   return found;
 }
 
-/** Counts a client's read of a key: for eviction, as a hit or a miss in INFO, and a miss as a keyspace event. */
+/**
+ * Records a client's read of a key for eviction, counts it as a hit or a miss in INFO, and reports a miss as a keyspace
+ * event.
+ */
 export function countHitOrMiss(call: Call, arg: number, isHit: boolean): void {
   if (call.node.evictor.isActive && !call.session.noTouch) touchKey(call, arg);
   countLookup(call, arg, isHit);
 }
 
-/** Makes the key less likely to be evicted. */
+/** Records a read for eviction. Does nothing for values that were fetched from their leaders. */
 export function touchKey({ args, db, node, reads }: Call, arg: number): void {
   if (reads === undefined) node.evictor.noteRead(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
@@ -65,7 +68,7 @@ export function lookUpKey(call: Call, arg: number): boolean {
   return found;
 }
 
-/** Like `lookUpKey`, but it is no use of the key. As in Redis, EXISTS, TYPE and TTL do not delay an eviction. */
+/** Like `lookUpKey`, but does not record a read for eviction. As in Redis, this applies to EXISTS, TYPE and TTL. */
 export function inspectKey(call: Call, arg: number): boolean {
   const found = readKey(call, arg);
   countLookup(call, arg, found);

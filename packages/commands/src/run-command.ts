@@ -57,7 +57,8 @@ export function replyWithFailure(call: Call, command: Command, error: unknown): 
 
 /**
  * Throws Redis's OOM error if the database is above its budget, and nothing can be evicted. As in Redis, a script that
- * has begun to write may go on. A hint is not checked, because only leaders know their sizes exactly.
+ * has already written may continue. A write without the leader (a hint) is not checked, because only leaders know the
+ * exact sizes.
  */
 function requireBudget({ db, keyspace, node, session }: Call): void {
   const isExempt = session.isScript && (session.allowsOom || keyspace.pendingBytes > 0);

@@ -18,7 +18,7 @@ export interface TrackingOptions {
   readonly redirect: number;
 }
 
-/** A connection's part in client-side caching. `tracking/tracking-client.ts` implements it. */
+/** A connection's state for client-side caching. `tracking/tracking-client.ts` implements it. */
 export interface SessionTracking {
   readonly options: TrackingOptions;
   /** The prefixes of BCAST mode, as byte strings. */
@@ -31,13 +31,15 @@ export interface SessionTracking {
   begin(call: Call, command: Command): void;
   /** Call when a command has been answered, queued or rejected. */
   end(): void;
-  /** Call after an attempt that left no reply. The command has either gone to other nodes, or is waiting. */
+  /**
+   * Call after an attempt that produced no reply. Ends the command if it was forwarded, but not if it will be retried.
+   */
   endIfForwarded(): void;
   /** Call when the current command has read from the local replica. */
   readFromReplica(): void;
   /** Runs CLIENT CACHING. */
   setCaching(call: Call): void;
-  /** Tells the client to drop everything. */
+  /** Tells the client to empty its cache. */
   reset(reason: 'connection'): void;
 }
 

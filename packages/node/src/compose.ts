@@ -322,8 +322,8 @@ async function standaloneForgetRule(
   const { engine, clock, stamps, broker, keyChanges } = parts;
   const wallMs = clock.wallMs();
   const horizon = (await persistExpiryClock(engine, wallMs)) ? stamps.last : 0;
-  // A value that a compaction drops has no keyspace event and no invalidation, and stays in the live bytes. If any of
-  // those matter, it is left to background expiry unless space is short.
+  // Dropping an expired value in a compaction causes no keyspace event, no invalidation and no update of the live
+  // bytes. If any of those is needed, the value is left to background expiry, unless the disk is full.
   const hasEvents = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0;
   const keepsExpired = (hasEvents || keyChanges.isActive || engine.onResize !== undefined) && !engine.isFull;
   if (!keepsExpired) keyChanges.reset('expiry');

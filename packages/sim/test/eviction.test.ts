@@ -1,4 +1,4 @@
-/** Eviction on a simulated ring, in the cases that the cluster runs do not decide. */
+/** Eviction on a simulated ring, in the cases that the cluster runs do not check. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_EVICTION } from '@torc/base/ports/transport';
@@ -48,7 +48,7 @@ test('noeviction rejects writes through every member, also in partitions that di
   }
 });
 
-test('the settings cannot change beside an older release, or without a majority', async () => {
+test('the settings cannot change while a member runs an older release, or without a majority', async () => {
   const { world } = createSmallRingFixture(1, 'refusals', RING);
   const [first, , old] = world.members as [SimMember, SimMember, SimMember];
   const set = async (bytes: number): Promise<string> =>
@@ -75,7 +75,7 @@ test("a transaction cannot change a ring's budget, because it could not report a
   assert.deepEqual([await queue(0), await queue(1)], ['QUEUED', 'ERR Command not allowed inside a transaction']);
 });
 
-test("comparisons include a cache's tombstones beside an older release, which cannot omit them", async () => {
+test("replica comparisons include a cache's tombstones while a member runs an older release", async () => {
   const { world } = createSmallRingFixture(1, 'mixed', RING);
   const [first, , old] = world.members as [SimMember, SimMember, SimMember];
   old.lacks = [FEATURE_EVICTION];
@@ -89,7 +89,7 @@ test("comparisons include a cache's tombstones beside an older release, which ca
   assert.deepEqual(horizons.purgingEarly(), [0]);
 });
 
-test('a member that returns learns the sizes before it leads, and so evicts nothing for outdated ones', async () => {
+test('a returning member gets the current sizes before it leads, and does not evict based on old ones', async () => {
   const { world } = createSmallRingFixture(1, 'return', RING);
   await world.start();
   const { router } = (world.members[0] as SimMember).running;

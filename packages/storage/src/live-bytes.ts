@@ -1,6 +1,6 @@
 /**
- * Computes how a write changes the live bytes, which eviction compares with a database's budget. A key's live bytes are
- * the sizes of the key and its record, unless that is a tombstone.
+ * Computes how a write changes the live bytes, which eviction compares with a database's budget. A key counts with the
+ * size of its name plus that of its record. A tombstone counts as 0.
  */
 import { winningSiblingExpiresAtMs, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';

@@ -44,6 +44,6 @@ export const STATE_STORE_ID = 13;
 export const STATE_LAST_BOOT_THAT_RECORDED_DB_USE = 14;
 /** The last switch of a database's layout in which this directory took part, and how far it got. */
 export const STATE_SHARDING_LAYOUT_SWITCH_PROGRESS = 15;
-/** `--maxmemory` at the last start, and the index of its `--maxmemory-policy`. They reveal that a flag has changed. */
+/** The flags `--maxmemory` and `--maxmemory-policy` (as an index) of the last start, to detect a changed flag. */
 export const STATE_MAXMEMORY_FLAG = 16;
 export const STATE_MAXMEMORY_POLICY_FLAG = 17;

@@ -8,10 +8,11 @@ import { encodeCommandAsResp, type RawRespClient } from './clients/raw-client.ts
 import { ErrorReply, type Reply } from './clients/reply-reader.ts';
 
 export interface CacheTraceOptions {
-  /** The number of keys that the trace draws from, and about how many the caches hold. */
+  /** The number of distinct keys that the trace draws from. */
   readonly keys: number;
+  /** The approximate number of keys that each cache holds. */
   readonly cachedKeys: number;
-  /** The first third only warms the cache up. */
+  /** The number of reads. The first third only warms up the cache. */
   readonly reads: number;
   /** Whether a fifth of the reads are scans: runs of keys that are never read again. They do not count as misses. */
   readonly hasScans: boolean;
@@ -26,13 +27,13 @@ export interface CacheResult {
 const PIPELINE = 100;
 const VALUE = 'v'.repeat(100);
 const KEY_DIGITS = 9;
-/** About what Redis needs for one of these keys. */
+/** The approximate memory that Redis needs for one key and its value. */
 const REDIS_KEY_BYTES = 170;
 /** Torc evicts in the background, so under load it is slightly above its budget. */
 const BUDGET_SHARE = 0.98;
 const COUNT_EVERY_PIPELINES = 20;
 
-/** Returns key numbers. Those of scans are at or above `keys`. */
+/** Returns the key number of each read. Scans use numbers of `keys` and above. */
 function cacheTrace({ keys, cachedKeys, reads, hasScans }: CacheTraceOptions): Uint32Array {
   const next = zipfian(keys, 1);
   const scanKeys = Math.ceil(cachedKeys / 2);
@@ -48,7 +49,7 @@ export async function replayOnRedis(client: RawRespClient, options: CacheTraceOp
   return replay(client, options);
 }
 
-/** Replays the trace in a database that has not been used yet, because reads are remembered after a flush. */
+/** Replays the trace on Torc. `db` must not have been used before, because read counts survive FLUSHDB. */
 export async function replayOnTorc(
   client: RawRespClient,
   options: CacheTraceOptions,

@@ -84,8 +84,9 @@ class HintQueue {
 }
 
 /**
- * A larger hint is the last one in its window, and is resent only after the time that its transfer and commit take at
- * this rate. Otherwise its duplicates would fill the queue to the leader.
+ * No further hints are sent after a hint above `LARGE_HINT_BYTES` until it is acknowledged. Its resend timeout is
+ * extended by the time to transfer and commit it at `LARGE_HINT_BYTES_PER_MS`. Otherwise duplicates of it would fill
+ * the send queue to the leader.
  */
 const LARGE_HINT_BYTES = 512 * 1024;
 const LARGE_HINT_BYTES_PER_MS = 16 * 1024;

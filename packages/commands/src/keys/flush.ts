@@ -112,7 +112,7 @@ async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonly numbe
     const problem = problems.find((one) => one !== undefined);
     if (problem !== undefined) return renderError(`${stripNothingWasWrittenClause(problem)}; ${INCOMPLETE}`);
   }
-  // As in Redis, every tracking client hears of a flush, whichever keys it has read.
+  // As in Redis, a flush resets every tracking client, whichever keys it has read.
   call.node.keyChanges.reset('flush');
   return (reply) => reply.ok();
 }

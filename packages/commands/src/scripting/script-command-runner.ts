@@ -174,7 +174,7 @@ export function scriptAclAccountOf({ origin, server, session }: Call): AclUserWi
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user);
 }
 
-/** A script may read keys that it has not declared, so only its own node can tell what its client may cache. */
+/** Reports a script's reads for client-side caching. Its declared keys are not enough, because it may read others. */
 function reportReadKeys({ args, node, origin, session }: Call, command: Command): void {
   for (const arg of keyArguments(command, args)) {
     const key = { bytes: args.bytes, start: args.starts[arg] as number, end: args.ends[arg] as number };

@@ -1,16 +1,19 @@
 /**
  * The keys that tracking clients have read, and that have not changed since. Keys are byte strings. As in Redis, their
  * database is ignored, because an invalidation cannot name it.
+ *
+ * Removing all entries of a client at once could block the event loop. The client is therefore only marked as
+ * *forgotten*, and its entries are swept in the following turns.
  */
 import type { Clock } from '@torc/base/ports/clock';
 
 /** The estimated memory of one client's entry for one key, without the key's bytes. */
 const ENTRY_OVERHEAD_BYTES = 128;
 
-/** The entries of a forgotten client are removed in slices of this size. */
+/** The maximum number of entries that are swept in one event-loop turn. */
 const SWEEP_ENTRIES = 4096;
 
-/** The entries of one client, until it is forgotten. */
+/** A client and the keys that it has read. A client that reads again after it was forgotten gets a new `Reader`. */
 interface Reader<Client> {
   readonly client: Client;
   readonly keys: Set<string>;
@@ -19,7 +22,7 @@ interface Reader<Client> {
 }
 
 export class KeyTable<Client> {
-  /** The estimated memory, and the number, of the entries of all clients that are not forgotten. */
+  /** The estimated memory of the entries, and their number. Both exclude forgotten clients. */
   bytes = 0;
   entryCount = 0;
   readonly #clock: Clock;
@@ -50,7 +53,7 @@ export class KeyTable<Client> {
       reader = { client, keys: new Set(), bytes: 0, isForgotten: false };
       this.#byClient.set(client, reader);
     } else if (reader.keys.has(key)) return;
-    // This keeps the sweep ahead of a client that adds many keys in each turn.
+    // Sweep two entries for each new one, so that forgotten entries cannot accumulate faster than they are removed.
     if (this.#forgotten.length > 0) this.#sweep(2);
     reader.keys.add(key);
     this.#count(reader, key, 1);

@@ -1,24 +1,25 @@
 /**
- * Keeps a connection's invalidations behind the replies that they concern. A client that got the invalidation first
- * would cache the stale reply for ever.
+ * Holds back a connection's invalidations until the replies with the same keys have been written. If an invalidation
+ * overtook such a reply, the client would cache a stale value and never be told.
  *
- * 1. A command is *pending* from before it starts until its reply is in the connection's output. If the invalidations
- *    go to another connection, it is pending until the reply has been sent.
- * 2. An invalidation of a key waits for the last pending command that has the key, and for no other.
- * 3. If it waits too long, a copy is sent ahead, because the client may have cached the key from an earlier reply.
- * 4. The replies that were pending at a reset are followed by another reset.
+ * 1. A command is *pending* from just before it starts until its reply is in the connection's output buffer. With
+ *    REDIRECT, it is pending until the reply has been written to the socket.
+ * 2. An invalidation waits only for the last pending command that uses its key.
+ * 3. After `MAX_WAIT_MS`, the invalidation is sent anyway, because the client may have cached the key from an earlier
+ *    reply. It is sent again after the reply.
+ * 4. If a reset is sent while reads are pending, another reset follows their replies.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 
-/** How long an invalidation waits for a reply before a copy is sent. Published in `docs/reference/limits.md`. */
+/** The longest time for which an invalidation is held back. Published in `docs/reference/limits.md`. */
 const MAX_WAIT_MS = 250;
 
-/** How far the replies of a connection have got. */
+/** The progress of a connection's replies on their way to the socket. */
 export interface ReplyProgress {
-  /** The number of replies so far that had to be queued because of other nodes, and how many of them have left it. */
+  /** The total number of replies that have entered, and left, the queue of replies that wait for other nodes. */
   readonly queuedCount: number;
   readonly dequeuedCount: number;
-  /** The log batch whose commit releases all replies in the output, or 0 if none is waiting. */
+  /** The last log batch whose commit a reply in the output buffer is waiting for, or 0. */
   readonly awaitedBatch: number;
 }
 
@@ -30,13 +31,15 @@ export interface InvalidationSink {
 }
 
 export class PendingCommand {
-  /** Orders the commands of a connection. */
+  /** The command's sequence number on its connection. */
   readonly number: number;
   readonly keys: string[] = [];
   /** Whether the client may cache the reply. */
   isCached = false;
+  /** Whether a reset was sent while the command was pending, so that another must follow its reply. */
   isReset = false;
   isAnswered = false;
+  /** The keys whose invalidations are held back until the reply. */
   invalidated: Set<string> | undefined = undefined;
   timer: Timer | undefined = undefined;
   /** The reply is in the output once `ReplyProgress.dequeuedCount` has reached this value. */
@@ -55,7 +58,8 @@ export class PendingCommands {
   /** The last pending command of each key. */
   readonly #byKey = new Map<string, PendingCommand>();
   /**
-   * The pending commands from oldest to newest: those with an unsent reply, those with a queued one, and the open one.
+   * The pending commands, oldest first. `#unsent` have their replies in the output buffer (only with REDIRECT),
+   * `#queued` have theirs in the reply queue, and `#open` is the current command.
    */
   readonly #unsent: PendingCommand[] = [];
   readonly #queued: PendingCommand[] = [];
@@ -76,7 +80,7 @@ export class PendingCommands {
     return this.#byKey.has(key);
   }
 
-  /** Returns the connection's current command. It stays the same while the command waits and is tried again. */
+  /** Returns the connection's current command, creating it if necessary. A retried command keeps the same object. */
   open(): PendingCommand {
     return (this.#open ??= new PendingCommand((this.#count += 1)));
   }
@@ -119,7 +123,9 @@ export class PendingCommands {
     this.#finish(takeWhile(this.#unsent, ({ awaitedBatch }) => isAllSent || awaitedBatch <= committedBatch));
   }
 
-  /** Returns false if no pending command has the key, so that its invalidation can be sent at once. */
+  /**
+   * Holds back the key's invalidation. Returns false if no pending command uses the key: the caller must then send it.
+   */
   holdInvalidation(key: string): boolean {
     const command = this.#byKey.get(key);
     if (command === undefined) return false;
@@ -142,7 +148,7 @@ export class PendingCommands {
 
   #sendAhead(command: PendingCommand): void {
     for (const key of command.invalidated ?? []) this.#sink.sendKey(key);
-    // An earlier command's reply may yet bring a stale value of the same key.
+    // Repeat while earlier commands are pending, because their replies may still deliver a stale value of the key.
     const isOldest = (this.#unsent[0] ?? this.#queued[0] ?? this.#open) === command;
     command.timer = isOldest ? undefined : this.#clock.setTimer(MAX_WAIT_MS, () => this.#sendAhead(command));
   }

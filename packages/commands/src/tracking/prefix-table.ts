@@ -1,6 +1,6 @@
 /**
- * The prefixes of the clients in BCAST mode. The changed keys of each prefix are collected until the end of the
- * event-loop turn, and then make one message, as in Redis.
+ * The prefixes of the clients in BCAST mode. As in Redis, the changed keys of each prefix are collected until the end
+ * of the event-loop turn, and then sent as one message.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { Invalidation } from './invalidation.ts';
@@ -17,7 +17,9 @@ export interface KeyChange {
 }
 
 export interface BroadcastReceiver {
-  /** `all` has the keys of `changes`, for a client that takes them all. */
+  /**
+   * `all` is the shared invalidation for all keys of `changes`. A client that filters none of them sends it as it is.
+   */
   receive(changes: readonly KeyChange[], all: Invalidation): void;
 }
 

@@ -15,10 +15,13 @@ import { TrackingClient, type TrackingConnection, type TrackingHost } from './tr
 /** Published in `docs/reference/limits.md`. */
 const MAX_TABLE_BYTES = 64 * 1024 * 1024;
 
-/** A limit that the workloads of simulations reach. */
+/** The limit that the simulator sometimes uses instead, so that its small workloads fill the table. */
 const SMALL_TABLE_BYTES = 4096;
 
-/** How long the tracker keeps listening without a client, so that short connections do not each start new streams. */
+/**
+ * How long the tracker stays subscribed after its last client has gone. Otherwise each short-lived connection would
+ * start new subscriptions.
+ */
 const LINGER_MS = 10_000;
 
 export class Tracker implements KeyChangeListener, TrackingHost {
@@ -89,7 +92,7 @@ export class Tracker implements KeyChangeListener, TrackingHost {
     this.#linger();
   }
 
-  /** Call when a part of a connection's output was discarded, which may have had invalidations in it. */
+  /** Resets the clients whose invalidations go to this connection. Call it when some of its output was discarded. */
   outputDiscarded(id: number): void {
     for (const client of this.#clients.values()) {
       if ((client.options.redirect || client.session.id) === id) client.reset('connection');
@@ -107,7 +110,7 @@ export class Tracker implements KeyChangeListener, TrackingHost {
     if (keys.entryCount === 0 && prefixes.size === 0) return;
     const key = latin1Text(bytes, start, end);
     keys.take(key, (client) => {
-      // The entry stays, because a read that the client has sent after its write relies on it.
+      // Keep the entry: the client may already have read the key again after its write, without adding a new one.
       if (client.options.noLoop && client.session.id === writer) return false;
       client.invalidate(key);
       return true;

@@ -1,10 +1,11 @@
 /**
- * A connection that has turned CLIENT TRACKING on: which of its reads are remembered, and where its invalidations go.
+ * The state of a connection that has turned CLIENT TRACKING on. It decides which reads are tracked, and where their
+ * invalidations are sent.
  *
- * 1. The keys of a read are remembered before it starts, so no change that it does not see can go unnoticed. A script's
- *    keys are remembered as it reads them.
- * 2. No invalidation overtakes the reply that it concerns (`pending-commands.ts`).
- * 3. A read that its leader did not serve is invalidated right after its reply.
+ * 1. A read's keys are tracked before it starts, so every change after the read causes an invalidation. A script's keys
+ *    are tracked as it reads them.
+ * 2. An invalidation never overtakes a reply with the same key (`pending-commands.ts`).
+ * 3. A read that was not served by the key's leader may be stale, so it is invalidated right after its reply.
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
@@ -27,10 +28,10 @@ import { type BroadcastReceiver, invalidationOf, type KeyChange } from './prefix
 const MAX_COMMAND_KEYS = 65_536;
 
 /**
- * The reasons why a client is told to drop everything:
- * - `full`: the table of keys is full, or one command has read too many.
- * - `connection`: messages to the client may have been discarded, its permissions have changed, or it began to track
- *   in a transaction.
+ * The reasons for telling a client to empty its cache. In addition to those of `ResetReason`:
+ * - `full`: the key table is full, or one command has read too many keys.
+ * - `connection`: messages to the client may have been discarded, its permissions have changed, or it turned tracking
+ *   on inside a transaction.
  */
 export type ClientResetReason = ResetReason | 'full' | 'connection';
 
@@ -62,8 +63,9 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
   isRedirectBroken = false;
   readonly #host: TrackingHost;
   readonly #connection: TrackingConnection;
-  /** The call in which the connection runs its commands, apart from those of transactions. */
+  /** The connection's own `Call`. The commands inside a transaction run in a different one. */
   #call: Call | undefined = undefined;
+  /** Whether the current command leaves CLIENT CACHING in effect for the next one. */
   #keepsCaching = false;
   #queuedCountAtBegin = 0;
   /** Whether the client has made a tracked read since the last reset. */
@@ -113,7 +115,7 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
     if (this.#connection.output.queuedCount > this.#queuedCountAtBegin) this.end();
   }
 
-  /** Does nothing inside a transaction, because `begin` has already taken it into account. */
+  /** Does nothing inside a transaction, where `begin` has already applied the queued CLIENT CACHING. */
   setCaching(call: Call): void {
     if (call === this.#call) this.isCachingSet = true;
   }
@@ -138,7 +140,7 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
   receive(changes: readonly KeyChange[], all: Invalidation): void {
     const { options, pending, session } = this;
     if (session.account?.rights !== this.#rights) {
-      // Keys that the user may no longer read are not named, so their cached values must go now.
+      // Invalidations omit the keys that the user may no longer read, so the client must drop its cached copies now.
       this.#rights = session.account?.rights;
       if (session.needsAclCheck) this.reset('connection');
     }

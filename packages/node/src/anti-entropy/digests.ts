@@ -148,7 +148,8 @@ export class DigestReader {
   async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], options: DigestOptions, visit: Visit): Promise<boolean> {
     const { engine, evictor, pacer, ports } = this.#node;
     const kind = kindOf(options);
-    // A catch-up compares all tombstones, so that the follower gets those that it lacks.
+    // Caught-up replicas may differ in the tombstones of a cache, which each purges at its own time, so those are
+    // ignored. A catch-up includes them, so that the follower receives those that it lacks.
     const early = options.isCaughtUp ? evictor.horizons.purgingEarly() : [];
     const databaseHorizons = Object.fromEntries(early.map((db) => [db, Infinity]));
     const purged = { horizon: options.horizon - 1, wallMs: 0, databaseHorizons };

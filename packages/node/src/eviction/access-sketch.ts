@@ -1,14 +1,14 @@
 /**
- * Remembers when and how often keys were read, in a table of fixed size. Each key has four possible slots, and a
- * 24-bit fingerprint in place of its name. A new key replaces the coldest of the four, so when the table has fewer
- * slots than there are keys, it keeps the popular ones.
+ * Records when and how often keys were read, in a 4-way set-associative table of fixed size. A slot holds a 24-bit
+ * fingerprint instead of the key. A new key replaces the entry of its set with the highest idle time per read, so a
+ * table with fewer slots than there are keys keeps the popular ones.
  *
- * As in TinyLFU, misses count too, so a key that is requested again after its eviction starts with an advantage.
+ * As in TinyLFU, misses are counted too. A key that is requested again after its eviction thus keeps its read count.
  */
 import { hash32, murmurFinalize } from '@torc/base/hash';
 
 const WAYS = 4;
-/** A slot is two words: the tick of the last read, and the fingerprint × 256 + the number of reads. */
+/** A slot has two 32-bit words: the time of the last read in ticks, and `fingerprint << 8 | read count`. */
 const SET_WORDS: number = 2 * WAYS;
 const MAX_READS = 255;
 
@@ -35,7 +35,7 @@ export class AccessSketch {
     return this.#words.byteLength;
   }
 
-  /** Counts a read. The earlier reads are halved for each `halfLifeMs` that has passed since the last one. */
+  /** Counts a read. The previous count is first halved for each `halfLifeMs` that has passed since the last read. */
   add(db: number, bytes: Uint8Array, start: number, end: number, nowMs: number, halfLifeMs: number): void {
     const words = this.#words;
     const first = this.#aim(db, bytes, start, end);
@@ -51,14 +51,14 @@ export class AccessSketch {
     words[at + 1] = (this.#fingerprint << 8) | Math.min(reads + 1, MAX_READS);
   }
 
-  /** Sets `reads` and `idleMs`. */
+  /** Looks a key up, and stores the result in `reads` and `idleMs`. */
   find(db: number, bytes: Uint8Array, start: number, end: number, nowMs: number): void {
     const at = this.#slotIn(this.#aim(db, bytes, start, end));
     this.reads = at < 0 ? 0 : (this.#words[at + 1] as number) & MAX_READS;
     this.idleMs = at < 0 ? Infinity : ticksSince(this.#words[at] as number, tickOf(nowMs)) * TICK_MS;
   }
 
-  /** Sets the fingerprint, which is never 0, and returns the index of the key's first slot. */
+  /** Hashes the key, sets `#fingerprint` (never 0, which marks an empty slot), and returns the offset of its set. */
   #aim(db: number, bytes: Uint8Array, start: number, end: number): number {
     const hash = hash32(bytes, start, end, this.#seed ^ db) >>> 0;
     this.#fingerprint = murmurFinalize(hash, 1) >>> 8 || 1;

@@ -1,6 +1,6 @@
 /** A size budget and its eviction policy, under the names that Redis gives them (`docs/using/cache.md`). */
 
-/** In Redis's order. The index of a policy is stored, so new ones go last. */
+/** The index of a policy is stored on disk, so new policies must be appended. */
 export const EVICTION_POLICIES = [
   'noeviction',
   'volatile-lru',
@@ -25,7 +25,7 @@ export const NO_BUDGET: Budget = { maxBytes: 0, policy: 'noeviction' };
 /** One pebibyte, so that sums of sizes stay exact. */
 export const MAX_BUDGET_BYTES: number = 2 ** 50;
 
-/** A budget with its use on one node. The field names are public. */
+/** A budget and its usage on one node. The field names appear in JSON output, and must not change. */
 export interface BudgetStatus extends Budget {
   /** The database that has this budget to itself. Null for `maxmemory`, which all other databases share. */
   readonly db: number | null;
@@ -33,7 +33,7 @@ export interface BudgetStatus extends Budget {
   readonly liveBytes: number | null;
 }
 
-/** The field names are public. */
+/** The state of eviction on one node. The field names appear in JSON output, and must not change. */
 export interface EvictionStatus {
   /** `maxmemory` first, and then the databases with their own budgets. */
   readonly budgets: readonly BudgetStatus[];

@@ -1,9 +1,10 @@
 /**
- * Keeps the databases that may evict from filling this node's disk (`docs/internals/eviction.md#disk-space`).
+ * Keeps the databases that have an eviction policy (the *guarded* databases) from filling this node's disk
+ * (`docs/internals/eviction.md#disk-space`).
  *
- * Evicting a key frees nothing until a compaction drops its value. So the guard limits the live data to a share of the
- * space that is left for it. If evicted values pile up nevertheless, it starts a full compaction without a rate limit,
- * and slows the writes down if they make the tables grow into the remaining space meanwhile.
+ * Evicting a key frees no space until a compaction drops its value. The guard therefore limits the live data to a
+ * fraction of the available space. If garbage accumulates anyway, it starts a full compaction without a rate limit, and
+ * throttles writes if they threaten to fill the disk before that compaction ends.
  */
 import { runInBackground } from '@torc/storage/background-errors';
 import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget';
@@ -15,36 +16,37 @@ import { freeDiskBytesOf } from '../free-bytes.ts';
 import type { EvictionParts } from './eviction-parts.ts';
 import { enclosingKeyRangeOf, keyRangeOfBucket } from '../store/ranges.ts';
 
-/** The share of the available space that live data may take. The rest is for evicted values and for compaction. */
+/** The fraction of the available space that live data may take. The rest is for garbage and for compaction. */
 const LIVE_SHARE = 0.6;
 
-/** The log and the next flush need this many times the size of a memtable. */
+/** The free space that is reserved for the commit log and the next flush, in multiples of the memtable size. */
 const WORKING_MEMTABLES = 3;
 
 /**
- * Garbage is tolerated up to a share of the live data. The other fields are further amounts, in memtables, at which a
- * compaction starts and writes are throttled.
+ * Garbage of up to `liveShare` of the live data is tolerated. The other fields are thresholds for the garbage beyond
+ * that, in multiples of the memtable size: a compaction starts at `compacts`, throttling starts at `throttles`, and it
+ * is strongest at `stalls`.
  */
 const GARBAGE = { liveShare: 0.4, compacts: 2, throttles: 4, stalls: 8 };
 
-/** A compaction must be able to free this share of all tables, which bounds the write amplification. */
+/** A compaction starts only if it can free this fraction of the total table size. This bounds write amplification. */
 const MIN_FREED_SHARE = 0.1;
 
 /** The uncompressed size of a tombstone with a typical key. */
 export const TOMBSTONE_BYTES = 80;
 
-/** The tables' share of the guarded databases. */
+/** The space that the guarded databases take in the tables. */
 interface TableUse {
   readonly runs: readonly SortedRun[];
   readonly fileBytes: number;
   /** File bytes per uncompressed byte. */
   readonly compression: number;
-  /** The file bytes of the tombstones that the last compactions had to keep. */
+  /** The estimated file bytes of the tombstones in the bottom run, which compaction could not purge yet. */
   readonly keptBytes: number;
 }
 
 export class DiskGuard {
-  /** The evictable live bytes for which the disk has room. */
+  /** The maximum live bytes of the guarded databases that fit on the disk. */
   limitBytes: number = Infinity;
   /** How strongly writes should be slowed, from 0 to 1. */
   pressure = 0;
@@ -53,12 +55,15 @@ export class DiskGuard {
   readonly #beforeCompaction: () => void;
   #ranges: readonly KeyRange[] = [];
   #use: TableUse | undefined;
-  /** The estimate of the garbage that the last compaction has left. NaN directly after it. */
+  /**
+   * The lowest garbage estimate since the last compaction, which is assumed to be unreclaimable. NaN from the end of a
+   * compaction until the next check.
+   */
   #leftBytes = 0;
-  /** The size of the tables at the first compaction since there was last little garbage. */
+  /** The guarded databases' table size when the current series of compactions began. Undefined if there is none. */
   #startBytes: number | undefined;
 
-  /** `beforeCompaction` should release the data that count as garbage, but that a compaction would keep. */
+  /** `beforeCompaction` should delete data that count as garbage but survive a compaction: replicas that have moved. */
   constructor(deps: Pick<EvictionParts, 'ports' | 'engine'>, beforeCompaction: () => void) {
     this.#deps = deps;
     this.#beforeCompaction = beforeCompaction;
@@ -73,7 +78,10 @@ export class DiskGuard {
     this.#use = undefined;
   }
 
-  /** `liveBytes` is the size of the guarded databases on this node, if it is known. */
+  /**
+   * Updates `limitBytes` and `pressure`, and starts a compaction if one is needed. `liveBytes` is the size of the
+   * guarded databases on this node, or `undefined` while it is being counted.
+   */
   check(liveBytes: number | undefined): void {
     const { memtables, tables, versionSet } = this.#deps.engine.parts;
     const freeBytes = this.#ranges.length === 0 ? undefined : freeDiskBytesOf(tables.disk);
@@ -82,7 +90,7 @@ export class DiskGuard {
     if (freeBytes === undefined) return;
     const { memtableBytes, reserveBytes } = tables.options;
     const { fileBytes, compression, keptBytes } = this.#measure();
-    // A full disk has given up its reserve, and takes writes again when twice that size is free.
+    // On a full disk the engine has deleted its reserve file, and accepts writes again only when twice that is free.
     const spareBytes =
       freeBytes - WORKING_MEMTABLES * memtableBytes - (this.#deps.engine.isFull ? 2 * reserveBytes : 0);
     this.limitBytes = (LIVE_SHARE * Math.max(0, spareBytes + memtables.usedBytes + fileBytes)) / compression;
@@ -90,7 +98,8 @@ export class DiskGuard {
     const garbageBytes = Math.max(0, fileBytes - keptBytes - liveBytes * compression);
     const excessMemtables = (garbageBytes - GARBAGE.liveShare * liveBytes * compression) / memtableBytes;
     if (this.isCompacting) {
-      // Garbage also rises when the live data shrink, as in FLUSHDB. That takes no space, so it delays no write.
+      // Garbage delays writes only if the tables have also grown. After FLUSHDB, for example, there is much garbage,
+      // but no more space is used than before.
       const grownMemtables = (fileBytes - (this.#startBytes ?? fileBytes)) / memtableBytes;
       const lateMemtables = Math.min(excessMemtables, GARBAGE.compacts + grownMemtables) - GARBAGE.throttles;
       const shortMemtables = (garbageBytes - spareBytes) / memtableBytes;
@@ -123,7 +132,10 @@ export class DiskGuard {
     }
   }
 
-  /** A table counts with the holes that a running compaction has made in it, because that space returns. */
+  /**
+   * Estimates the guarded databases' part of each table. Key ranges that a running compaction has already rewritten are
+   * included, because their space becomes available when the table is deleted.
+   */
   #measure(): TableUse {
     const { runs } = this.#deps.engine.parts.versionSet.current;
     if (this.#use?.runs === runs) return this.#use;

@@ -1,11 +1,12 @@
 /**
  * Lets a ring purge the tombstones of a cache without waiting for every member
- * (`docs/internals/eviction.md#tombstones`).
+ * (`docs/internals/eviction.md#tombstones`). Each database has an *eviction horizon*: a timestamp up to which its
+ * tombstones may be purged, even if older hints have not been delivered yet.
  *
- * 1. A database's *eviction horizon* rises only under an `allkeys` policy, when evictions have left many tombstones.
- * 2. Compaction purges the database's tombstones below the horizon that this node has stored durably.
- * 3. A hint from below the horizon is merged as a tombstone, as if it had been written and evicted at once. It thus
- *    cannot bring back a key whose tombstone is gone.
+ * 1. The horizon rises only under an `allkeys` policy, and only after evictions have written many tombstones.
+ * 2. Compaction uses only a horizon that this node has stored durably.
+ * 3. A hint that is older than the horizon is merged as a tombstone, as if it had been written and evicted at once. It
+ *    therefore cannot resurrect a key whose tombstone has been purged.
  */
 import { runInBackground } from '@torc/storage/background-errors';
 import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget';
@@ -15,11 +16,11 @@ import { TOMBSTONE_BYTES } from './disk-guard.ts';
 import type { EvictionRing } from './eviction-scope.ts';
 import type { EvictionSettings } from './eviction-settings.ts';
 
-/** How far the horizon stays behind the confirmed time. A hint with a newer timestamp is merged normally. */
+/** How far the horizon stays behind the current time. Hints that arrive within this delay are merged normally. */
 const LAG_MS = 5000;
 const MIN_INTERVAL_MS = 2000;
 
-/** The horizon rises when this node's new tombstones have reached this share of the database's size. */
+/** The horizon rises once this node's evictions have written tombstones of this fraction of the live bytes. */
 const TOMBSTONE_SHARE = 1 / 32;
 
 type Deps = Pick<EvictionParts, 'ports' | 'clock' | 'engine' | 'recordStore' | 'sweep' | 'buckets'>;
@@ -29,7 +30,7 @@ export class EvictionHorizons {
   readonly #settings: EvictionSettings;
   readonly #ring: () => EvictionRing | undefined;
   readonly #mergesLateHints: boolean;
-  /** The tombstones that evictions have written since the horizon last rose, by database. */
+  /** The size of the tombstones that evictions have written since the horizon last rose, by database. */
   readonly #tombstoneBytes = new Map<number, number>();
   #raisedMs: number = Number.NEGATIVE_INFINITY;
 
@@ -40,18 +41,21 @@ export class EvictionHorizons {
     this.#mergesLateHints = deps.ports.probe.planted('evicted-key-returns');
   }
 
-  /** Hints up to this stamp count as evicted. */
+  /** Returns the timestamp up to which the database's hints are merged as tombstones. */
   hintHorizonOf(db: number): number {
     return this.#mergesLateHints ? 0 : this.#settings.horizonOf(db);
   }
 
-  /** Returns the stamp up to which tombstones may be purged, by database, unless no database has a horizon. */
+  /** Returns the durable horizon of each database for compaction, or `undefined` if no database has one. */
   forPurging(): Record<number, number> | undefined {
     const horizons = this.#deps.buckets.map(({ db }) => [db, this.#settings.durableHorizonOf(db)] as const);
     return horizons.some(([, stamp]) => stamp > 0) ? Object.fromEntries(horizons) : undefined;
   }
 
-  /** The databases in which equal replicas may have different tombstones, whatever the ring's horizon is. */
+  /**
+   * Returns the databases whose tombstones may be purged ahead of the ring's horizon. Replicas purge at different
+   * times, so comparisons must ignore these databases' tombstones.
+   */
   purgingEarly(): number[] {
     return this.#deps.buckets.map(({ db }) => db).filter((db) => this.#mayRise(db) || this.#settings.horizonOf(db) > 0);
   }
@@ -75,7 +79,7 @@ export class EvictionHorizons {
     void runInBackground(ports.clock, this.#raise(due, ring));
   }
 
-  /** Another member's clock must confirm the time, because a horizon in the future would evict every hint. */
+  /** Another member's clock must confirm the time, because a horizon in the future would discard every hint. */
   async #raise(databases: readonly number[], ring: EvictionRing): Promise<void> {
     const { clock, ports, sweep } = this.#deps;
     const confirmedMs = await sweep.confirmTime(clock.wallMs());

@@ -5,17 +5,19 @@ export type SizeReport = Omit<SizesMessage, 'kind' | 'stamp'>;
 
 export interface EvictionScope {
   readonly actor: number;
-  /** A token that changes whenever `bitsOf`, `partitionAt` or `replicasOf` may. */
+  /** A token that is replaced whenever the results of `bitsOf`, `partitionAt` or `replicasOf` may have changed. */
   readonly placement: object;
-  /** False while a peer may be about to deliver newer settings. */
+  /** False during the first exchange of settings with a peer. The peer's settings may be newer, so eviction waits. */
   readonly hasSettings: boolean;
   /** The database is divided among 2^bits partitions. */
   bitsOf(db: number): number;
   partitionAt(db: number, position: number): number;
   replicasOf(partition: number): readonly number[];
-  /** Returns a token that stays the same while this node is the partition's only writer, or `undefined`. */
+  /**
+   * Returns a token that identifies this node's term as the partition's leader, or `undefined` if it is not leading.
+   */
   termOf(partition: number): object | undefined;
-  /** Runs `work`, whose writes form one entry. Returns false, and does not call it, if this node may not write. */
+  /** Runs `work`, whose writes form one log entry. Returns false without running it if this node may not write. */
   write(partition: number, work: () => void): boolean;
   /** Absent on a standalone node. */
   readonly ring?: EvictionRing;
@@ -23,7 +25,7 @@ export interface EvictionScope {
 
 export interface EvictionRing {
   isUp(actor: number): boolean;
-  /** Returns the name of a member whose release cannot evict, if there is one. */
+  /** Returns the name of a member whose release does not support eviction, if there is one. */
   outdatedMember(): string | undefined;
   /** Starts deleting the replicas that have moved away from this node, if that has been postponed. */
   expediteDrops(): void;

@@ -1,11 +1,13 @@
 /**
- * A node's durable eviction settings: `maxmemory` with its policy, the budgets of single databases, and their eviction
- * horizons. On a ring, the members merge them (`membership/shared-document-exchange.ts`).
+ * A node's durable eviction settings: `maxmemory` and its policy, the budgets of individual databases, and their
+ * eviction horizons. On a ring, the members merge their settings (`membership/shared-document-exchange.ts`).
  *
- * 1. The latest change of a setting wins. A flag is a change only at a start at which it differs from the last start's.
- * 2. The flags of a new directory are dated before every change, and before the flags of every older directory. A node
- *    that joins a ring thus takes the ring's settings.
- * 3. A damaged file stops the start. Without it, `maxmemory-policy` would apply to a database that was exempt.
+ * 1. The latest change of a setting wins. A command-line flag counts as a change only if it differs from the flag of
+ *    the previous start, so a restart does not undo CONFIG SET.
+ * 2. The flags of a new data directory get a timestamp that loses against every change, and against the flags of every
+ *    older directory. A node that joins a ring therefore adopts the ring's settings.
+ * 3. The node refuses to start if the file is damaged. Without the file, `maxmemory-policy` could evict keys from a
+ *    database that was exempt.
  */
 import { equalBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError, DamageError } from '@torc/base/errors';
@@ -49,7 +51,7 @@ export class EvictionSettings implements SharedDocumentReplica {
   #entries: readonly SettingEntry[] = [];
   #savedEntries: readonly SettingEntry[] = [];
   #bytes = encodeSettingEntries([]);
-  /** The latest save. Undefined if the document has changed since it began, or if it has failed. */
+  /** The most recent save. Undefined if it has failed, or if the document has changed since it began. */
   #saved: Promise<void> | undefined;
 
   /** Throws a `DamageError` if the file is damaged. With `salvage`, it starts without settings instead. */
@@ -78,7 +80,7 @@ export class EvictionSettings implements SharedDocumentReplica {
     return this.#entries.length === 0;
   }
 
-  /** The budget that all databases without their own share. */
+  /** The shared budget of all databases that have no budget of their own. */
   get maxmemory(): Budget {
     const policy = (this.#find('maxmemory-policy')?.value ?? NO_BUDGET.policy) as EvictionPolicy;
     return { maxBytes: Number(this.#find('maxmemory')?.value ?? 0), policy };
@@ -99,7 +101,7 @@ export class EvictionSettings implements SharedDocumentReplica {
     return horizonIn(this.#entries, db);
   }
 
-  /** Like `horizonOf`, but it cannot fall in a crash. */
+  /** Like `horizonOf`, but returns the horizon that is on disk, and so survives a crash. */
   durableHorizonOf(db: number): number {
     return horizonIn(this.#savedEntries, db);
   }
@@ -127,7 +129,7 @@ export class EvictionSettings implements SharedDocumentReplica {
       policy: EVICTION_POLICIES[engine.state(STATE_MAXMEMORY_POLICY_FLAG)] ?? NO_BUDGET.policy,
     };
     if (flags.maxBytes === last.maxBytes && flags.policy === last.policy) return;
-    // Removing a flag undoes its own value, but not a later CONFIG SET.
+    // Removing a flag restores the default, unless CONFIG SET has changed the setting in the meantime.
     const changed = <Name extends keyof Budget>(name: Name): Budget[Name] | undefined => {
       const isOverridden = flags[name] === NO_BUDGET[name] && this.maxmemory[name] !== last[name];
       return flags[name] === last[name] || isOverridden ? undefined : flags[name];
@@ -165,7 +167,10 @@ export class EvictionSettings implements SharedDocumentReplica {
     return this.#entries.find((entry) => entry.name === name);
   }
 
-  /** An entry is dated after the one that it replaces, even if this node's clock is behind. */
+  /**
+   * Returns an entry for each setting that the change alters. Its timestamp is later than that of the entry that it
+   * replaces, even if this node's clock is behind.
+   */
   #entriesOf({ maxBytes, policy, caches = [] }: SettingsChange): SettingEntry[] {
     const entry = (name: SettingEntry['name'], value: string | undefined, byDefault: string): SettingEntry[] => {
       const old = this.#find(name);

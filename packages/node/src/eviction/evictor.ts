@@ -1,10 +1,12 @@
 /**
- * Keeps a node's databases within their budgets (`docs/internals/eviction.md`). This file schedules the counting, the
- * reports and the evictions, and slows writes down when they outrun it.
+ * Keeps a node's databases within their budgets (`docs/internals/eviction.md`). The evictor schedules the counting of
+ * live bytes, the size reports to peers and the evictions, and throttles writes when eviction cannot keep up.
  *
- * 1. Without a budget or a policy it has no timer, sends no message, and is not called by reads or writes.
- * 2. Eviction shares the time slices of expiry. With a backlog it works without pauses, and with a larger one it also
- *    delays the batches of the commit log. Writes fail only if there is nothing to evict.
+ * 1. If no database has a budget or a policy, the evictor has no timer, sends no message, and is not called by reads or
+ *    writes.
+ * 2. Eviction normally runs in the time slices of background expiry. When it falls behind (`PoolEvictor.backlog`), it
+ *    runs in every event-loop turn. When it falls further behind, the batches of the commit log are delayed too.
+ * 3. Writes fail with OOM only if no key can be evicted.
  */
 import { Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -23,30 +25,38 @@ import { PoolEvictor, type PoolEvictorDeps } from './pool-evictor.ts';
 import { SizeCensus } from './size-census.ts';
 import { SizeLedger } from './size-ledger.ts';
 
-/** The interval between checks of the disk while there are writes. */
+/** The interval of the periodic work (`#tick`) while there are writes. */
 const TICK_MS = 100;
 
-/** A member reports all its sizes at this interval until `activeMs` after the last change, and otherwise rarely. */
+/**
+ * A member reports the sizes of all shards that it leads every `intervalMs`. Once nothing has changed for `activeMs`,
+ * it does so only every `idleIntervalMs`.
+ */
 const FULL_REPORT = { intervalMs: 1000, activeMs: 3000, idleIntervalMs: 30_000 };
 
-/** The pause after a step without progress. It doubles, up to the maximum. */
+/** The exponential backoff after an eviction step that made no progress. */
 const RETRY_MS = { first: 1, max: 500 };
+/** Eviction pauses while a commit has been pending for longer than this, unless eviction is behind. */
 const SLOW_COMMIT_MS = 250;
 
-/** The backlogs at which writes are delayed, and at which that delay is longest. */
+/** Writes are delayed above a backlog of `throttles`, and the delay reaches `MAX_DELAY_MS` at `stalls`. */
 const BACKLOG = { throttles: 0.04, stalls: 0.08 };
-const HURRIED_SLICE_MS = 8;
+/** The time per event-loop turn that eviction takes while it is behind. */
+const CATCH_UP_SLICE_MS = 8;
 const MAX_DELAY_MS = 500;
 
-/** The share of `--memory` that the sketch takes. Published in `docs/reference/limits.md`. */
+/** The fraction of `--memory` for the `AccessSketch`. Published in `docs/reference/limits.md`. */
 const SKETCH_SHARE = 1 / 32;
-/** Reads fade with this multiple of the idle time at which keys are evicted. */
+/** The half-life of a key's read count, as a multiple of the idle time at which keys are currently evicted. */
 const HALF_LIFE_FACTOR = 8;
 
-/** Reports carry the coldness as an integer. */
+/** Size reports encode coldness as a fixed-point number with this scale. */
 const COLDNESS_SCALE: number = 2 ** 16;
 
-/** A change of the settings waits this long for the first count, so that small databases get their OOM at once. */
+/**
+ * After a change of the settings, the reply waits up to this long for the live bytes to be counted. In a small
+ * database, the new budget then already applies to the client's next write.
+ */
 const COUNT_WAIT_MS = 1000;
 const COUNT_POLL_MS = 2;
 
@@ -60,14 +70,14 @@ export class Evictor {
   readonly #census: SizeCensus;
   readonly #disk: DiskGuard;
   readonly #ignoresExemptions: boolean;
-  /** The last report of each peer, without its sizes. */
+  /** The last size report of each peer. Its shard sizes are kept in the ledger instead. */
   readonly #reports = new Map<number, Omit<SizeReport, 'shards'>>();
   #scope: EvictionScope;
-  /** The placement for which the ledger is arranged. Undefined if the settings have changed since. */
+  /** The value of `EvictionScope.placement` when the ledger's pools were last rebuilt. */
   #placement: object | undefined;
   #evictors: readonly PoolEvictor[] = [];
   #sketch: AccessSketch | undefined;
-  /** Indexed by database. Undefined if its policy does not rank keys by their reads. */
+  /** The half-life of read counts, by database. Undefined for a database whose policy is neither LRU nor LFU. */
   #halfLivesMs: (number | undefined)[] = [];
   #evictedKeys = 0;
   #state: 'new' | 'open' | 'closed' = 'new';
@@ -122,12 +132,12 @@ export class Evictor {
     };
   }
 
-  /** Changes the settings of the whole ring. Resolves to the reason if that has failed. */
+  /** Changes the settings of the whole ring. Resolves to an error message, or to `undefined` on success. */
   async change(change: SettingsChange): Promise<string | undefined> {
     const { ring } = this.#scope;
     const { clock } = this.#deps.ports;
     const hasMajority = (await ring?.readSettings()) ?? true;
-    // Without a majority, the local settings may be outdated.
+    // A change that matches the local settings is a no-op, unless they may be outdated for lack of a majority.
     if (!this.settings.differsFrom(change) && (hasMajority || this.settings.isEmpty)) return undefined;
     const outdated = ring?.outdatedMember();
     if (outdated !== undefined)
@@ -152,22 +162,22 @@ export class Evictor {
     throw new Refusal('memory-full', "command not allowed when used memory > 'maxmemory'.");
   }
 
-  /** Notes that a client has read a key, whether or not it exists. */
+  /** Records a client's read of a key, whether or not the key exists. */
   noteRead(db: number, bytes: Uint8Array, start: number, end: number): void {
     const halfLifeMs = this.#halfLivesMs[db];
     if (halfLifeMs !== undefined) this.#sketch?.add(db, bytes, start, end, this.#deps.clock.wallMs(), halfLifeMs);
   }
 
-  /** Returns the reads of a key that this node remembers, or `undefined` if the key's policy does not count reads. */
+  /** Returns a key's read count and idle time on this node, or `undefined` unless its policy is LRU or LFU. */
   readsOf(db: number, key: Uint8Array): Pick<AccessSketch, 'reads' | 'idleMs'> | undefined {
     if (this.#halfLivesMs[db] === undefined) return undefined;
     this.#sketch?.find(db, key, 0, key.length, this.#deps.clock.wallMs());
     return this.#sketch;
   }
 
-  /** Call when this node has begun or ceased to lead a partition, and when a peer has come, caught up or gone. */
+  /** Call when this node gains or loses a leadership, and when a peer connects, catches up or disconnects. */
   onRingChange(): void {
-    // A peer that has been away may soon lead, and would evict by the sizes that it remembers.
+    // Send a full report at once. A returning peer may soon become a leader, and would evict based on outdated sizes.
     this.#fullReportMs = Number.NEGATIVE_INFINITY;
     this.#tickSoon(0);
   }
@@ -181,7 +191,7 @@ export class Evictor {
     if (!isIdle || nowMs - this.#fullReportMs >= FULL_REPORT.idleIntervalMs) this.#tick();
   }
 
-  /** Call when a batch was rolled back. */
+  /** Call when a log batch was rolled back. The ledger has already counted its writes, so it must count again. */
   onRefused(): void {
     this.#ledger.recountAll();
     this.#tickSoon();
@@ -199,7 +209,7 @@ export class Evictor {
     this.#reviewSoon();
   }
 
-  /** Stops all further writes. Resolves when no table is being read any more. */
+  /** Stops counting and evicting. Resolves when neither is reading a table any more. */
   async close(): Promise<void> {
     this.#state = 'closed';
     this.#timer?.cancel();
@@ -207,21 +217,21 @@ export class Evictor {
     await Promise.all([this.#counting, this.#evicting]);
   }
 
-  /** Does the periodic work. */
+  /** Follows changes of placement and leadership, checks the disk, and starts any counting or report that is due. */
   #tick(): void {
     if (!this.isActive || this.#state !== 'open') return;
     const { actor, collector, engine, ports } = this.#deps;
     const [ledger, { ring }] = [this.#ledger, this.#scope];
     if (this.#placement === this.#scope.placement) ledger.followTerms(this.#scope);
     else this.#arrange();
-    // On a full disk, compaction drops expired values without writes.
+    // While the disk is full, compaction drops expired values without a write, so the ledger misses them.
     if (this.#wasFull && !engine.isFull) ledger.recountAll();
     this.#wasFull = engine.isFull;
     if (collector.isIdle) ledger.endDiscounts();
     const isKnown = ledger.databases.every(({ shards }) => shards.every((shard) => shard.isKnown));
     this.#disk.check(isKnown ? ledger.evictableBytesOn(actor) : undefined);
     for (const evictor of this.#evictors) {
-      this.#age(evictor);
+      this.#updateHalfLives(evictor);
       evictor.helpers = ledger.leadersOfExcess(actor, evictor.pool);
     }
     if (this.#counting === undefined && this.#census.isDue) this.#counting = this.#inBackground(() => this.#count());
@@ -239,6 +249,7 @@ export class Evictor {
     this.#tickSoon();
   }
 
+  /** Rebuilds the pools and their evictors from the current settings and placement. */
   #arrange(): void {
     const { buckets, engine, random } = this.#deps;
     const ledger = this.#ledger;
@@ -283,8 +294,8 @@ export class Evictor {
     };
   }
 
-  /** Renews the coldness of a pool, from which follows how fast its reads fade. */
-  #age(evictor: PoolEvictor): void {
+  /** Recomputes a pool's coldness, and from it the half-life of the read counts in its databases. */
+  #updateHalfLives(evictor: PoolEvictor): void {
     evictor.measureColdness();
     for (const { db, pool } of this.#ledger.databases) {
       if (pool === evictor.pool && ranksByReads(pool.budget))
@@ -311,19 +322,22 @@ export class Evictor {
     });
   }
 
-  /** Renews the limits, the backlogs and the delay of writes, sends a report if one is due, and starts evicting. */
-  #review(isJump = false): void {
+  /**
+   * Recomputes the limits, the backlogs and the write delay, sends a report if one is due, and starts evicting if
+   * needed. Pass `resetsBacklog` if sizes have changed for another reason than writes.
+   */
+  #review(resetsBacklog = false): void {
     if (!this.isActive || this.#state !== 'open') return;
     const diskLimitOf = (actor: number): number =>
       actor === this.#deps.actor ? this.#disk.limitBytes : (this.#reportOf(actor)?.diskLimitBytes ?? Infinity);
     this.#ledger.setLimits(this.#deps.actor, diskLimitOf);
     for (const evictor of this.#evictors) {
       evictor.peerColdness = this.#peerColdnessOf(evictor);
-      // An excess that no leader can evict would otherwise delay writes for ever.
-      evictor.measureBacklog(isJump || (evictor.peerColdness === 0 && evictor.isExhausted));
+      // If no leader can evict anything, the backlog is reset, because it would otherwise delay writes forever.
+      evictor.measureBacklog(resetsBacklog || (evictor.peerColdness === 0 && evictor.isExhausted));
     }
     this.#throttle();
-    if (this.#ledger.isReportDue || isJump) this.#report(false);
+    if (this.#ledger.isReportDue || resetsBacklog) this.#report(false);
     if (this.#evicting === undefined && this.#evictors.some((evictor) => evictor.checkDue()))
       this.#evicting = this.#inBackground(() => this.#evict());
   }
@@ -332,6 +346,7 @@ export class Evictor {
     return this.#scope.ring?.isUp(actor) === true ? this.#reports.get(actor) : undefined;
   }
 
+  /** Returns the highest coldness among the reachable peers whose evictions would reduce the pool's excess, or 0. */
   #peerColdnessOf({ helpers, pool: { db } }: PoolEvictor): number {
     let highest = 0;
     for (const actor of this.#reports.keys()) {
@@ -342,7 +357,10 @@ export class Evictor {
     return highest;
   }
 
-  /** A short backlog, such as one large value, causes only a short delay. */
+  /**
+   * Sets the delay of log batches from the backlog and the disk pressure. The delay never exceeds the time for which
+   * the pressure has lasted, so a brief spike, such as one large value, causes only a short delay.
+   */
   #throttle(): void {
     const { engine, ports } = this.#deps;
     const nowMs = ports.clock.monotonicMs();
@@ -371,7 +389,7 @@ export class Evictor {
     ring.send({ diskLimitBytes: toSafeInteger(this.#disk.limitBytes), pools, shards });
   }
 
-  /** `work` starts after the caller has stored the promise. */
+  /** Starts `work` in a microtask, so that the caller has stored the promise before `work` can clear that field. */
   #inBackground(work: () => Promise<void>): Promise<void> {
     return runInBackground(this.#deps.ports.clock, Promise.resolve().then(work));
   }
@@ -391,10 +409,10 @@ export class Evictor {
     try {
       for (let due = this.#due(); due.length > 0; due = this.#due()) {
         const evictor = due[(turn += 1) % due.length] as PoolEvictor;
-        const [hadLooked, wasExhausted] = [evictor.coldness !== Infinity, evictor.isExhausted];
+        const [hadSampled, wasExhausted] = [evictor.coldness !== Infinity, evictor.isExhausted];
         const hasProgressed = !this.#mustWait(evictor) && (await evictor.step());
         evictor.isBlocked = !hasProgressed;
-        if (hadLooked !== (evictor.coldness !== Infinity) || wasExhausted !== evictor.isExhausted) this.#report(false);
+        if (hadSampled !== (evictor.coldness !== Infinity) || wasExhausted !== evictor.isExhausted) this.#report(false);
         const pause = hasProgressed ? this.#pace(beganMs, due) : sleep(ports.clock, retryMs);
         retryMs = hasProgressed ? RETRY_MS.first : Math.min(2 * retryMs, RETRY_MS.max);
         if (pause === undefined) continue;
@@ -413,19 +431,22 @@ export class Evictor {
     return this.#state === 'open' ? this.#evictors.filter((evictor) => evictor.checkDue()) : [];
   }
 
-  /** On a full disk the memtables cannot be flushed, so eviction does not wait for that. */
+  /**
+   * Whether eviction must pause for a slow commit or for a flush. A full disk allows no flush, so eviction then
+   * continues up to the memtables' hard limit.
+   */
   #mustWait({ isBehind }: PoolEvictor): boolean {
     const { engine, pacer, ports } = this.#deps;
     if (!isBehind && ports.clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) return true;
     return engine.isFull ? engine.isOverHardLimit : engine.isMemoryFull;
   }
 
-  /** Returns a promise if the time slice is used up. */
+  /** If the time slice is used up, returns a promise that resolves when the next one begins. */
   #pace(beganMs: number, due: readonly PoolEvictor[]): Promise<void> | undefined {
     const { engine, pacer, ports } = this.#deps;
     const isBehind = due.some((evictor) => evictor.isBehind);
     const usedMs = ports.clock.monotonicMs() - beganMs;
-    if (usedMs < (isBehind ? HURRIED_SLICE_MS : BACKGROUND_SLICE_MS) && !ports.probe.cruel('eviction-pauses'))
+    if (usedMs < (isBehind ? CATCH_UP_SLICE_MS : BACKGROUND_SLICE_MS) && !ports.probe.cruel('eviction-pauses'))
       return undefined;
     if (isBehind) return engine.pause();
     pacer.worked('expiry', beganMs);

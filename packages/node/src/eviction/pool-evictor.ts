@@ -1,9 +1,11 @@
 /**
- * Decides how much one pool must shrink, and evicts its victims in the shards that this node leads.
+ * Evicts keys from one pool (the databases that share a budget), in the shards that this node leads. `size-ledger.ts`
+ * defines pools and shards, and `victim-sampler.ts` chooses the keys by their *coldness*.
  *
- * 1. A shard loses keys only while a member with a replica of it is above its limit.
- * 2. The leaders with the coldest keys evict first. The others join them at `WARM_MARGIN` above the limit.
- * 3. A victim is checked again in the synchronous step that deletes it. It stays if it was written, read or locked.
+ * 1. Keys are evicted from a shard only while a member that has a replica of it is above its limit.
+ * 2. The leaders with the coldest keys evict first. The others start only at `WARM_MARGIN` above the limit.
+ * 3. A victim is checked again in the same synchronous step that deletes it. It is kept if it is locked, or has been
+ *    written or read since it was sampled.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { siblingCount, winningSiblingIsLive, winningSiblingStamp } from '@torc/base/record/encoded-record';
@@ -17,33 +19,40 @@ import { liveBytesAt } from './size-census.ts';
 import type { Pool, Shard, SizeLedger, Usage } from './size-ledger.ts';
 import { type SamplerDeps, type Victim, VictimSampler } from './victim-sampler.ts';
 
-/** Eviction continues to this share below the limit, so that it works in batches. */
+/** Once started, eviction continues until usage is this fraction below the limit, so that it works in batches. */
 const HYSTERESIS = 1 / 256;
+/** The fraction by which the limit may be exceeded before a leader with comparatively warm keys evicts too. */
 const WARM_MARGIN = 0.03;
 
-/** A leader counts as one of the coldest if its cutoff is at least this share of the highest. */
+/** A leader's keys count as warm if their coldness is below this fraction of the highest that a peer reports. */
 const COLD_SHARE = 0.75;
 
-/** The backlog from which eviction counts as behind. */
+/** The backlog above which eviction counts as behind. */
 const BEHIND_BACKLOG = 0.01;
 
-/** The share of each window that is evicted. It rises while eviction is behind, to be faster but less exact. */
+/**
+ * The fraction of the sampled keys that is evicted. While eviction is behind, it rises from `usual` to `max` within
+ * `risesInMs`, which trades accuracy for speed.
+ */
 const VICTIM_SHARE = { usual: 0.2, max: 0.6, risesInMs: 1000 };
 
-/** After this many consecutive samples without an evictable key, writes fail with OOM. Sampling continues. */
+/** After this many consecutive windows without an evictable key, the pool counts as exhausted. Sampling continues. */
 const MAX_EMPTY_WINDOWS = 64;
 
-/** The backlog is measured against at least this size. */
+/** The backlog is a fraction of at least this size, so that a few writes do not throttle a tiny budget. */
 const MIN_LIMIT_BYTES: number = 1024 * 1024;
 
+/** The maximum number of keys that one log entry evicts. */
 const ENTRY_KEYS = 64;
+/** The number of victims that are read together when they must be loaded from disk asynchronously. */
 const LOADED_KEYS = 16;
 
-/** For this long after its sample, a victim is read with blocking reads. */
+/** For this long after sampling, a victim's blocks are assumed to be in the page cache. */
 const CACHED_MS = 5000;
 
-/** The pages of a victim are measured up to this size beyond the bytes that must be evicted. */
+/** Measuring a collection's pages stops once they exceed the bytes that must be evicted by this much. */
 const EXTRA_MEASURED_BYTES: number = 4 * 1024 * 1024;
+/** The number of pages that are measured before yielding to the event loop. */
 const PAUSE_EVERY = 512;
 
 type EntryOutcome = 'done' | 'blocked' | 'needs-disk';
@@ -57,23 +66,23 @@ export interface PoolEvictorDeps extends SamplerDeps, Pick<EvictionParts, 'actor
 
 export class PoolEvictor {
   readonly pool: Pool;
-  /** The coldness of the keys that this node would evict next. 0 if it has none, and Infinity if it has not looked. */
+  /** The coldness of this node's next victims. 0 if it has found no evictable key, and Infinity before sampling. */
   coldness: number = Infinity;
   /** The highest coldness that another leader has reported, or 0. */
   peerColdness = 0;
-  /** See `SizeLedger.leadersOfExcess`. If defined, only these peers count for `peerColdness`. */
+  /** The peers whose evictions would reduce the excess. If defined, only their reports count for `peerColdness`. */
   helpers: ReadonlySet<number | undefined> | undefined;
-  /** The growth beyond the limit that eviction has not made up for, as a share of the limit. */
+  /** How far eviction lags behind the writes: the excess above `#lowestExcess`, as a fraction of the limit. */
   backlog = 0;
-  /** Whether the last step has failed, for example because its victims were locked. */
+  /** Whether the last step made no progress, for example because its victims were locked. */
   isBlocked = false;
   readonly #deps: PoolEvictorDeps;
   readonly #sampler: VictimSampler;
   readonly #view = new RecordView();
-  /** Coldest last. */
+  /** The sampled keys that await eviction, with the coldest last. */
   #victims: Victim[] = [];
   #isEvicting = false;
-  /** The lowest excess since the pool went above its limit. */
+  /** The baseline of `backlog`: the lowest excess over the limit since the backlog was last reset. */
   #lowestExcess = Infinity;
   #behindSinceMs = Infinity;
 
@@ -83,7 +92,7 @@ export class PoolEvictor {
     this.pool = pool;
   }
 
-  /** Whether this node leads no key that the policy may evict, or has searched long for one. */
+  /** Whether this node leads no evictable key, or has found none in the last `MAX_EMPTY_WINDOWS` windows. */
   get isExhausted(): boolean {
     const { isVolatile, led } = this.pool;
     if (isVolatile && !this.#deps.engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER)) return true;
@@ -105,36 +114,37 @@ export class PoolEvictor {
     return this.#isEvicting;
   }
 
-  /** Updates `backlog`. With `isJump`, the excess has another cause than writes, such as a lower budget. */
-  measureBacklog(isJump: boolean): void {
+  /** Updates `backlog`. With `resetsBacklog`, the current excess was not caused by writes, and becomes the baseline. */
+  measureBacklog(resetsBacklog: boolean): void {
     const shareOf = ({ bytes, limitBytes }: Usage): number =>
       bytes > limitBytes ? (bytes - limitBytes) / Math.max(limitBytes, MIN_LIMIT_BYTES) : 0;
-    // Followers must delay their batches too, because two of them can commit a write without the leader's disk.
+    // Include this node's own usage even if it leads nothing. Followers must delay their batches too, because two of
+    // them can commit a write without waiting for the leader's disk.
     const excess = Math.max(...this.pool.watchedBy(this.#deps.actor).map(shareOf));
-    this.#lowestExcess = isJump ? excess : Math.min(this.#lowestExcess, excess);
+    this.#lowestExcess = resetsBacklog ? excess : Math.min(this.#lowestExcess, excess);
     this.backlog = excess - this.#lowestExcess;
     this.#behindSinceMs = this.isBehind
       ? Math.min(this.#behindSinceMs, this.#deps.ports.clock.monotonicMs())
       : Infinity;
   }
 
-  /** Renews `coldness`, which rises with time. */
+  /** Recomputes `coldness`, which grows as the sampled keys age. */
   measureColdness(): void {
     const { budget, led } = this.pool;
     if (!this.#sampler.isWarm) return;
-    // Random eviction has no order, so the leader with the most data goes first.
+    // Random policies do not rank keys, so the leader with the most data evicts first.
     if (budget.policy.endsWith('random')) this.coldness = led.reduce((sum, { bytes }) => sum + bytes, 0) / 1024;
     else this.coldness = this.#sampler.cutoff(VICTIM_SHARE.usual);
   }
 
-  /** Samples one window, or evicts the victims of the last. Resolves to false if that has brought no progress. */
+  /** Evicts the next victims, or samples a window if there are none. Resolves to false if it made no progress. */
   async step(): Promise<boolean> {
     const victim = this.#victims.at(-1);
     if (victim === undefined) return this.#sample();
     if (victim.id !== undefined) victim.pageBytes ??= await this.#measurePages(victim.shard, victim.id);
     const { clock, engine } = this.#deps;
     const evict = (): EntryOutcome => this.#evictFrom(victim.shard, ENTRY_KEYS);
-    // The sampler has just read these blocks, so they are in the page cache, however slow the disk is.
+    // Recently sampled blocks are in the page cache, so a blocking read is fast even on a slow disk.
     const mayBlock = clock.wallMs() - victim.sampledMs < CACHED_MS && !engine.parts.dropping.any;
     const outcome = mayBlock ? engine.withLoaded(evict) : evict();
     if (outcome !== 'needs-disk') return outcome === 'done';
@@ -178,7 +188,7 @@ export class PoolEvictor {
     return bytes - limitBytes * (1 + margin - (this.#isEvicting ? HYSTERESIS : 0));
   }
 
-  /** Evicts the next victims, as long as they are in this shard, in one log entry. */
+  /** Evicts up to `maxKeys` of the next victims in one log entry. Stops at a victim from another shard. */
   #evictFrom(shard: Shard, maxKeys: number): EntryOutcome {
     const victims = this.#victims;
     let isBlocked = false;
@@ -202,7 +212,10 @@ export class PoolEvictor {
     return isBlocked ? 'blocked' : 'done';
   }
 
-  /** Returns false if the key is locked. Throws `NEEDS_DISK_ERROR`, or a `Refusal` if the write is rejected. */
+  /**
+   * Evicts a victim, unless it has been written or read since it was sampled. Returns false only if the key is locked.
+   * Throws `NEEDS_DISK_ERROR`, or a `Refusal` if the write is rejected.
+   */
   #evict(victim: Victim): boolean {
     const { clock, engine, expirer, ledger, recordStore } = this.#deps;
     const { key, shard, stamp, pageBytes = 0 } = victim;

@@ -1,10 +1,10 @@
 /**
- * Counts the live bytes of the shards that this node has begun to lead.
+ * Counts the live bytes of a shard by scanning it, once after this node has become its leader.
  *
- * 1. A step counts ranges of positions in one snapshot. From that moment the ledger adds the writes in these ranges,
- *    so the result is exact, and no snapshot keeps tables for long.
- * 2. A shard whose size is not known yet is counted at the pace of expiry, and meanwhile has a low estimate. A size
- *    that was taken over from the last leader is nearly right, and is corrected at the pace of the daily repair.
+ * 1. Each step scans a range of ring positions in a new snapshot, so no snapshot pins tables for long. The ledger adds
+ *    every write to that range after the snapshot, so the result is exact.
+ * 2. A shard of unknown size is scanned with the priority of background expiry, and is underestimated meanwhile. A size
+ *    that the previous leader reported is nearly right, so its scan has the low priority of the daily repair.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
@@ -17,20 +17,24 @@ import { keyRangeOfRingPositions } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { type MeteredDatabase, POSITIONS, type Shard, type SizeLedger } from './size-ledger.ts';
 
-/** A step reads about half a memtable's size of tables, or at most this many shards. */
+/** A step reads tables of about half the memtable size, from at most `STEP_SHARDS` shards. */
 const STEP_MEMTABLES = 0.5;
 const STEP_SHARDS = 64;
 
-/** The rest of a database is extrapolated once this many steps have been read, and then with this safety factor. */
+/**
+ * The size of a database's unscanned part is estimated once `SAMPLE_STEPS` steps' worth of tables has been read. The
+ * estimate is scaled by `ESTIMATE_FACTOR`, because an overestimate would evict too many keys.
+ */
 const SAMPLE_STEPS = 4;
 const ESTIMATE_FACTOR = 0.95;
 
-/** The clock is read after this many bytes. A record counts as its size plus `RECORD_COST_BYTES`. */
-const LOOK_BYTES: number = 64 * 1024;
+/** The time slice is checked after this many bytes. A record counts as its size plus `RECORD_COST_BYTES`. */
+const PACE_CHECK_BYTES: number = 64 * 1024;
 const RECORD_COST_BYTES = 256;
 
 type Deps = Pick<EvictionParts, 'ports' | 'engine' | 'pacer'>;
 
+/** The part of a shard that one step scans. It ends before the ring position `to`. */
 interface Piece {
   readonly shard: Shard;
   readonly term: object | undefined;
@@ -40,7 +44,7 @@ interface Piece {
   readonly tableBytes: number;
 }
 
-/** The part of a database that has been read so far. */
+/** Totals for the part of a database that has been scanned so far. */
 interface Sample {
   liveBytes: number;
   tableBytes: number;
@@ -64,7 +68,7 @@ export class SizeCensus {
     return this.#ledger.pools.some(({ led }) => led.some(isUncounted));
   }
 
-  /** Counts until nothing is left. `onEstimate` is called when the size of an unknown shard has changed. */
+  /** Counts all uncounted shards. `onEstimate` is called after each step that scanned a shard of unknown size. */
   async run(actor: number, onEstimate: () => void): Promise<void> {
     this.#sliceBeganMs = this.#deps.ports.clock.monotonicMs();
     for (let next = this.#next(); next !== undefined && !this.#isClosed(); next = this.#next()) {
@@ -97,7 +101,7 @@ export class SizeCensus {
     const sample = this.#samples.get(db) ?? { liveBytes: 0, tableBytes: 0, positions: 0 };
     this.#samples.set(db, sample);
     const isEmpty = (): boolean => engine.valueCount(db) + engine.valueCount(collectionPageBucketOf(db)) === 0;
-    // Taking the snapshot can roll a batch back, so the pieces are claimed afterwards.
+    // Taking the snapshot can roll back a log batch, which restarts all counts, so claim the pieces afterwards.
     const snapshot = isEmpty() ? undefined : engine.snapshots.take();
     try {
       for (const piece of snapshot === undefined ? shards.map(claimEmpty) : this.#claim(shards)) {
@@ -117,7 +121,7 @@ export class SizeCensus {
     }
   }
 
-  /** Chooses the ranges of a step, and has the ledger add the writes in them from now on. */
+  /** Chooses the pieces of a step. It advances `countedTo`, so that the ledger counts all later writes to them. */
   #claim(shards: readonly Shard[]): Piece[] {
     const pieces: Piece[] = [];
     let leftBytes = this.#stepBytes();
@@ -144,13 +148,13 @@ export class SizeCensus {
         for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
           liveBytes += liveBytesAt(walk);
           costBytes += RECORD_COST_BYTES + walk.cursor.recordEnd - walk.recordStart;
-          if (costBytes < LOOK_BYTES) continue;
+          if (costBytes < PACE_CHECK_BYTES) continue;
           costBytes = 0;
           await this.#pace(kind);
           if (this.#isClosed()) return liveBytes;
         }
       } catch (error) {
-        // The records behind an unreadable block stay uncounted. A ring replaces such a replica, in a new term.
+        // The records after an unreadable block stay uncounted. A ring replaces such a replica, and then counts again.
         if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
       }
     }
@@ -168,8 +172,9 @@ export class SizeCensus {
   }
 
   /**
-   * Extrapolates the sample by stored bytes and by positions, and takes the lower result. The first is too high if the
-   * unread tables have more garbage, and the second if the sample has a large collection.
+   * Estimates the live bytes that have not been scanned yet, as the lower of two extrapolations. Scaling by table bytes
+   * overestimates if the remaining tables hold more garbage. Scaling by ring positions overestimates if the scanned
+   * part holds a large collection.
    */
   #extrapolate({ db, shards }: MeteredDatabase, actor: number): void {
     const sample = this.#samples.get(db);
@@ -196,7 +201,7 @@ export class SizeCensus {
   }
 }
 
-/** The size with which the current record counts against a budget. It must agree with `Engine.onResize`. */
+/** Returns the bytes that the walk's current record counts against a budget. Must agree with `Engine.onResize`. */
 export function liveBytesAt({ cursor, key, recordBytes, recordStart }: RecordWalk): number {
   return winningSiblingIsTombstone(recordBytes, recordStart) ? 0 : key.end - key.start + cursor.recordEnd - recordStart;
 }

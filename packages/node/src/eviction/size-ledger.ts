@@ -1,11 +1,11 @@
 /**
- * The live bytes of the databases that have a budget or a policy (`docs/internals/eviction.md#live-bytes`).
+ * Tracks the live bytes of the databases that have a budget or a policy (`docs/internals/eviction.md#live-bytes`).
  *
- * 1. A *shard* is the part of a database in one partition. Its leader counts it once in each term (`size-census.ts`),
- *    and adds the effect of every write. Other nodes have the size that the leader last reported.
- * 2. A *pool* is the databases that share a budget. Each member's *usage* of a pool is the sum of the shards of which
- *    it has a replica, so every node knows the usage of all members.
- * 3. The pages of an evicted collection stop counting at once, although the collector frees them later.
+ * 1. A *shard* is the part of a database in one partition. Its leader counts its size once per term (`size-census.ts`),
+ *    and then adds the effect of every write. Other nodes use the size that the leader last reported.
+ * 2. A *pool* is a set of databases that share a budget. A member's *usage* of a pool is the total size of the shards
+ *    of which it has a replica. Every node can therefore compute the usage of all members.
+ * 3. The pages of an evicted collection are subtracted at once, although the page collector frees them only later.
  */
 import { partitionOf } from '@torc/base/position';
 import { databaseOfBucket } from '@torc/storage/key';
@@ -16,7 +16,7 @@ import type { EvictionSettings } from './eviction-settings.ts';
 
 export const POSITIONS: number = 2 ** 32;
 
-/** A leader reports its sizes at once when they have changed by this share of the lowest limit. */
+/** A leader sends a report at once when its sizes have changed by this fraction of the lowest limit. */
 const REPORT_SHARE = 1 / 200;
 const MIN_REPORT_BYTES = 256;
 
@@ -33,8 +33,9 @@ export class Pool {
   readonly budget: Budget;
   readonly isVolatile: boolean;
   readonly usages: Map<number, Usage> = new Map();
-  /** The shards that this node leads, and the usages that they are part of. */
+  /** The shards that this node leads. */
   led: readonly Shard[] = [];
+  /** The usages of the members that have a replica of one of those shards. */
   ledUsages: readonly Usage[] = [];
 
   constructor(db: number | null, budget: Budget) {
@@ -49,7 +50,7 @@ export class Pool {
     return usage;
   }
 
-  /** The usages to which this node reacts: those of the shards that it leads, and its own. */
+  /** Returns the usages whose limits this node enforces: `ledUsages`, and the usage of this node (`actor`) itself. */
   watchedBy(actor: number): readonly Usage[] {
     const own = this.usageOf(actor);
     return this.ledUsages.includes(own) ? this.ledUsages : [...this.ledUsages, own];
@@ -59,27 +60,29 @@ export class Pool {
 export class Shard {
   readonly db: number;
   readonly index: number;
-  /** The first position, and the one after the last. */
+  /** The shard's ring positions: `from` is inclusive, and `to` exclusive. */
   readonly from: number;
   readonly to: number;
   partition = -1;
   usages: readonly Usage[] = [];
   bytes = 0;
-  /** Whether `bytes` goes back to a complete count, by this or an earlier leader. Otherwise it is a low estimate. */
+  /** Whether `bytes` is based on a complete count, by this or an earlier leader. Otherwise it is an underestimate. */
   isKnown = false;
   isReported = false;
   /** The peer that last reported the size. */
   reporter: number | undefined;
-  /** Defined while this node leads the shard. The remaining fields are valid only then. */
+  /** This node's term as the shard's leader, or `undefined`. The fields below are valid only while it is defined. */
   term: object | undefined;
-  /** The positions below `countedTo` have been counted in this term, and now hold `countedBytes`. */
+  /** The positions below `countedTo` have been counted in this term. `countedBytes` is their current size. */
   countedTo = 0;
   countedBytes = 0;
-  /** The pages of evicted collections that are still stored. They are part of `countedBytes`, but not of `bytes`. */
+  /**
+   * The size of evicted collections' pages that are not freed yet. It is part of `countedBytes`, but not of `bytes`.
+   */
   evictedPageBytes = 0;
-  /** Whether the sampler's last pass found no key that the policy may evict, and none has been written since. */
+  /** Whether the sampler's last full pass over the shard found no evictable key, and none has been written since. */
   isBarren = false;
-  /** Whether its present pass has found such a key, or may have missed one. */
+  /** Whether the sampler's current pass has found an evictable key, or may have missed one. */
   hasCandidate = false;
 
   constructor(db: number, bits: number, index: number) {
@@ -95,7 +98,7 @@ export interface MeteredDatabase {
   readonly bits: number;
   readonly pool: Pool;
   readonly shards: readonly Shard[];
-  /** The usages that the shards under this node's leadership are part of. */
+  /** Like `Pool.ledUsages`, for the shards of this database. */
   ledUsages: readonly Usage[];
 }
 
@@ -117,7 +120,7 @@ export class SizeLedger {
     return Math.abs(this.#unreportedBytes) >= this.#reportBytes;
   }
 
-  /** Rebuilds the pools after a change of the settings or the placement. Shards whose range is the same stay. */
+  /** Rebuilds the pools after a change of settings or placement. A shard keeps its size if its range is unchanged. */
   arrange(
     numbers: readonly number[],
     settings: Pick<EvictionSettings, 'maxmemory' | 'cacheOf'>,
@@ -141,7 +144,7 @@ export class SizeLedger {
     this.#listLed();
   }
 
-  /** Notes which shards this node leads. A shard with a new term must be counted again. */
+  /** Updates which shards this node leads. A shard whose term has changed must be counted again. */
   followTerms(scope: EvictionScope): void {
     let hasChanged = false;
     for (const { shards } of this.databases) {
@@ -155,12 +158,12 @@ export class SizeLedger {
     if (hasChanged) this.#listLed();
   }
 
-  /** Call when records have changed without `resized`, as in a rollback. */
+  /** Restarts all counts. Call it when records have changed without a call of `resized`, as in a rollback. */
   recountAll(): void {
     for (const { led } of this.pools) for (const shard of led) restartCount(shard);
   }
 
-  /** See `Engine.onResize`. */
+  /** Applies the effect of one write. This is the engine's `onResize` listener. */
   resized(bucket: number, position: number, deltaBytes: number, hasExpiry: boolean): void {
     const database = this.#byNumber[databaseOfBucket(bucket)];
     const shard = database?.shards[partitionOf(position, database.bits)];
@@ -171,6 +174,7 @@ export class SizeLedger {
       shard.hasCandidate = true;
     }
     if (deltaBytes >= 0 || bucket === shard.db || shard.evictedPageBytes === 0) return this.add(shard, deltaBytes);
+    // A page was freed. If it belonged to an evicted collection, `discountPages` has already subtracted it.
     const settledBytes = Math.min(shard.evictedPageBytes, -deltaBytes);
     shard.evictedPageBytes -= settledBytes;
     this.add(shard, deltaBytes + settledBytes);
@@ -189,13 +193,16 @@ export class SizeLedger {
     if (isOver || this.isReportDue) this.onAttention();
   }
 
-  /** Call when the head of a collection has been evicted. */
+  /** Subtracts the pages of a collection whose head has just been evicted, before the page collector frees them. */
   discountPages(shard: Shard, pageBytes: number): void {
     shard.evictedPageBytes += pageBytes;
     this.add(shard, -pageBytes);
   }
 
-  /** Call while the collector has no work. Pages that are still discounted then belong to a live collection. */
+  /**
+   * Reverts the remaining discounts. Call it while the page collector is idle: the pages of all evicted collections
+   * have then been freed, so any remainder would hide live data.
+   */
   endDiscounts(): void {
     for (const { led } of this.pools) {
       for (const shard of led) {
@@ -217,12 +224,12 @@ export class SizeLedger {
     return sizes;
   }
 
-  /** Takes over a size from a peer, and returns its change. A size for another layout is ignored. */
+  /** Applies a size that a peer has reported, and returns the difference. A size for another layout is ignored. */
   adopt(from: number, { db, bits, index, bytes, isKnown }: ShardSize): number {
     const shard = this.of(db)?.bits === bits ? this.of(db)?.shards[index] : undefined;
     if (shard === undefined || shard.term !== undefined) return 0;
     shard.reporter = from;
-    // A leader that is still counting reports too little.
+    // A leader that is still counting underestimates, so its report must not lower a known size.
     const deltaBytes = isKnown || !shard.isKnown ? bytes - shard.bytes : Math.max(0, bytes - shard.bytes);
     shard.isKnown ||= isKnown;
     shard.bytes += deltaBytes;
@@ -231,8 +238,8 @@ export class SizeLedger {
   }
 
   /**
-   * Returns the peers that lead data on the members whose excess concerns `actor`, or `undefined` if there is no such
-   * excess. The evictions of other peers would not reduce it.
+   * Finds the members in `pool.watchedBy(actor)` that are above their limits, and returns the peers that lead a shard
+   * stored on one of them. Only those peers' evictions reduce the excess. Returns `undefined` if there is no excess.
    */
   leadersOfExcess(actor: number, pool: Pool): ReadonlySet<number | undefined> | undefined {
     const over = new Set(pool.watchedBy(actor).filter(({ bytes, limitBytes }) => bytes > limitBytes));
@@ -252,12 +259,15 @@ export class SizeLedger {
     return Math.max(0, Math.round(held.reduce((sum, { bytes }) => sum + bytes, 0)));
   }
 
-  /** The live bytes on one member that some policy may evict. */
+  /** The live bytes on one member in all pools that have an eviction policy. */
   evictableBytesOn(actor: number): number {
     return this.pools.reduce((sum, pool) => sum + (evicts(pool.budget) ? (pool.usages.get(actor)?.bytes ?? 0) : 0), 0);
   }
 
-  /** Sets the limits. A disk that cannot hold all evictable data is divided in proportion to the pools' sizes. */
+  /**
+   * Sets each limit to the lower of the pool's budget and its part of the member's disk. If the disk cannot hold all
+   * evictable data, it is divided in proportion to the pools' current sizes.
+   */
   setLimits(actor: number, diskLimitOf: (actor: number) => number): void {
     let lowestBytes = Infinity;
     for (const pool of this.pools) {
@@ -289,7 +299,7 @@ function place(shard: Shard, pool: Pool, scope: EvictionScope): void {
   shard.partition = scope.partitionAt(shard.db, shard.from);
   shard.usages = scope.replicasOf(shard.partition).map((actor) => pool.usageOf(actor));
   for (const usage of shard.usages) usage.bytes += shard.bytes;
-  // The policy may be a different one.
+  // The policy may have changed, and with it the set of evictable keys.
   shard.isBarren = false;
   shard.hasCandidate = true;
 }

@@ -1,9 +1,11 @@
 /**
- * Finds the keys that a pool should evict next (`docs/internals/eviction.md#choosing-keys`).
+ * Chooses the *victims*, the keys that a pool should evict next (`docs/internals/eviction.md#choosing-keys`). Keys are
+ * ranked by *coldness*: their idle time, divided by a weight that grows with their read count.
  *
- * Each shard has a hand that moves through its keys, as in CLOCK. Keys are stored in the order of a hash, so a *window*
- * of neighbours is a random sample that costs one seek. A key becomes a victim if it is among the coldest in the recent
- * windows of all the pool's shards, so a window with only hot keys loses none.
+ * Each shard has a scan position that cycles through its keys, like the hand in the CLOCK algorithm. Keys are stored in
+ * hash order, so a *window* of consecutive keys is a random sample that costs one seek. A key becomes a victim if its
+ * coldness reaches a *cutoff*, which is computed from the recent windows of all the pool's shards. A window that has
+ * only hot keys therefore yields no victim.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { wallMsFromStamp } from '@torc/base/record/dot';
@@ -30,19 +32,27 @@ import { type Budget, isVolatile } from './budget.ts';
 import { liveBytesAt } from './size-census.ts';
 import type { Shard } from './size-ledger.ts';
 
-/** A window ends at the first of these limits. `records` includes tombstones. */
+/**
+ * A window ends when it reaches any of these limits. `candidates` are evictable keys; `records` includes tombstones.
+ */
 const WINDOW = { candidates: 256, records: 1024, bytes: 1024 * 1024, shards: 8 };
 
-/** Windows may be this many times larger on a slow disk, where each seek takes several turns of the event loop. */
+/**
+ * While eviction is behind on a slow disk, windows are this many times larger, because each seek takes several
+ * event-loop turns.
+ */
 const SLOW_DISK_SCALE = 4;
 
-/** The cutoff is a quantile of up to `samples` keys: `perWindow` from each recent window. */
+/**
+ * The cutoff is a quantile of the last `samples` keys, of which each window contributes `perWindow`. The first
+ * `warmUpWindows` windows only fill this history, and yield no victims.
+ */
 const HISTORY = { samples: 512, perWindow: 16, warmUpWindows: 8 };
 
-/** Half of the history is dropped after this many windows without a victim, because it may be outdated. */
+/** After this many consecutive windows without a victim, the cutoff may be outdated, so half the history is dropped. */
 const STALE_AFTER_WINDOWS = 4;
 
-/** Under the `lru` policies, this many reads make a key age that many times more slowly. More reads change nothing. */
+/** Under the `lru` policies, a key's idle time is divided by its read count, up to this maximum. */
 const MAX_LRU_WEIGHT = 8;
 
 /** The coldness of a key under `volatile-ttl` is this number divided by its TTL in ms. */
@@ -53,17 +63,22 @@ export interface Victim {
   readonly shard: Shard;
   /** The stamp of the sampled value. */
   readonly stamp: number;
-  /** A hint can add a sibling, possibly without an expiry, and leave the stamp as it is. */
+  /**
+   * The number of siblings when sampled. A hint can add one, possibly without an expiry, and leave `stamp` unchanged.
+   */
   readonly siblings: number;
   readonly sampledMs: number;
   readonly coldness: number;
   /** Set for a collection that has pages. */
   readonly id: CollectionId | undefined;
-  /** The size of those pages, once it has been measured. */
+  /** The size of the collection's pages: 0 for a key without pages, and `undefined` until it has been measured. */
   pageBytes: number | undefined;
 }
 
-/** The inputs of a key's coldness, which grows with time. `atMs` is its last use, or for `volatile-ttl` its expiry. */
+/**
+ * The values from which a key's coldness is computed, since the coldness itself grows with time. `atMs` is the time of
+ * the key's last use, or under `volatile-ttl` its expiry time.
+ */
 interface Usefulness {
   readonly atMs: number;
   readonly weight: number;
@@ -84,15 +99,16 @@ export interface SamplerDeps extends Pick<EvictionParts, 'ports' | 'clock' | 'en
 }
 
 export class VictimSampler {
-  /** The number of consecutive windows without a victim, and without a key that the policy may evict at all. */
+  /** The number of consecutive windows without a victim. */
   fruitlessWindows = 0;
+  /** The number of consecutive windows without any evictable key. */
   emptyWindows = 0;
   readonly #deps: SamplerDeps;
   readonly #policy: Budget['policy'];
   readonly #needsExpiry: boolean;
   readonly #readAhead: ScanBlockSource;
   readonly #hands = new WeakMap<Shard, ScanResumePoint>();
-  /** Oldest first. */
+  /** The keys sampled from recent windows, oldest first. */
   #history: Usefulness[] = [];
   #windows = 0;
 
@@ -107,14 +123,14 @@ export class VictimSampler {
     return this.#windows >= HISTORY.warmUpWindows;
   }
 
-  /** Returns the coldness that this share of the recent samples reaches, or 0 if there are none. */
+  /** Returns the coldness that separates the coldest `share` of the history from the rest, or 0 if it is empty. */
   cutoff(share: number): number {
     const nowMs = this.#deps.clock.wallMs();
     const sorted = new Float64Array(this.#history.map((sample) => this.#coldnessOf(sample, nowMs))).sort();
     return sorted[Math.floor((1 - share) * sorted.length)] ?? 0;
   }
 
-  /** Reads one window from some of `shards`. Returns about the coldest `share` of its keys, coldest first. */
+  /** Reads one window from randomly chosen `shards`. Returns the keys that reach `cutoff(share)`, coldest first. */
   async sample(shards: readonly Shard[], share: number, isUrgent: boolean): Promise<Victim[]> {
     const { clock, engine } = this.#deps;
     const cutoff = this.isWarm ? this.cutoff(share) : Infinity;
@@ -140,7 +156,7 @@ export class VictimSampler {
     return sketch !== undefined && sketch.idleMs < nowMs - sampledMs;
   }
 
-  /** Removes a random shard from the list, with a probability in proportion to its size. */
+  /** Removes and returns a random shard, chosen with a probability proportional to its size. */
   #draw(shards: Shard[]): Shard {
     let left = this.#deps.random.fraction() * shards.reduce((sum, { bytes }) => sum + bytes, 0);
     const at = shards.findIndex(({ bytes }) => (left -= bytes) < 0);
@@ -151,7 +167,7 @@ export class VictimSampler {
     const { engine, random } = this.#deps;
     const range = keyRangeOfRingPositions(shard.db, shard.from, shard.to - 1);
     const { blocks } = engine.parts;
-    // On a slow disk, each block would otherwise cost a turn of the event loop.
+    // On a slow disk, read ahead. Each block would otherwise cost one event-loop turn.
     const walk = new RecordWalk(engine, snapshot, range, blocks.readsInline ? blocks.uncached : this.#readAhead);
     try {
       for (let more = await walk.begin(this.#hands.get(shard)); more; more = walk.nextNow() ?? (await walk.next())) {
@@ -160,7 +176,7 @@ export class VictimSampler {
       }
     } catch (error) {
       if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-      // Jump, so that an unreadable block does not stop the hand for ever.
+      // Continue at a random position, so that the scan does not stay stuck at an unreadable block.
       const position = shard.from + random.below(shard.to - shard.from);
       return void this.#hands.set(shard, { position, key: new Uint8Array(0) });
     }
@@ -175,7 +191,7 @@ export class VictimSampler {
     window.bytes += liveBytesAt(walk);
     if (winningSiblingIsTombstone(recordBytes, recordStart) || (this.#needsExpiry && !this.#hasExpiry(walk))) return;
     shard.hasCandidate = true;
-    // Background expiry is about to delete an expired key.
+    // Leave an expired key to background expiry.
     if (!winningSiblingIsLive(recordBytes, recordStart, window.nowMs)) return;
     const usefulness = this.#usefulnessAt(walk, window.nowMs);
     const coldness = this.#coldnessOf(usefulness, window.nowMs);
@@ -198,7 +214,7 @@ export class VictimSampler {
     });
   }
 
-  /** In a database that keeps siblings, every value must have an expiry. */
+  /** Whether a volatile policy may evict the key. If the database keeps siblings, each value must have an expiry. */
   #hasExpiry(walk: RecordWalk): boolean {
     const { key, recordBytes, recordStart } = walk;
     if (keyExpiryMsOfRecord(recordBytes, recordStart) === 0) return false;

@@ -1,7 +1,7 @@
 /**
- * Extends stall warnings over the storage work that follows a large write. The message that carried it was announced,
- * but its log batch may be written and synced much later, and the end of its flush rereads log segments and frees
- * memory on the event loop. Reading a large table block takes a long turn too.
+ * Extends stall warnings to the storage work for large records. A large peer message causes a warning of its own, but
+ * later steps can block the event loop too: writing and syncing the record's log batch, finishing its flush (which
+ * rereads log segments and frees memory), and reading its table block.
  */
 import type { Engine } from '@torc/storage/engine';
 import type { EventLoopStallWarningExchange } from './event-loop-stall-warning-exchange.ts';

@@ -314,7 +314,7 @@ export class EngineReplicaStore implements ReplicaStore {
     return this.#dropped.has(partition);
   }
 
-  /** Call while waiting for `isDropping` to become false, because deletions may be postponed. */
+  /** Starts any postponed deletions. Call it when waiting for `isDropping` to become false. */
   expediteDrops(): void {
     this.#dropped.expedite();
   }

@@ -150,7 +150,7 @@ export class CommandCoordinator {
     return isFound;
   }
 
-  /** The connection that waits for the request with this sequence number, or 0. */
+  /** Returns the id of the connection that sent the open request with this sequence number, or 0. */
   clientOf(count: number): number {
     return this.#open.get(count)?.client ?? 0;
   }

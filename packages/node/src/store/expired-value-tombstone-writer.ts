@@ -63,9 +63,9 @@ export class ExpiredValueTombstoneWriter {
   }
 
   /**
-   * Deletes all values of a live key, and returns true, unless a long command or a flush has locked it. The tombstone
-   * ranks just above the value, so it wins against a repeated write, and loses against a later one that is still a
-   * hint. Throws like `RecordStore.write`.
+   * Deletes all values of a live key. Returns false, without deleting, if a long command or a flush has locked the key.
+   * The tombstone is ordered just after the value. It therefore wins against a repetition of that write, but loses
+   * against a later write that is still an undelivered hint. Throws like `RecordStore.write`.
    */
   evict(key: EngineKey): boolean {
     const [keyLocks, recordStore] = [this.#keyLocks, this.#recordStore];

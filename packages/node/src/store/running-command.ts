@@ -84,7 +84,7 @@ export class RunningCommand {
     this.isActive = false;
     const range = this.#take();
     const { words, end } = range;
-    // A command's first write may be preceded by a state entry, which must not force a copy of a large record.
+    // Skip leading state entries. They would otherwise force a copy of the whole range, which may hold a large record.
     while (range.start < end && !isOfClient(words, range.start)) range.start = entryEnd(words, range.start);
     const { start } = range;
     let at = start;

@@ -3,8 +3,8 @@
  *
  *     entry  kind | node | count | key length | key
  *
- * `kind` is 0 for a key that a script has read, and otherwise 1 + the database of a changed key. `node` and `count`
- * identify the forwarded request that did it, and are both 0 if there is none.
+ * `kind` is 0 for a key that a script has read, and the database number plus 1 for a changed key. `node` and `count`
+ * identify the forwarded request that read or changed the key, and are both 0 if there is none.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
@@ -12,7 +12,7 @@ import { copyBytes } from '@torc/base/bytes';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { KeyBytes } from './key-changes.ts';
 
-/** Stands in place of the database in an entry for a script's read. */
+/** The database number that marks an entry as a script's read. */
 export const SCRIPT_READ = -1;
 
 export function writeEntry(writer: ByteWriter, db: number, key: KeyBytes, request: RequestId | undefined): void {
@@ -25,7 +25,7 @@ export function writeEntry(writer: ByteWriter, db: number, key: KeyBytes, reques
   copyBytes(bytes, start, end, writer.bytes, at);
 }
 
-/** A cursor over the entries of a body. It is itself the current entry's key. */
+/** A cursor over the entries of a body. Its `bytes`, `start` and `end` locate the current entry's key. */
 export class EntryReader implements KeyBytes {
   readonly bytes: Uint8Array;
   start = 0;

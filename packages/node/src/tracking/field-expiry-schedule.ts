@@ -1,7 +1,8 @@
 /**
- * Reports a hash as changed when a field expires that a read may have returned. Unlike an expired key, an expired field
- * may stay stored indefinitely, so no write would report it. Only the next expiry of each hash is kept: a client that
- * is told of it reads the hash again, which schedules the following one.
+ * Reports a hash as changed when one of its fields expires, if the hash has been read and may thus be cached. Unlike an
+ * expired key, an expired field can stay stored indefinitely, so there may be no write to report. Only the next expiry
+ * of each hash is scheduled: a client must read the hash again after the invalidation, which schedules the following
+ * one.
  */
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -17,7 +18,7 @@ const ENTRY_OVERHEAD_BYTES = 96;
 
 export interface FieldExpiryListener {
   expired(db: number, key: ByteSpan): void;
-  /** A field has expired in a hash for which the schedule had no room. */
+  /** Called when a field expires that could not be scheduled, because the schedule was full. */
   overflowed(): void;
 }
 
@@ -25,11 +26,11 @@ export class FieldExpirySchedule {
   readonly #clock: Clock;
   readonly #expiryClock: ExpiryClock;
   readonly #listener: FieldExpiryListener;
-  /** Expiry times, by the database number as one character followed by the key. */
+  /** The next expiry time of each hash. The map key is the database number as one character, followed by the key. */
   readonly #expiries = new Map<string, number>();
   #bytes = 0;
   #earliestMs = Infinity;
-  /** The earliest expiry for which there was no room. */
+  /** The earliest expiry that could not be scheduled, because the schedule was full. */
   #overflowMs = Infinity;
   #timer: Timer | undefined;
 

@@ -1,10 +1,10 @@
 /**
- * Receives the changed keys of all other members, while this node has tracking clients.
+ * Receives the changed keys from all other members, while this node has tracking clients.
  *
- * Silence does not prove that nothing has changed: a leader may be cut off, or replaced by one that this node cannot
- * reach. So the subscription keeps the time up to which it has *every* change. That is the oldest moment at which the
- * leader of some partition was last confirmed by a majority. If that time falls too far behind, the listener is reset.
- * `docs/internals/tracking.md` has the proof.
+ * Receiving no keys does not prove that none has changed: a leader may be cut off, or may have been replaced by one
+ * that this node cannot reach. Leaders therefore also report when a majority last confirmed each of their leaderships.
+ * Up to the oldest such time over all partitions, this node has received every change. If that time is `MAX_LAG_MS` in
+ * the past, the listener is reset. `docs/internals/tracking.md` has the proof.
  */
 import type { Timer } from '@torc/base/ports/clock';
 import { FEATURE_TRACKING } from '@torc/base/ports/transport';
@@ -18,7 +18,7 @@ import type { KeyChangeListener, ResetReason } from './key-changes.ts';
 
 const RENEW_MS = 250;
 
-/** With one renewal interval, and the time for which a reply may delay an invalidation, this is the promised 2 s. */
+/** The promised bound of 2 s is the sum of this lag, `RENEW_MS`, and the 250 ms that an invalidation may be held. */
 const MAX_LAG_MS = 1500;
 
 /** How long `start` waits for peers that seem to be up. */
@@ -37,17 +37,17 @@ export class KeyChangeSubscription {
   #listener: KeyChangeListener | undefined;
   /** The peers that have answered on their current connection. */
   readonly #streaming = new Set<number>();
-  /** For each partition of the topology `#epoch`, the time up to which its changes have been received. */
+  /** The time up to which each partition's changes have been received. The partition numbers are those of `#epoch`. */
   readonly #confirmedMs = new Map<number, number>();
   #epoch = 0;
-  /** The listener has had every change before this time, or a later reset. */
+  /** Every change before this time has been reported to the listener, or covered by a reset. */
   #completeMs = 0;
   #timer: Timer | undefined;
   #started: Promise<void> = Promise.resolve();
   #onStarted: (() => void) | undefined;
   #startDeadlineMs = 0;
   #isClosed = false;
-  /** Injected bugs. */
+  /** The resets that planted bugs suppress. */
   readonly #ignoredResets: readonly ResetReason[];
 
   constructor(deps: SubscriptionDeps) {
@@ -63,7 +63,10 @@ export class KeyChangeSubscription {
     peers.handlers.on('lost', (peer) => this.#streaming.delete(peer) && this.#reset('link'));
   }
 
-  /** Resolves when the reachable peers have answered, so that the resets of their new streams have passed. */
+  /**
+   * Subscribes to all peers. Each new stream begins with a reset, so the promise resolves only when the reachable peers
+   * have answered. Clients that start caching after that are not affected by those resets.
+   */
   start(listener: KeyChangeListener): Promise<void> {
     if (this.#listener !== undefined || this.#isClosed) return this.#started;
     this.#listener = listener;
@@ -130,13 +133,13 @@ export class KeyChangeSubscription {
   #onLeaderships(from: number, { epoch, sentMs, led }: LeadershipsMessage): void {
     if (this.#listener === undefined) return;
     this.#streaming.add(from);
-    // The peer answered after `sentMs`, so counting the ages from then errs on the safe side.
+    // The peer measured the ages after `sentMs`, so subtracting them from `sentMs` never gives too late a time.
     this.#confirm(epoch, sentMs, led);
     this.#checkStart();
   }
 
   #confirm(epoch: number, atMs: number, led: readonly ConfirmedLeadership[]): void {
-    // In another topology, the same numbers may stand for other keys.
+    // In another topology, the same partition numbers may cover different keys.
     if (epoch !== this.#deps.leaders.partitions.epoch) return;
     if (epoch !== this.#epoch) this.#confirmedMs.clear();
     this.#epoch = epoch;

@@ -3,10 +3,10 @@
  * the local listener and, on a ring, to the members that have subscribed.
  *
  * 1. Every record that a standalone node or a leader writes is reported, because the hook is in the storage engine.
- * 2. A change is reported when it is applied. From then on a read through the leader waits for its commit and returns
- *    it. If it is rolled back instead, the report was merely unnecessary.
+ * 2. A change is reported when it is applied, before it is committed. That is safe, because a later read through the
+ *    leader waits for the commit and returns the new value. After a rollback, the report was merely unnecessary.
  * 3. Changes that cannot be reported key by key are followed by a *reset*, which means that any key may have changed.
- * 4. Without a listener or a subscriber, the engine has no hook.
+ * 4. Without a listener or a subscriber, the hook is not installed.
  */
 import type { RequestId } from '@torc/cluster/replication/messages';
 import { FIRST_COLLECTION_PAGE_BUCKET, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
@@ -17,7 +17,7 @@ import type { RunningCommand } from '../store/running-command.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { FieldExpirySchedule } from './field-expiry-schedule.ts';
 
-/** `timeout`: the leader of some partition has not been heard from. */
+/** `timeout` means that some partition has had no confirmed leader for too long (`key-change-subscription.ts`). */
 export type ResetReason = StreamResetReason | 'timeout';
 
 /** A key's name. It is valid only during the call that receives it. */
@@ -28,14 +28,16 @@ export interface KeyBytes {
 }
 
 /**
- * Learns of the changes in the whole ring. Its methods may be called in the middle of a command, and must not write.
- * `client` is the id of the local connection whose command it was, or 0.
+ * Receives the changes of the whole ring. Its methods may be called in the middle of a command, and must not write.
+ * `client` is the id of the local connection that sent the command, or 0.
  */
 export interface KeyChangeListener {
   changed(db: number, key: KeyBytes, client: number): void;
-  /** Called before the script's reply arrives, and in order with the key's changes. */
+  /** A script has read the key. Called before the script's reply arrives, and in order with the key's changes. */
   readByScript(key: KeyBytes, client: number): void;
-  /** The value may be stale already, so no change may ever be reported for it. */
+  /**
+   * The key was read without its leader. The value may already be stale, and no change may be reported for it later.
+   */
   readWithoutLeader(key: KeyBytes, client: number): void;
   reset(reason: ResetReason): void;
 }
@@ -45,7 +47,7 @@ export interface KeyChangeRelay {
   readonly hasSubscribers: boolean;
   /** The routed request that this node is running as a leader at this moment. */
   readonly runningRequest: RequestId | undefined;
-  /** The local connection that waits for a request, or 0. */
+  /** Returns the id of the local connection that sent the request, or 0. */
   clientOf(request: RequestId): number;
   changed(db: number, key: KeyBytes, request: RequestId | undefined): void;
   readByScript(key: KeyBytes, request: RequestId): void;
@@ -70,7 +72,7 @@ export class KeyChanges {
   listener: KeyChangeListener | undefined = undefined;
   /** Present on a ring member. */
   relay: KeyChangeRelay | undefined = undefined;
-  /** The connection whose command is running without having been routed, if it needs to recognize its own writes. */
+  /** The id of the NOLOOP connection whose command is running directly on this node, without routing. Otherwise 0. */
   localWriter = 0;
   readonly fieldExpiries: FieldExpirySchedule;
   readonly #deps: KeyChangesDeps;
@@ -111,7 +113,9 @@ export class KeyChanges {
     if (!this.isActive) this.fieldExpiries.clear();
   }
 
-  /** Reports a key that a script has read. `reader` is its routed request, or else the id of its connection. */
+  /**
+   * Reports a key that a script has read. `reader` is the script's request if it was routed, or else its connection id.
+   */
   readByScript(key: KeyBytes, reader: RequestId | number): void {
     if (typeof reader === 'number') return this.listener?.readByScript(key, reader);
     this.listener?.readByScript(key, this.relay?.clientOf(reader) ?? 0);
@@ -138,7 +142,7 @@ export class KeyChanges {
     // A follower's writes repeat those of its leader, which has reported them.
     if (this.#isMuted || (relay !== undefined && !this.#deps.running.isActive)) return;
     const db = readBucketFromKeyPrefix(bytes, start);
-    // Every change of a collection also writes its head, which has the client's key.
+    // Pages need no report: every change of a collection also writes its head, which is stored under the user's key.
     if (db >= FIRST_COLLECTION_PAGE_BUCKET) return;
     const key = this.#key;
     key.bytes = bytes;

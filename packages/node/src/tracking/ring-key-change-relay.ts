@@ -1,12 +1,12 @@
 /**
- * Streams the keys that this node changes as a leader to the members that have tracking clients. The other direction
- * is in `key-change-subscription.ts`.
+ * Streams the keys that this node changes as a leader to the members that have tracking clients. The receiving side is
+ * in `key-change-subscription.ts`.
  *
  * 1. A subscription ends with the connection on which it arrived, and that connection neither loses nor reorders
  *    messages. A new subscription begins with a reset.
- * 2. If keys are skipped, a reset precedes anything else that the subscriber is sent.
- * 3. Changes travel ahead of the results of forwarded commands, on the same connection.
- * 4. Each renewal is answered with this node's leaderships, after all changes so far.
+ * 2. If keys had to be dropped, the next message to that subscriber carries a reset.
+ * 3. Changed keys are sent before the results of forwarded commands, on the same connection.
+ * 4. Each renewal of a subscription is answered with this node's leaderships, after all pending keys have been sent.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { Timer } from '@torc/base/ports/clock';
@@ -24,16 +24,17 @@ import { KeyChangeSubscription } from './key-change-subscription.ts';
 import type { KeyBytes, KeyChangeListener, KeyChangeRelay } from './key-changes.ts';
 
 /**
- * The limits on the keys of one event-loop turn, and on those that a subscriber is sent between two renewals. The
- * second keeps a slow subscriber from filling the connection. Published in `docs/reference/limits.md`.
+ * Limits on the size of the changed keys: per event-loop turn, and per subscriber between two renewals. The second
+ * limit keeps a slow subscriber from filling the connection. Beyond either, a reset replaces the keys. Published in
+ * `docs/reference/limits.md`.
  */
 const MAX_TURN_BYTES = 1024 * 1024;
 const MAX_UNRENEWED_BYTES = 8 * 1024 * 1024;
 
-/** A subscription that was not renewed during one such interval ends. */
+/** The interval at which subscriptions are checked. One that was not renewed since the previous check is removed. */
 const LAPSE_MS = 5000;
 
-/** An older confirmation is of no use to a subscriber. */
+/** Leaderships whose last confirmation is older than this are not reported. */
 const MAX_AGE_MS = 60_000;
 
 const NO_KEYS = new Uint8Array(0);
@@ -47,7 +48,7 @@ export interface RingKeyChangeRelayDeps extends PickNodeDependencies<'clock' | '
 interface Subscriber {
   readonly node: number;
   readonly bootId: number;
-  /** Whether it has missed keys, and has not been sent a reset since. */
+  /** Whether the subscriber has missed keys, and has not been sent a reset since. */
   hasGap: boolean;
   unrenewedBytes: number;
   isRenewed: boolean;
@@ -57,7 +58,7 @@ export class RingKeyChangeRelay implements KeyChangeRelay {
   readonly #deps: RingKeyChangeRelayDeps;
   readonly #subscription: KeyChangeSubscription;
   readonly #subscribers = new Map<number, Subscriber>();
-  /** The reports of this turn: possibly a reset, and then entries. */
+  /** The unsent reports of this event-loop turn: an optional reset, and the entries that follow it. */
   #reset: StreamResetReason | undefined = undefined;
   readonly #entries = new ByteWriter();
   #lapseTimer: Timer | undefined;
@@ -97,7 +98,7 @@ export class RingKeyChangeRelay implements KeyChangeRelay {
 
   reset(reason: StreamResetReason): void {
     if (this.#subscribers.size === 0) return;
-    // Unlike the other reasons, a flush is also announced to clients that have cached nothing.
+    // Do not overwrite `flush`: unlike the other reasons, it is also sent to clients that have cached nothing.
     if (this.#reset !== 'flush') this.#reset = reason;
     this.#entries.end = 0;
     this.#deps.leaders.wake();
@@ -129,7 +130,7 @@ export class RingKeyChangeRelay implements KeyChangeRelay {
     for (const peer of this.#subscribers.keys()) this.#remove(peer);
   }
 
-  /** A request from an earlier start of the subscriber could be mistaken for a current one with the same count. */
+  /** Compares the boot id too, because request numbers repeat after the subscriber has restarted. */
   #isFromSubscriber({ node, boot }: RequestId): boolean {
     return this.#subscribers.get(node)?.bootId === boot;
   }
@@ -165,13 +166,13 @@ export class RingKeyChangeRelay implements KeyChangeRelay {
     peers.sendBack(from, { kind: 'leaderships', stamp: node.stamps.last, sentMs, epoch, led: this.#leaderships() });
   }
 
-  /** Also has the followers confirm the leaderships anew, so that the next call finds recent confirmations. */
+  /** Lists this node's leaderships, and renews their leases so that the next call finds recent confirmations. */
   #leaderships(): ConfirmedLeadership[] {
     const { clock, leaders, router } = this.#deps;
     const nowMs = clock.monotonicMs();
     const leadership = leaders.trusted;
     const led: ConfirmedLeadership[] = [];
-    // The router lists a partition only once it has reported the new leadership with a reset.
+    // The router lists a partition only after it has reported the reset for the new leadership.
     for (const partition of router.ledPartitions) {
       const ageMs = Math.max(0, Math.ceil(nowMs - (leadership?.renewLease(partition, nowMs) ?? -Infinity)));
       if (ageMs <= MAX_AGE_MS) led.push({ partition, ageMs });

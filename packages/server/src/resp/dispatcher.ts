@@ -139,7 +139,10 @@ export class Dispatcher {
     return false;
   }
 
-  /** Postpones a large command while too many are in progress. A command that has already waited for its keys runs. */
+  /**
+   * Postpones a large command while too many are in progress, and returns whether it did. A command that is being
+   * retried after it has waited for its keys is not postponed.
+   */
   #waitsForRoom(command: Command): boolean {
     if (this.prepared !== undefined || !mustRunOnPartitionLeaders(this.#call, command)) return false;
     const room = this.#ring.largeCommands.waitForRoom();
@@ -174,7 +177,7 @@ export class Dispatcher {
     return false;
   }
 
-  /** Attributes the command's changes to this connection, which does not want their invalidations. */
+  /** Runs the command of a NOLOOP client, and marks its writes so that this client gets no invalidations for them. */
   #executeAsWriter(command: Command, prepared: CommandPreparationResult | undefined): ReturnType<typeof execute> {
     const { keyChanges } = this.#call.node;
     keyChanges.localWriter = this.#call.session.id;

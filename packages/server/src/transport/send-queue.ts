@@ -100,7 +100,7 @@ export class SendQueue {
     else largeBuffers.give(chunk.bytes);
   }
 
-  /** Discards all frames. Their chunks are not reused, because the socket may still be reading them. */
+  /** Discards all frames. Their chunks are not reused, because a socket write may still be using them. */
   clear(): void {
     this.#waiting = [];
     this.#inFlight = [];

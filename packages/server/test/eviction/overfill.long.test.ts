@@ -5,7 +5,7 @@ import { overfillRing } from './overfill.ts';
 
 const MIB = 1024 * 1024;
 
-test('a ring takes ten times its budget through a leader kill', { skip: whyTmpfsIsUnavailable() ?? false }, (t) =>
+test('a ring accepts ten times its budget despite a leader kill', { skip: whyTmpfsIsUnavailable() ?? false }, (t) =>
   overfillRing(t, {
     budgetBytes: 20 * MIB,
     // Eviction lags further when other tests take the cores. The deep tier runs alone, and allows 10 %.

@@ -113,7 +113,7 @@ test('noeviction rejects the commands that add data, as Redis does', async () =>
 });
 
 for (const policy of ['allkeys-lru', 'allkeys-lfu']) {
-  test(`${policy} keeps the keys that were read, and EXISTS is no read`, async () => {
+  test(`${policy} keeps the keys that were read, and EXISTS does not count as a read`, async () => {
     const cache = await Cache.open(`maxmemory ${1000 * KEY_BYTES} maxmemory-policy ${policy}`);
     await cache.each(`SET # ${VALUE}`, 'read', 300);
     await cache.each(`SET # ${VALUE}`, 'idle', 700);

@@ -260,7 +260,7 @@ test('a client that does not read its invalidations is disconnected', async () =
   assert.equal(world.server.inboxes.bytes, 0);
 });
 
-test('when too many hashes wait for a field to expire, the first expiry without room causes a reset', async () => {
+test('when the schedule of field expiries is full, an expiry that did not fit causes a reset', async () => {
   const { world } = await setUp();
   const client = await track(world);
   await client.send('GET a');

@@ -11,7 +11,7 @@ export const SIBLING_VALUES_DB = 1;
 /** The database number of an optional third database, which uses last-write-wins and has its own replica count. */
 export const CUSTOM_REPLICA_COUNT_DB = 2;
 
-/** The database of the workload on a cache. It follows the others, and the one after it has no policy. */
+/** Returns the number of the eviction workload's cache database. The next number is its database without a policy. */
 export function cacheDatabaseOf({ otherCopies }: { readonly otherCopies?: number }): number {
   return otherCopies === undefined ? CUSTOM_REPLICA_COUNT_DB : CUSTOM_REPLICA_COUNT_DB + 1;
 }

@@ -68,7 +68,7 @@ const MINUTE_MS = 60_000;
 /** Operations per client in each round of the `trickle` pace. */
 const TRICKLE = 4;
 
-/** Whether a run of this seed by the tools has a cache even if that was not requested. */
+/** Whether the simulator's tools add the eviction workload to this seed even without `--eviction`. */
 export function shouldSeedEvict(seed: number): boolean {
   return seed % 3 === 2;
 }
@@ -78,7 +78,7 @@ export function shouldSeedChangeShardingLayout(seed: number): boolean {
   return seed % 4 === 3;
 }
 
-/** Whether a run of this seed by the tools has tracking clients even if that was not requested. */
+/** Whether the simulator's tools add tracking clients to this seed even without `--tracking`. */
 export function shouldSeedTrack(seed: number): boolean {
   return seed % 3 === 1;
 }

@@ -33,8 +33,8 @@ export async function runCacheWorkload(
 }
 
 /**
- * A member that is cut off accepts a write as a hint. The others overwrite the key and evict it, and must purge its
- * tombstone although that member is away. When the hint arrives at last, the key must stay absent.
+ * An isolated member accepts a write as a hint. The others overwrite the key and evict it, and must purge its tombstone
+ * although that member is unreachable. When the hint finally arrives, the key must stay absent.
  */
 export async function runLateHintEviction(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
   const { violations, world } = createSmallRingFixture(seed, 'late hint', {

@@ -150,7 +150,7 @@ test('a client of a leader that was deposed without noticing is reset within two
   assert.deepEqual(await client.send([], 2000), [RESET]);
 });
 
-test('beside a member of an earlier release, tracking is refused, and running clients are reset', async () => {
+test('while a member runs an older release, tracking is refused, and existing clients are reset', async () => {
   const { ring, leader, follower, client } = await setUp('BCAST');
   leader.lacks = [FEATURE_TRACKING];
   await ring.world.settle(leader.stop().then(() => leader.start()));

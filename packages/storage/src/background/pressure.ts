@@ -20,8 +20,8 @@ export interface FlushAndCompactionBacklog {
 }
 
 /**
- * The unit in which the limits on unflushed data are counted. A memtable holds at least one entry, so one value that
- * exceeds a small memtable is not a backlog.
+ * Returns the memtable size on which the limits for unflushed data are based: the configured size, or that of the
+ * largest unflushed entry if it is larger. A single large value then does not throttle writes.
  */
 export function effectiveMemtableBytes(
   { largestBytes }: EngineParts['memtables'],

@@ -22,7 +22,7 @@ import { TableCursor } from '../sstable/table-cursor.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import type { Table } from '../sstable/table.ts';
 
-/** A table cursor copies the blocks of its source, but not those that it is given through `provide`. */
+/** An empty source, so that every block is passed in through `provide`. Blocks from a source would be copied. */
 const NO_BLOCKS: BlockSource = { peek: () => undefined };
 
 /** Whether the table's average block is larger than `LARGE_BUFFER_BYTES`. */
@@ -39,7 +39,7 @@ export class LargeBlockCursor implements Cursor {
   readonly #holes: readonly KeyRange[];
   /** The pooled buffers that `#inner` may refer to. */
   readonly #buffers: Uint8Array[] = [];
-  /** Undefined while only the key is kept. */
+  /** The underlying cursor. Undefined after `release`, until `#atKey` seeks to the current key again. */
   #inner: TableCursor | undefined;
   /** Whether the last move has read a large block. */
   #hasReadLarge = false;
@@ -124,7 +124,7 @@ export class LargeBlockCursor implements Cursor {
     }
     const { keyBytes, keyEnd } = this.#inner as TableCursor;
     this.keyBytes = keyBytes.slice(0, keyEnd);
-    // The cursor may also have just left a large block for a small one.
+    // Also release the previous block's buffer if the cursor has moved from a large block to a small one.
     if (this.#hasReadLarge || this.#buffers.length > 0) this.release();
     return code;
   }

@@ -102,7 +102,7 @@ class LastBlocks implements BlockSource {
     if (last?.offset === offset) return last.block;
     this.#table.requireInside(handle);
     const block = readBlockSync(this.#table.file, owner, handle, this.#compressor);
-    // A large data block has only one key, and keeping one for each run would take much memory.
+    // Do not cache a large data block. It has only one key, and one such block per run would take too much memory.
     if (type !== BLOCK_TYPE_DATA || block.length <= LARGE_BUFFER_BYTES) this.#last.set(type, { offset, block });
     return block;
   }

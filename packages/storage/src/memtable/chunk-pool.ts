@@ -9,7 +9,7 @@ import { largeBufferCapacity, largeBuffers, SpareBuffers } from '@torc/base/larg
 
 export const CHUNK_BYTES: number = 1024 * 1024;
 
-/** Each of three memtables may exceed its size by one entry of 16 MiB, whose chunk has 18 MiB. */
+/** Added to the pool's limit, because each of three memtables may overshoot by one 16 MiB entry, in an 18 MiB chunk. */
 const OVERSHOOT_BYTES = 3 * 18 * CHUNK_BYTES;
 
 export class ChunkPool {
@@ -52,7 +52,7 @@ export class ChunkPool {
     const capacity = largeBufferCapacity(length);
     while (this.#totalBytes + capacity > this.#limitBytes && this.#spare.pop() !== undefined)
       this.#discard(CHUNK_BYTES);
-    // The size of its buffer tells a large chunk from a regular one.
+    // `isLargeChunk` distinguishes chunks by their size, so a large chunk must not have exactly the regular size.
     return this.#allocate(capacity === CHUNK_BYTES ? largeBufferCapacity(CHUNK_BYTES + 1) : capacity);
   }
 

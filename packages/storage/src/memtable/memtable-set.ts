@@ -80,7 +80,7 @@ export class MemtableSet {
   #frozen: readonly RefCountedMemtable[] = [];
   /** Total size of the frozen memtables' entries. It is cached because every write checks it. */
   #frozenBytes = 0;
-  /** The largest entry of the frozen memtables, cached likewise. */
+  /** The size of the largest entry in the frozen memtables. It is cached for the same reason. */
   #frozenLargestBytes = 0;
   #lastFlushed: RefCountedMemtable | undefined;
 

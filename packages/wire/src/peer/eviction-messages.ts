@@ -20,7 +20,7 @@ export interface ShardSize {
   readonly bits: number;
   readonly index: number;
   readonly bytes: number;
-  /** False while the size is a low estimate. */
+  /** False while the leader is still counting, so that `bytes` is an underestimate. */
   readonly isKnown: boolean;
 }
 
@@ -30,9 +30,9 @@ export const SHARED_POOL = 0xffff;
 /** Reports the sizes in the partitions that the sender leads: all of them, or those that have changed. */
 export interface SizesMessage extends MessageHeader {
   readonly kind: 'sizes';
-  /** The evictable live bytes for which the sender's disk has room: u53. */
+  /** The maximum evictable live bytes that fit on the sender's disk: u53. */
   readonly diskLimitBytes: number;
-  /** For each budget that evicts, how cold the sender's next victims are, or 0 if it has none: u53. */
+  /** For each budget with an eviction policy, the coldness of the sender's next victims, or 0 if it has none: u53. */
   readonly pools: readonly { readonly db: number; readonly coldness: number }[];
   readonly shards: readonly ShardSize[];
 }

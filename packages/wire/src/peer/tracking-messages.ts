@@ -7,7 +7,7 @@ import type { MessageHeader } from './envelope.ts';
 /** Starts or renews the sender's subscription to the keys that the receiver changes as a leader. */
 export interface SubscribeToKeyChangesMessage extends MessageHeader {
   readonly kind: 'subscribe-keys';
-  /** The random id of the sender's start, as in its forwarded commands: u32. */
+  /** The sender's random boot id, as in its forwarded commands: u32. */
   readonly bootId: number;
   /** The sender's monotonic clock: u53. */
   readonly sentMs: number;
@@ -25,7 +25,7 @@ export type StreamResetReason = (typeof STREAM_RESET_REASONS)[number];
 
 export interface KeyChangesMessage extends MessageHeader {
   readonly kind: 'changed-keys';
-  /** Precedes the entries of `body`. */
+  /** If present, the receiver applies this reset before the entries of `body`. */
   readonly reset?: StreamResetReason;
   readonly body: Uint8Array;
 }

@@ -22,7 +22,7 @@ export function estimateMessageItemBytes({ changes, requests, inventory, reply }
   return bytes + (inventory?.tail.length ?? 0);
 }
 
-/** The size of the records in a message, which is nearly the whole size of a large one. */
+/** Returns the size of the records in a message. In a large message, they make up nearly all of its size. */
 export function recordBytesOfMessage(message: Message): number {
   switch (message.type) {
     case 'append':

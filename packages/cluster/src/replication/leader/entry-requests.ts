@@ -21,8 +21,8 @@ export function requestsToReplicateWithEntry(
 }
 
 /**
- * Returns how many bytes an append may already have if an entry and its requests are to join it. A large entry starts a
- * new append, because joining it with earlier entries would copy it for each follower.
+ * Returns the maximum size of an open append to which this entry and its requests can still be added. For a large entry
+ * that is 0: it starts a new append, because concatenating it with earlier entries would copy it for each follower.
  */
 export function roomBeforeEntry(
   entryBytes: number,

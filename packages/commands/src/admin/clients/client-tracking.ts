@@ -48,7 +48,8 @@ function enable({ result, server, session }: AdminCall, { prefixes, redirect, sw
   const mode = (['bcast', 'optin', 'optout'] as const).find((one) => switches.has(one)) ?? 'default';
   const options: TrackingOptions = { mode, noLoop: switches.has('noloop'), redirect };
   server.tracker.enable(session, options, mode === 'bcast' && prefixes.length === 0 ? [''] : prefixes);
-  // `begin` is skipped in a transaction, whose reads have not been remembered.
+  // No result means that the command runs inside a transaction. That transaction's reads are not tracked, so the client
+  // must not keep them.
   if (result === undefined) session.tracking?.reset('connection');
 }
 
@@ -73,7 +74,10 @@ function parseTrackingArgs(call: AdminCall): TrackingArgs | string {
   return asked;
 }
 
-/** Messages can fill a connection's output until it is closed, so another user's connection needs CLIENT KILL. */
+/**
+ * Returns an error if the client may not redirect to this connection. Unread invalidations can get their receiver
+ * disconnected, so redirecting to another user's connection requires the permission for CLIENT KILL.
+ */
 function redirectProblem({ server, session: { account } }: AdminCall, id: number): string | undefined {
   const target = server.client(id)?.session;
   if (target === undefined || target.isHttp) return 'ERR The client ID you want redirect to does not exist';

@@ -115,7 +115,10 @@ function memoryFields(info: AdminCommandServices, figures: NodeStats): InfoSecti
   };
 }
 
-/** `maxmemory_policy` ignores the databases with their own budgets, because job queues warn unless it is noeviction. */
+/**
+ * Returns the INFO fields of one budget. A database's own policy does not appear in `maxmemory_policy`, because job
+ * queue libraries print a warning unless that field is `noeviction`.
+ */
 function budgetFields({ db, maxBytes, policy, liveBytes }: BudgetStatus): [string, string | number][] {
   if (db !== null) return [[`torc_cache_db${db}`, `maxmemory=${maxBytes},policy=${policy},used=${liveBytes ?? 0}`]];
   const fields = { maxmemory: maxBytes, maxmemory_human: humanSize(maxBytes), maxmemory_policy: policy };

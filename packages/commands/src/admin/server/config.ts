@@ -144,7 +144,10 @@ function planAll(call: AdminCall): Planned | string {
   return planned;
 }
 
-/** A transaction cannot wait for a password to be stored, or for a ring's members, which may refuse a new budget. */
+/**
+ * Whether this CONFIG SET is allowed inside MULTI. A transaction cannot wait for a password to be stored, nor for a
+ * ring's members to accept a new budget.
+ */
 function mayQueue(call: AdminCall): boolean {
   const planned = planAll(call);
   if (typeof planned === 'string') return true;

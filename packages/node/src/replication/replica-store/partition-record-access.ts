@@ -232,7 +232,8 @@ export class PartitionRecordAccess {
       const isLate = lastWriteWinsStamp(winner) <= evictor.horizons.hintHorizonOf(key.bucket);
       const local = hint.siblings.length > 1 || isLate ? recordStore.record(key) : undefined;
       const merged = withoutDeadSiblings(hint, local, horizon);
-      // The leader may have had this write, evicted it, and purged the tombstone (`eviction/eviction-horizons.ts`).
+      // A hint below the eviction horizon becomes a tombstone, unless the record already includes it. The key may have
+      // been evicted and its tombstone purged, so the value would resurrect it (`eviction/eviction-horizons.ts`).
       const isEvicted = isLate && !vectorCoversDot(local?.vector ?? [], winner.dot);
       if (isEvicted) ports.probe.reached('eviction: late hint evicted');
       this.mergeRecord(

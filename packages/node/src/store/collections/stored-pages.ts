@@ -118,15 +118,18 @@ export class StoredPages {
     return key;
   }
 
-  /** Frees a stored page that no head can reach. `storedBytes` is the size of its record, or of the owner page. */
+  /**
+   * Frees a stored page that no head can reach. `storedBytes` is the size of its record, except for the owner page, for
+   * which it excludes the record's metadata.
+   */
   free(db: number, id: CollectionId, number: number, storedBytes: number): void {
     const recordBytes = number === COLLECTION_OWNER_KEY_PAGE_NUMBER ? storedBytes + METADATA_BYTES : storedBytes;
     this.write({ db, id, number, draft: undefined, storedBytes }, 0, recordBytes);
   }
 
   /**
-   * Returns the size of a page that is about to be freed. It is read only while live bytes are counted, and otherwise
-   * the estimate is enough. Throws `NEEDS_DISK_ERROR` if a disk read is needed.
+   * Returns the size of a page that is about to be freed. Eviction needs the exact size, so while live bytes are
+   * counted, the page is read. Otherwise this returns the estimate. Throws `NEEDS_DISK_ERROR` if a disk read is needed.
    */
   sizeOf(db: number, id: CollectionId, number: number, estimateBytes: number): number {
     if (this.#engine.onResize === undefined) return estimateBytes;

@@ -180,9 +180,9 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   }
 
   /**
-   * Call between two commands of a tracking client, after replies have been written. The invalidations that were
-   * waiting for them then share their write to the socket, so the client cannot see the reply to its own write first,
-   * and then find the old value in its cache.
+   * Appends the invalidations that were waiting for the replies just written. Call it between two commands of a
+   * tracking client. Replies and invalidations then go out in the same socket write. Otherwise the client could see the
+   * reply to its own write, and still find the old value in its cache.
    */
   addInvalidations({ options, pending }: SessionTracking): void {
     pending.repliesWritten();

@@ -1,10 +1,10 @@
 /**
- * Limits the large commands that the clients of a ring member have in progress. Each one is copied to a leader and its
- * followers. Without a limit, one pipeline of large values would overflow the queues to those peers, which would delay
- * all other messages and end the replication streams.
+ * Limits the total size of the large commands that a ring member's clients have in progress. Each one is copied to a
+ * leader and its followers. Without a limit, one pipeline of large values would overflow the send queues to those
+ * peers, which would delay all other messages and end the replication streams.
  *
- * 1. A command counts from its start until its leader has replied or, if it ran here, until its changes are committed.
- * 2. A command may start while less than `MAX_BYTES` are in progress, so one of any size starts eventually.
+ * 1. A forwarded command counts until its leader has replied, and a local one until its changes are committed.
+ * 2. A command may start while less than `MAX_BYTES` are in progress, so even one above that size can start.
  * 3. A waiting command has not started, so its deadline does not run. Small commands of other connections never wait.
  */
 

@@ -84,7 +84,7 @@ export class ReplyQueue {
     return this.#slots.length > 0;
   }
 
-  /** The number of slots so far, including those that have been written. */
+  /** The total number of slots that have been added, including those that `drain` has written. */
   get queuedCount(): number {
     return this.dequeuedCount + this.#slots.length;
   }

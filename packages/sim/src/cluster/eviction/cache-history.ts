@@ -1,12 +1,12 @@
 /**
- * Checks what clients have seen of keys that may be evicted. Every value is written once, so:
+ * Checks the values that clients have observed for keys that may be evicted. Every written value is unique.
  *
- * 1. A value that was there, and later was not, never returns.
+ * 1. Once a value has been observed to be replaced or absent, it never reappears.
  * 2. A key that no policy may evict never becomes absent.
- * 3. A read returns a whole value that a client has written, or nothing.
+ * 3. A read returns a complete value that a client has written, or nothing.
  */
 
-/** A moment at which a key's committed state is known: a strict read, or an acknowledged strict write. */
+/** An observation of a key's committed state: a strict read, or an acknowledged strict write. */
 interface Sighting {
   readonly value: string | undefined;
   readonly beganMs: number;

@@ -1,6 +1,6 @@
 /**
- * The workload on a cache in a cluster run. Its clients write several times the budget into a database of their own,
- * while an operator changes that budget. `cache-history.ts` checks the replies, and `stored-sizes.ts` the sizes.
+ * The eviction workload of a cluster run. Its clients write several times the budget into a separate database, and
+ * occasionally change that budget. `cache-history.ts` checks the replies, and `stored-sizes.ts` checks the sizes.
  */
 import type { Level } from '@torc/base/consistency-level';
 import { ErrorReply } from '@torc/wire/resp/reply';
@@ -18,7 +18,9 @@ import { checkStoredSizes } from './stored-sizes.ts';
 
 const CLIENTS = 3;
 const CACHED_KEYS = 80;
-/** Keys that must stay: in a database without a policy, and under a volatile policy also in the cache. */
+/**
+ * The number of keys that must not be evicted: in the database without a policy, and in the cache if it is volatile.
+ */
 const KEPT_KEYS = 6;
 const TTL_SECONDS = '1000000';
 
@@ -81,7 +83,7 @@ export class EvictionWorkload {
     return this.#history.check();
   }
 
-  /** Keeps to the bursts of the other clients, so that the ring is idle for as long as without this one. */
+  /** Sends operations only during the other clients' bursts, so that the ring's idle periods are preserved. */
   async #runClient(random: SimRandom): Promise<void> {
     const [world, { operations }] = [this.#world, this.#plan];
     const { pace, clients } = this.#cluster.workload;
@@ -138,7 +140,7 @@ export class EvictionWorkload {
     return this.#write(written, [['RPUSH', key, ...elements], ...this.#expiryOf(key)], random);
   }
 
-  /** Edits pages in many ways, which the sizes must follow. The replies are not checked. */
+  /** Edits the pages of a list in various ways, to test the size accounting. The replies are not checked. */
   #useQueue(random: SimRandom): Promise<unknown> {
     const key = `queue${random.below(2)}`;
     const push = ['RPUSH', key, ...Array.from({ length: 3 }, () => this.#newValue(random.pick([10, 60, 600])))];

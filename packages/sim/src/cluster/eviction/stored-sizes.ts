@@ -10,7 +10,7 @@ import type { ClusterWorld } from '../cluster-world.ts';
 const SETTLED_WITHIN_MS = 60_000;
 const LOOK_EVERY_MS = 3000;
 
-/** The leaders with warmer keys tolerate 3 % more. */
+/** Allows for `WARM_MARGIN`: a leader with comparatively warm keys evicts only at 3 % above the budget. */
 const MAX_BUDGET_SHARE = 1.04;
 
 export async function checkStoredSizes(world: ClusterWorld, db: number): Promise<string[]> {
@@ -38,7 +38,9 @@ function problemAt(member: RingMember, first: RingMember, db: number): string | 
   return storedBytes > MAX_BUDGET_SHARE * maxBytes ? `stores ${storedBytes} bytes, above ${maxBytes}` : undefined;
 }
 
-/** Returns `undefined` if an injected bit flip lies in a block that the member has not read yet. */
+/**
+ * Adds up the database's live records on a member. Returns `undefined` if it finds a block with an injected bit flip.
+ */
 function liveBytesOf({ leaders: { partitions }, node }: RingMember, db: number): number | undefined {
   const ranges = [...partitions.all()]
     .filter(({ partition }) => partitions.replicasOf(partition).includes(node.identity.actor))

@@ -5,7 +5,7 @@ export const CACHED_KEY_PREFIX = 'cached:';
 
 const FIELD = 'f';
 
-/** The `n`-th key. The number is its hash tag, so a script can read it without declaring it. */
+/** The `n`-th key. It has a hash tag, so a script can read it while declaring another key of the same slot. */
 export function cachedKey(n: number): string {
   return `${CACHED_KEY_PREFIX}{${n}}${n % 4 === 0 ? 'hash' : 'string'}`;
 }

@@ -1,6 +1,6 @@
 /**
- * A model of a client library with a cache: it keeps every value that it reads until it is invalidated, and never reads
- * a key that it has. The cache ends with the connection.
+ * A model of a client library with a cache. It keeps every value that it reads until that is invalidated, and never
+ * reads a cached key from the server. The cache is discarded when the connection closes.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -141,7 +141,7 @@ export function valueOf(reply: Reply): string | null | undefined {
   return reply instanceof Uint8Array ? bytesToText(reply) : undefined;
 }
 
-/** An item of an array. An error stands for all items. */
+/** Returns an item of an array reply. If the whole reply is an error, returns that error. */
 function itemOf(reply: Reply, at: number): Reply {
   return reply instanceof ErrorReply ? reply : ((reply as readonly Reply[])[at] as Reply);
 }

@@ -1,11 +1,11 @@
 /**
- * The workload on client-side caching, and its check: no client keeps a stale value for more than two seconds.
+ * The workload for client-side caching, and its checker: no client keeps a stale value for more than two seconds.
  *
- * The checker needs no history of writes. It *audits* keys with reads at `strict`. If an audit that began after a value
- * was cached returns another value, the cached one is stale, and its time starts. A lost invalidation shows in this
- * way, and so does one that has overtaken its reply.
+ * The checker needs no history of writes. It *audits* keys by reading them at level `strict`. If an audit that began
+ * after a value was cached returns a different value, the cached one is stale, and must be dropped in time. This
+ * detects both a lost invalidation and one that has overtaken its reply.
  *
- * Clients move on from key to key, because a later write of the same key could hide a lost invalidation.
+ * Clients keep moving on to new keys, because a later write of the same key could hide a lost invalidation.
  */
 import type { SimRandom } from '../../random.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
@@ -16,9 +16,9 @@ import { type CachedValue, type CacheObserver, CachingConnection, valueOf } from
 import { CallbackConnection } from './callback-connection.ts';
 
 /**
- * The time of a stale value is counted in timers of its client's node, so it stands still while that node is paused.
- * The limit is the promised two seconds and one step. An invalidation may also be behind a reply that waits for a
- * commit, so the limit is longer while the connection has an unanswered command.
+ * The age of a stale value is counted in steps of a timer on its client's node, so it does not grow while that node is
+ * paused. The limit is the promised two seconds plus one step. It is higher while the connection has an unanswered
+ * command, because an invalidation may be queued behind a reply that waits for a commit.
  */
 const STEP_MS = 100;
 const MAX_STALE_STEPS = 21;
