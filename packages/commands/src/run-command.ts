@@ -1,4 +1,5 @@
 /** Runs the code of one command synchronously, in a write set if it needs one. `execute.ts` states the guarantees. */
+import { admitWithinBudget } from './budget-admission.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { errorReplyOfException } from './errors.ts';
@@ -37,7 +38,7 @@ export function runQueuedCommand(call: Call, command: Command): void {
 
 /** Like `runCommand`, but it throws if the command fails. */
 export function runCommandOrThrow(call: Call, command: Command): void {
-  if (command.needsRoom && call.node.evictor.isActive) requireBudget(call);
+  if ((command.writes || command.needsRoom) && call.node.evictor.isActive) admitWithinBudget(call, command);
   if (command.writes) call.keyspace.prepare();
   if (!command.isSimple) recordIfKeysSpanSlots(call, command);
   if (command.opensCollections === true) runOnCollections(call, command);
@@ -53,16 +54,6 @@ export function replyWithFailure(call: Call, command: Command, error: unknown): 
   call.reply.error(text);
   call.failure = error;
   command.failed?.(call);
-}
-
-/**
- * Throws Redis's OOM error if the database is above its budget, and nothing can be evicted. As in Redis, a script that
- * has already written may continue. A write without the leader (a hint) is not checked, because only leaders know the
- * exact sizes.
- */
-function requireBudget({ db, keyspace, node, session }: Call): void {
-  const isExempt = session.isScript && (session.allowsOom || keyspace.pendingBytes > 0);
-  if (!isExempt && !keyspace.mayBeStale) node.evictor.requireRoom(db);
 }
 
 /** A command that only removes elements is admitted on a full disk, like DEL. */

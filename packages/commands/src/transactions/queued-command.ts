@@ -1,4 +1,5 @@
 /** Prepares the commands of a transaction, one after the other. */
+import { requireBudget } from '../budget-admission.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
@@ -18,13 +19,12 @@ export function markCallAsInTransaction(call: Call, { queue }: Transaction<Comma
 /** Throws a `Refusal` if the transaction would add data to a full disk, or to a database that is above its budget. */
 export function admitTransaction(call: Call, queue: readonly QueuedCommand<Command>[]): void {
   const { engine, evictor } = call.node;
-  if (!queue.some(({ command }) => command.needsRoom)) return;
-  engine.admit(false);
+  if (queue.some(({ command }) => command.needsRoom)) engine.admit(false);
   if (!evictor.isActive) return;
-  for (const { command, db = call.db } of queue) {
-    // The commands after a SELECT are checked when they run.
-    if (command.selects !== undefined) return;
-    if (command.needsRoom) evictor.requireRoom(db);
+  let selected = call.db;
+  for (const { args, command, db = selected } of queue) {
+    requireBudget(evictor, command, args, db);
+    selected = command.selects?.(call.nested(args, db)) ?? selected;
   }
 }
 

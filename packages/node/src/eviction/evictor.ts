@@ -162,6 +162,11 @@ export class Evictor {
     throw new Refusal('memory-full', "command not allowed when used memory > 'maxmemory'.");
   }
 
+  /** Whether two databases count against the same budget, or both against none. */
+  shareBudget(db: number, other: number): boolean {
+    return this.#ledger.of(db)?.pool === this.#ledger.of(other)?.pool;
+  }
+
   /** Records a client's read of a key, whether or not the key exists. */
   noteRead(db: number, bytes: Uint8Array, start: number, end: number): void {
     const halfLifeMs = this.#halfLivesMs[db];

@@ -1,7 +1,7 @@
 /** Budgets and eviction policies on a standalone node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DamageError } from '@torc/base/errors';
+import { DamageError, Refusal } from '@torc/base/errors';
 import { DiskGuard } from '@torc/node/eviction/disk-guard';
 import { standaloneEvictionScope } from '@torc/node/eviction/eviction-scope';
 import { EVICTION_FILE } from '@torc/node/eviction/eviction-settings';
@@ -110,6 +110,36 @@ test('noeviction rejects the commands that add data, as Redis does', async () =>
   const allowed = "EVAL #!lua\tflags=allow-oom\nreturn(redis.call('SET','a',2)) 0";
   const replies = await cache.run(popThenSet, allowed, 'LPOP list', 'DEL list a', 'SET a 1');
   assert.deepEqual(replies, ['OK', 'OK', 'b', '2', 'OK']);
+});
+
+test('a transaction that selects a full database is rejected as a whole', async () => {
+  const cache = await Cache.open('');
+  await cache.run('SELECT 1', 'SET a old', 'SELECT 0', 'TORC.DB CACHE 1 1 noeviction');
+  const replies = await cache.run('MULTI', 'SELECT 1', 'DEL a', 'SET a new', 'EXEC', 'SELECT 1', 'GET a');
+  assert.match(replies[4] ?? '', /^EXECABORT.* OOM/);
+  assert.equal(replies[6], 'old');
+  assert.equal((await cache.run('MULTI', 'SELECT 0', 'SET a new', 'EXEC', 'GET a'))[4], 'new');
+});
+
+test('an admitted transaction runs to its end, even if its database becomes full', async (context) => {
+  const cache = await Cache.open('maxmemory 100kb');
+  await cache.run('SET a old');
+  // Other clients can fill the database between the slices of a long transaction.
+  const requireRoom = context.mock.method(cache.world.node.evictor, 'requireRoom', (): void => {
+    throw new Refusal('memory-full', 'full');
+  });
+  requireRoom.mock.mockImplementationOnce(() => {});
+  const replies = await cache.run('MULTI', 'DEL a', 'SET a new', 'EXEC', 'GET a', 'SET b 1');
+  assert.deepEqual(replies.slice(4), ['new', 'OOM full']);
+});
+
+test('COPY and MOVE are rejected if they would add data to another budget that is full', async () => {
+  const cache = await Cache.open('');
+  await cache.run('SELECT 1', 'SET full 1', 'SELECT 0', 'SET a 1', 'TORC.DB CACHE 1 1 noeviction');
+  for (const reply of await cache.run('COPY a b DB 1', 'MOVE a 1')) assert.match(reply, OOM);
+  assert.match((await cache.run('MULTI', 'MOVE a 1', 'EXEC'))[2] ?? '', /^EXECABORT.* OOM/);
+  await cache.run('CONFIG SET maxmemory 1');
+  assert.deepEqual(await cache.run('MOVE a 2'), ['1']);
 });
 
 for (const policy of ['allkeys-lru', 'allkeys-lfu']) {

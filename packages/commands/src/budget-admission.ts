@@ -1,0 +1,27 @@
+/**
+ * Decides whether a write is rejected with Redis's OOM error, because it would add data to a database that is above its
+ * budget and has nothing to evict.
+ */
+import type { Evictor } from '@torc/node/eviction/evictor';
+import type { CommandArgs } from './args.ts';
+import type { Call } from './call.ts';
+import type { Command } from './command.ts';
+
+/**
+ * Throws a `Refusal` if the command that is about to run must be rejected. It is not checked in these cases:
+ * - It is queued in a transaction. EXEC has checked all commands, and a later rejection would apply only some of them.
+ * - Its script has already written. As in Redis, such a script may continue.
+ * - It is a write without the leader (a hint), because only leaders know the exact sizes.
+ */
+export function admitWithinBudget({ args, db, keyspace, node, session, transaction }: Call, command: Command): void {
+  const isAdmitted = session.isScript ? session.allowsOom || keyspace.pendingBytes > 0 : transaction !== undefined;
+  if (!isAdmitted && !keyspace.mayBeStale) requireBudget(node.evictor, command, args, db);
+}
+
+/** Throws a `Refusal` if the command would add data to a full database: its own, or the destination of COPY or MOVE. */
+export function requireBudget(evictor: Evictor, command: Command, args: CommandArgs, db: number): void {
+  if (command.needsRoom) evictor.requireRoom(db);
+  const databases = command.keySpecs.length > 0 ? command.databases?.(args, db) : undefined;
+  if (databases === undefined || databases === 'all') return;
+  for (const other of databases) if (!evictor.shareBudget(db, other)) evictor.requireRoom(other);
+}
