@@ -16,11 +16,16 @@ const EXPIRED_PER_WRITE = 16;
 
 /** Opens the hash in argument 1 for a command that only reads. */
 export function lookUpHash(call: Call): Hash | undefined {
-  const { keyChanges } = call.node;
   const hash = open(call, lookUpCollection, call.node);
-  const expiresAtMs = keyChanges.isActive ? (hash?.nextExpiryMs() ?? 0) : 0;
-  if (expiresAtMs !== 0) keyChanges.fieldExpiries.add(call.db, argBytes(call, 1), expiresAtMs);
+  if (hash !== undefined) scheduleFieldExpiryInvalidation(call, hash);
   return hash;
+}
+
+/** Makes client-side caches drop the hash in argument 1 when its next field expires. */
+export function scheduleFieldExpiryInvalidation(call: Call, hash: Hash): void {
+  const { keyChanges } = call.node;
+  const expiresAtMs = keyChanges.isActive ? hash.nextExpiryMs() : 0;
+  if (expiresAtMs !== 0) keyChanges.fieldExpiries.add(call.db, argBytes(call, 1), expiresAtMs);
 }
 
 export function openHash(call: Call): Hash | undefined {
@@ -84,8 +89,13 @@ export function notifyHashEditAndDeleteIfEmpty(call: Call, hash: Hash, event: Ke
   updateKeyExpiryFromFieldTtls(call, hash);
 }
 
-/** Gives the record of an edited hash the expiry that its fields require. The hash must have a live field. */
+/**
+ * Gives the record of an edited hash the expiry that its fields require, and schedules the invalidation for its next
+ * field expiry. The hash must have a live field.
+ */
 export function updateKeyExpiryFromFieldTtls(call: Call, hash: Hash): void {
+  // With BCAST or NOLOOP, a client may cache what it has written, without reading it.
+  scheduleFieldExpiryInvalidation(call, hash);
   const expiresAtMs = hash.updateLifetime();
   if (expiresAtMs === hash.recordExpiresAtMs) return;
   const { bytes, start, end } = hash.collection.head.content();

@@ -6,7 +6,13 @@ import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { type GetSetExOptions, FIELDS_SYNTAX, parseFieldsClause, parseGetSetExOptions } from './field-options.ts';
-import { notifyHashEditAndDeleteIfEmpty, newHash, openHash, openHashToSetExpiries } from './hash-access.ts';
+import {
+  notifyHashEditAndDeleteIfEmpty,
+  newHash,
+  openHash,
+  openHashToSetExpiries,
+  scheduleFieldExpiryInvalidation,
+} from './hash-access.ts';
 import { replyWithValueOrNull } from './hget.ts';
 
 const EXPIRY_SYNTAX =
@@ -80,7 +86,8 @@ const hgetex: CommandTableRow = {
       if (isPast) hash.delete(field);
       else hash.setExpiry(field, expiry === 'flag' ? 0 : expiry);
     }
-    if (hash === undefined || !isChanged) return;
+    if (hash === undefined) return;
+    if (!isChanged) return scheduleFieldExpiryInvalidation(call, hash);
     if (expiry === 'flag') notifyHashEditAndDeleteIfEmpty(call, hash, 'hpersist');
     else notifyHashEditAndDeleteIfEmpty(call, hash, isPast ? 'hdel' : 'hexpire');
   }),

@@ -1,8 +1,8 @@
 /**
- * Reports a hash as changed when one of its fields expires, if the hash has been read and may thus be cached. Unlike an
- * expired key, an expired field can stay stored indefinitely, so there may be no write to report. Only the next expiry
- * of each hash is scheduled: a client must read the hash again after the invalidation, which schedules the following
- * one.
+ * Reports a hash as changed when one of its fields expires, if the hash has been read or written and may thus be
+ * cached. Unlike an expired key, an expired field can stay stored indefinitely, so there may be no write to report.
+ * Only the next expiry of each hash is scheduled: a client must read the hash again after the invalidation, which
+ * schedules the following one.
  */
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import type { Clock, Timer } from '@torc/base/ports/clock';

@@ -273,3 +273,20 @@ test('when the schedule of field expiries is full, an expiry that did not fit ca
   await world.scheduler.runFor(1000);
   assert.deepEqual(await client.send(), [RESET]);
 });
+
+test('the expiry of a field is reported to a client that has only written its hash', async () => {
+  const { world } = await setUp();
+  const client = await track(world, 'NOLOOP');
+  await client.send('HSET h f v g w', 'HGET h f', 'HPEXPIRE h 500 FIELDS 1 f');
+  await world.scheduler.runFor(1000);
+  assert.deepEqual(await client.send(), [invalidation('h')]);
+});
+
+test('the expiry of a field is broadcast if its hash was read with HGETEX', async () => {
+  const { world, writer } = await setUp();
+  await writer.send('HSET h f v g w', 'HPEXPIRE h 500 FIELDS 1 f');
+  const client = await track(world, 'BCAST');
+  await client.send('HGETEX h FIELDS 1 f');
+  await world.scheduler.runFor(1000);
+  assert.deepEqual(await client.send(), [invalidation('h')]);
+});
