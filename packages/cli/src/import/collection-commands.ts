@@ -12,6 +12,7 @@ export class CollectionCommands {
   /** The number of elements or stream entries so far. */
   length = 0;
   hasFieldExpiries = false;
+  hasPersistentFields = false;
   /**
    * Set for a target without TORC.SETPENDING. XCLAIM is used instead, and loses pending entries of deleted messages.
    */
@@ -73,6 +74,7 @@ export class CollectionCommands {
       commands.word(value);
     }
     for (const { field, expiresAtMs } of fields) {
+      this.hasPersistentFields ||= expiresAtMs === undefined;
       if (expiresAtMs === undefined) continue;
       this.hasFieldExpiries = true;
       commands.command('HPEXPIREAT', name, String(expiresAtMs), 'FIELDS', '1', field);

@@ -5,6 +5,9 @@
  * If the target may have keys of its own, a collection is built in a temporary key, which is renamed once all its parts
  * have been accepted. A collection that fails thus leaves the target's key as it was.
  *
+ * A target with an eviction policy may evict a collection between two parts. Each later part therefore begins with
+ * EXISTS, so that the collection fails instead of being truncated.
+ *
  * A request whose outcome is unknown is sent again, so each must be safe to repeat (see `RequestPipeline`):
  * - Members and fields can be added twice.
  * - A part of a list first trims the list to the length that the earlier parts give it.
@@ -33,6 +36,7 @@ const ALREADY_WRITTEN = /^(BUSYGROUP|ERR The ID specified in XADD is equal or sm
  * has already renamed it. Otherwise the key was evicted, which is reported.
  */
 const ALREADY_GONE = 'ERR no such key';
+const EVICTED = 'skipped: the target evicted or deleted it before it was complete';
 /** The TTL of temporary keys, so that an import that is killed does not leave them behind forever. */
 const TEMPORARY_KEY_MS = String(24 * 60 * 60 * 1000);
 
@@ -43,6 +47,8 @@ interface Write {
   step: 'part' | 'last-part' | 'rename';
   /** For a collection: whether it, or any of its fields, has an expiry. */
   mayExpire?: boolean;
+  /** Whether the earlier parts must have left the key in the target. The first reply of EXEC is then that of EXISTS. */
+  mustExist?: boolean;
 }
 
 /** The state of the collection that is being written. */
@@ -187,7 +193,10 @@ export class KeyWriter implements KeySink {
     const { content } = draft;
     this.#closePart(draft);
     await (key.type === 'stream' ? this.#pipeline.drain() : this.#pipeline.pace());
-    const { commands } = this.#openPart(key, content, false);
+    const { commands, part } = this.#openPart(key, content, false);
+    // A hash is also absent if all its fields so far have expired.
+    part.mustExist = !content.hasFieldExpiries || content.hasPersistentFields;
+    commands.command('EXISTS', content.name);
     if (key.type === 'list') commands.command('LTRIM', content.name, '0', String(content.length - 1));
   }
 
@@ -229,6 +238,7 @@ export class KeyWriter implements KeySink {
         : isRetry && ALREADY_WRITTEN.test(text);
     const error = errors.length === 0 ? undefined : errors.find((one) => !isExpected(one));
     if (error !== undefined) this.#tally.fail(key, `skipped: the target answered ${error.text}`);
+    else if (wasEvicted(write, reply, isRetry)) this.#tally.fail(key, EVICTED);
     else if (key.type === 'stream' && hasEmptyClaim(reply) && !this.#withLostPending.has(key)) {
       this.#withLostPending.add(key);
       this.#tally.report(
@@ -241,6 +251,12 @@ export class KeyWriter implements KeySink {
       step === 'last-part' ? this.#replaces || key.state === 'failed' : step === 'rename' && error !== undefined;
     if (isUnfinished) this.#settled.push(write);
   }
+}
+
+/** An earlier attempt of the last part may have set an expiry that has passed. */
+function wasEvicted({ mayExpire, mustExist, step }: Write, execReply: Reply, isRetry: boolean): boolean {
+  if (step === 'rename' || mustExist !== true || (isRetry && mayExpire === true)) return false;
+  return Array.isArray(execReply) && execReply[0] === 0;
 }
 
 /** XCLAIM, the only command of these transactions that returns an array, ignores entries that the stream lacks. */

@@ -9,7 +9,12 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
-import type { ImportSummary } from '../../src/import/tally.ts';
+import { until } from '@torc/testkit/until';
+import type { KeyToImport } from '../../src/import/key-sink.ts';
+import { KeyWriter } from '../../src/import/key-writer.ts';
+import { type ImportSummary, ImportTally } from '../../src/import/tally.ts';
+import { ImportTarget } from '../../src/import/target/target.ts';
+import { TargetDatabaseChecker } from '../../src/import/target/target-database-checker.ts';
 import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
 import { assertSameDatabase } from './source-writes.ts';
 
@@ -96,6 +101,28 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.ok(!real.err.includes('\x1b'));
     assert.deepEqual(await targetKeys(), ['fits']);
   });
+
+  for (const replaces of [false, true]) {
+    test(`reports a collection that the target evicts between two parts (--replace: ${replaces})`, async (context) => {
+      const problems: string[] = [];
+      const node = new ImportTarget({ host: '127.0.0.1', port, credentials: {} }, assert.fail);
+      context.after(() => node.close());
+      const tally = new ImportTally((line) => problems.push(line));
+      const writer = new KeyWriter(node, tally, new TargetDatabaseChecker(node, undefined), replaces);
+      const identity = { position: 1, db: 0, sourceDb: 0, name: Buffer.from('list'), type: 'list' } as const;
+      const key: KeyToImport = { ...identity, expiresAtMs: undefined, sizeBytes: 0, state: 'reading' };
+      await writer.openDatabase(0);
+      await writer.begin(key);
+      // The second element starts a new part, and the first is large enough to be sent at once.
+      for (const size of [2 ** 20, 1]) await writer.content(key, { kind: 'elements', elements: [Buffer.alloc(size)] });
+      await until('the first part is stored', 30_000, async () => (await targetKeys())[0]);
+      await sendCommandOrFail(target, 'FLUSHDB');
+      await writer.end(key);
+      await writer.drain();
+      assert.match(problems.join(), /key "list": skipped: the target evicted/);
+      assert.deepEqual(await targetKeys(), []);
+    });
+  }
 
   test('fails on a truncated file, and leaves no part of the last key', async () => {
     await sendCommandOrFail(source, 'SADD', 'set', ...Array.from({ length: 20_000 }, (_, at) => `member ${at}`));

@@ -173,7 +173,7 @@ test('the parts of a skipped collection are deleted even if the target rejects i
   await filterInto(new KeyWriter(target, tally, new TargetDatabaseChecker(target, undefined), false), tally).run(
     sourceOf([{ kind: 'begin', key: KEY, type: 'set' }, many, many, skipped]),
   );
-  assert.equal(sent.join(' '), 'MULTI DEL SADD EXEC MULTI SADD DISCARD DEL');
+  assert.equal(sent.join(' '), 'MULTI DEL SADD EXEC MULTI EXISTS SADD DISCARD DEL');
 });
 
 test('a temporary key that is gone before its RENAME is reported, unless it may have expired', async (context) => {
