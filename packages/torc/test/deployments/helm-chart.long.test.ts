@@ -148,6 +148,10 @@ describe('the Helm chart', { skip: helmMissing }, () => {
     assert.match(await settingsOfFirstPod(first), /^requirepass-file = .*^peer-secret-file = /ms);
   });
 
+  test('passes an empty auth.acl to the nodes, so that they delete the users that it had', async () => {
+    assert.match(await settingsOfFirstPod(await render({ auth: { acl: '' } })), /^aclfile = .*users\.acl/m);
+  });
+
   test('configures a node that accepts its settings, with every feature on', async () => {
     const resources = await render(ALL_FEATURES);
     const settings = await settingsOfFirstPod(resources);

@@ -51,8 +51,9 @@ labels:
 {{ if .Values.auth.existingSecret }}{{ .Values.auth.passwordKey }}{{ else }}password{{ end }}
 {{- end -}}
 
+{{/* The generated file is used even if it is empty. Without an ACL file, nodes would keep the users that it had. */}}
 {{- define "torc.aclKey" -}}
-{{ if .Values.auth.existingSecret }}{{ .Values.auth.aclKey }}{{ else if .Values.auth.acl }}users.acl{{ end }}
+{{ if .Values.auth.existingSecret }}{{ .Values.auth.aclKey }}{{ else }}users.acl{{ end }}
 {{- end -}}
 
 {{/* The secret with which nodes authenticate each other: their certificates, or else a shared secret. */}}
