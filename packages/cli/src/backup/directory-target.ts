@@ -55,7 +55,7 @@ export class DirectoryTarget implements BackupTarget {
       await unlessMissing(unlink(path));
       await unlessMissing(syncDirectoryAsync(dirname(path)));
       await rmdir(dirname(path)).catch((error: unknown) => {
-        if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].includes(errorCodeOf(error) ?? '')) throw error;
+        if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].includes(errorCodeOf(error))) throw error;
       });
     });
   }
@@ -64,8 +64,8 @@ export class DirectoryTarget implements BackupTarget {
     try {
       return await work(join(this.#root, name));
     } catch (error) {
-      if (errorCodeOf(error) === undefined) throw error;
-      const advice = ['ENOSPC', 'EDQUOT'].includes(errorCodeOf(error) ?? '')
+      if (errorCodeOf(error) === '') throw error;
+      const advice = ['ENOSPC', 'EDQUOT'].includes(errorCodeOf(error))
         ? '; free space, with torc backup prune for example'
         : '';
       throw new BackupError(`cannot ${verb} ${join(this.location, name)}: ${(error as Error).message}${advice}`);

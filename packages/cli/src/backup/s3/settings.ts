@@ -72,7 +72,7 @@ function endpointInEnvironment(): string | undefined {
 async function readCaBundle(path: string | undefined): Promise<string | undefined> {
   if (path === undefined) return undefined;
   const text = await readFile(path, 'utf8').catch((error: unknown) => {
-    if (errorCodeOf(error) === undefined) throw error;
+    if (errorCodeOf(error) === '') throw error;
     throw new InvalidArgumentError(`cannot read the AWS_CA_BUNDLE ${path}: ${errorCodeOf(error)}`);
   });
   if (/-----BEGIN (TRUSTED )?CERTIFICATE-----/.test(text)) return text;
