@@ -49,10 +49,10 @@ class ListCopyWorkload {
     await world.pass(HEAL_MS);
     const first = Array.from({ length: FIRST_ELEMENTS }, () => this.#nextElement());
     await world.settle(this.#push(['RPUSH', '{c}source', ...first], first));
-    for (let round = 0; round < ROUNDS; round += 1) {
+    for (let round = 0; round < ROUNDS && violations.length === 0; round += 1) {
       const load = { isOver: false };
       const clients = [this.#copy, this.#pushOne, this.#readOne].map(async (step) => {
-        while (!load.isOver) await step().then(() => world.sleep(1 + random.below(20)));
+        while (!load.isOver && violations.length === 0) await step().then(() => world.sleep(1 + random.below(20)));
       });
       await world.pass(200 + random.below(100));
       const victim = random.pick(world.members);
