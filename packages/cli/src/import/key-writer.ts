@@ -196,6 +196,7 @@ export class KeyWriter implements KeySink {
     const { commands, part } = this.#openPart(key, content, false);
     // A hash is also absent if all its fields so far have expired.
     part.mustExist = !content.hasFieldExpiries || content.hasPersistentFields;
+    part.mayExpire = key.expiresAtMs !== undefined;
     commands.command('EXISTS', content.name);
     if (key.type === 'list') commands.command('LTRIM', content.name, '0', String(content.length - 1));
   }
