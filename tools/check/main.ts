@@ -15,7 +15,7 @@ import { emptyTestCounts, addTestCounts, summaryLine, type TestCounts } from './
 const parts = splitIntoParts(deepTier());
 
 const help = `npm test                        run the short steps
-npm test -- --long              also run the long steps (about 45 minutes)
+npm test -- --long              also run the long steps (about 50 minutes)
 npm test -- --deep              also run the long and the deep steps
 npm test -- --deep-part N       like --deep, with only part N of ${parts.length} of the deep steps, as CI does;
                                 a commit's hash in place of N chooses the part of that commit
