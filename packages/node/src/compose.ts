@@ -194,9 +194,10 @@ export async function composeNodeParts(
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
   const collector = new PageGarbageCollector({ ports, clock, engine, pacer, recordStore, expirer, keyLocks, buckets });
-  recordStart(engine, { actor, boot });
   const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, keyLocks };
   const evictor = new Evictor({ ...parts, buckets, actor, random: ports.random.fork('eviction') }, settings);
+  // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
+  recordStart(engine, { actor, boot });
   return {
     ...parts,
     ...blockingParts(parts, actor),
