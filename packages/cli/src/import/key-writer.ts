@@ -254,7 +254,7 @@ export class KeyWriter implements KeySink {
   }
 }
 
-/** An earlier attempt of the last part may have set an expiry that has passed. */
+/** Whether a part found its key missing. In a retry, a key with an expiry may simply have expired. */
 function wasEvicted({ mayExpire, mustExist, step }: Write, execReply: Reply, isRetry: boolean): boolean {
   if (step === 'rename' || mustExist !== true || (isRetry && mayExpire === true)) return false;
   return Array.isArray(execReply) && execReply[0] === 0;

@@ -35,7 +35,7 @@ export class Pool {
   readonly usages: Map<number, Usage> = new Map();
   /** The shards that this node leads. */
   led: readonly Shard[] = [];
-  /** The usages of the members that have a replica of one of those shards. */
+  /** The live bytes and limit of each member that has a replica of a shard that this node leads. */
   ledUsages: readonly Usage[] = [];
 
   constructor(db: number | null, budget: Budget) {
