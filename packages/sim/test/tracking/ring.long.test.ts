@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_TRACKING } from '@torc/base/ports/transport';
+import { sha1Hex } from '@torc/base/sha1';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { PushReply, type Reply } from '@torc/wire/resp/reply';
 import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
@@ -81,6 +82,14 @@ test('NOLOOP recognizes forwarded writes, transactions and scripts', async () =>
   assert.deepEqual(await client.send(own), ['OK', 'OK', 'OK', 'QUEUED', '2', '3']);
   await writer.send(['SET a 4']);
   assert.deepEqual(await client.send([]), ['invalidate a']);
+});
+
+test('with NOLOOP, a read does not overtake a script that writes an undeclared key', async () => {
+  const { client } = await setUp('NOLOOP');
+  const source = "return(redis.call('INCR','{a}count'))";
+  // A rejected EVAL leaves its script only in the follower's cache, so the EVALSHA must be sent to the leader twice.
+  assert.match((await client.send([`EVAL ${source} 2 a b`])).join(), /CROSSSLOT/);
+  assert.deepEqual(await client.send([`EVALSHA ${sha1Hex(source)} 1 a`, 'GET {a}count']), ['1', '1']);
 });
 
 test('a delivered hint invalidates its key', async () => {

@@ -138,7 +138,7 @@ export class CrossNodeCommandPipeline {
     const { args, db } = this.#call;
     this.#previous = undefined;
     if (!this.#replies.any) return false;
-    this.isWaiting = command.blocking !== undefined || command.comesAfterAll?.(args) === true;
+    this.isWaiting = command.blocking !== undefined || this.#isBarrier(command);
     if (this.isWaiting || !this.isRouted(command)) return this.isWaiting;
     const keys = keyHashes(command, args, db);
     const earlier = this.#replies.lastConflict(keys, isUnshardedDatabase(this.#call, db));
@@ -157,6 +157,19 @@ export class CrossNodeCommandPipeline {
   /** @internal */
   get timeoutMs(): number {
     return this.#call.ringHost?.ring.options.deadlineMs ?? 0;
+  }
+
+  /** Whether the current command runs after all earlier commands of the connection, and before all later ones. */
+  #isBarrier(command: Command): boolean {
+    const call = this.#call;
+    if (command.comesAfterAll?.(call.args) === true) return true;
+    // A script may use undeclared keys. If a read overtook the client's own write of such a key, NOLOOP would suppress
+    // the invalidation of the stale value.
+    return (
+      command.script !== undefined &&
+      call.session.tracking?.options.noLoop === true &&
+      !isUnshardedDatabase(call, call.db)
+    );
   }
 
   /** Whether following the last conflicting command also puts this command after all others that conflict with it. */
@@ -195,7 +208,7 @@ export class CrossNodeCommandPipeline {
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
     const keys = keyHashes(command, call.args, call.db);
-    const slot = new PendingSlot(this, command, keys, command.comesAfterAll?.(call.args) === true);
+    const slot = new PendingSlot(this, command, keys, this.#isBarrier(command));
     slot.isUnsharded = isUnshardedDatabase(call, call.db);
     slot.isSmall = isSmall(command, call.args);
     slot.follows = this.followsPending;
