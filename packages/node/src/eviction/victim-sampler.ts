@@ -148,6 +148,11 @@ export class VictimSampler {
     return window.victims.sort((a, b) => b.coldness - a.coldness);
   }
 
+  resetWindowCounts(): void {
+    this.fruitlessWindows = 0;
+    this.emptyWindows = 0;
+  }
+
   /** Whether the key has been read since it was sampled. */
   wasRead({ key, sampledMs }: Victim): boolean {
     const sketch = this.#sketchIfRanked();

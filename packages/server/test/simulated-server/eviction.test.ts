@@ -172,6 +172,17 @@ test('volatile-ttl evicts the keys that expire first, and then rejects writes', 
   assert.deepEqual(await cache.run('DBSIZE', 'GET kept0___'), ['300', 'nothing']);
 });
 
+test('a volatile cache that once had nothing to evict accepts writes when it fills again', async () => {
+  const cache = await Cache.open('', { engine: {} });
+  // Sampling these keys takes more windows than the evictor reads before it rejects writes.
+  for (let round = 0; round < 14; round += 1) await cache.each('SET # 1', `k${round}.`, 5000);
+  await cache.run('TORC.DB CACHE 1 1mb allkeys-lru', 'SELECT 1', 'SET other 1 EX 9000', 'SELECT 0');
+  await cache.run(`CONFIG SET maxmemory ${300 * KEY_BYTES} maxmemory-policy volatile-lru`);
+  assert.match((await cache.run('SET a 1'))[0] ?? '', OOM);
+  await cache.run('FLUSHDB');
+  assert.deepEqual(new Set(await cache.each(`SET # ${VALUE} EX 9000`, 'k', 400)), new Set(['OK']));
+});
+
 test('a cache with its own budget evicts whole collections, reports them, and leaves other databases alone', async () => {
   const cache = await Cache.open('notify-keyspace-events Ee');
   const subscriber = new PlainClient(cache.world);
