@@ -27,7 +27,7 @@ const WARM_MARGIN = 0.03;
 /** A leader's keys count as warm if their coldness is below this fraction of the highest that a peer reports. */
 const COLD_SHARE = 0.75;
 
-/** Eviction stops pausing when the data have outgrown their limit by more than this fraction. */
+/** Above this `PoolEvictor.backlog`, eviction is behind, and runs in every event-loop turn. */
 const BEHIND_BACKLOG = 0.01;
 
 /**

@@ -176,6 +176,7 @@ test('a volatile cache that once had nothing to evict accepts writes when it fil
   const cache = await Cache.open('', { engine: {} });
   // Sampling these keys takes more windows than the evictor reads before it rejects writes.
   for (let round = 0; round < 14; round += 1) await cache.each('SET # 1', `k${round}.`, 5000);
+  // Without any TTL on the node, the evictor would reject writes without sampling.
   await cache.run('TORC.DB CACHE 1 1mb allkeys-lru', 'SELECT 1', 'SET other 1 EX 9000', 'SELECT 0');
   await cache.run(`CONFIG SET maxmemory ${300 * KEY_BYTES} maxmemory-policy volatile-lru`);
   assert.match((await cache.run('SET a 1'))[0] ?? '', OOM);
