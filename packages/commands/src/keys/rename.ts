@@ -58,6 +58,8 @@ const copy: CommandTableRow = {
   syntax: 'source:key destination:key [DB destination-db:integer] [REPLACE]',
   replyIfChanged: INTEGER_ONE_REPLY,
   databases: copyDatabases,
+  // A pipeline detects conflicts only among the keys of the selected database, so the option DB needs a barrier.
+  comesAfterAll: (args) => copyDatabases(args, 0).length > 1,
   places(call) {
     const asked = parse(call);
     return placesIn(call, 2, typeof asked === 'string' ? call.db : asked.db);
@@ -110,6 +112,8 @@ const move: CommandTableRow = {
   syntax: 'key db:integer',
   replyIfChanged: INTEGER_ONE_REPLY,
   databases: (args, db) => [db, ...parseNumberArgs(args, 2)],
+  // The destination is in another database, as with `COPY … DB`.
+  comesAfterAll: true,
   places(call) {
     const to = call.database(2);
     return placesIn(call, 1, typeof to === 'number' ? to : call.db);

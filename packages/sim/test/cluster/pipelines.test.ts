@@ -44,6 +44,7 @@ class Ring {
       partitionBits: 0,
       cruelty: 0,
       ...SHARDED_AND_UNSHARDED_DBS,
+      buckets: [...SHARDED_AND_UNSHARDED_DBS.buckets, 'also-sharded'],
     });
     const engineOptions = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22, segmentBytes: 2 ** 20 };
     for (const member of world.members) Object.assign(member, { lacks, engineOptions });
@@ -185,6 +186,18 @@ test('a pipelined write to another database waits for an earlier command in an u
   endRead();
   assert.deepEqual(await ring.replies(), ['1', 'OK', 'OK']);
 });
+
+for (const command of ['MOVE key 2', 'COPY key key DB 2']) {
+  test(`a read in the destination database does not overtake ${command}`, async (t) => {
+    const ring = await Ring.start(0);
+    await ring.ask('SET key value');
+    const endRead = ring.pauseNextRead(t);
+    ring.send(command, 'SELECT 2', 'GET key');
+    await ring.world.pass(50);
+    endRead();
+    assert.deepEqual(await ring.replies(), ['1', 'OK', 'value']);
+  });
+}
 
 test('pipelined commands do not overtake an EVALSHA whose script the leader lacks', async () => {
   const ring = await Ring.start(UNSHARDED_DB);
