@@ -14,8 +14,10 @@ import { until } from '@torc/testkit/until';
 const KEY_COUNT = 60;
 const DATABASES = [0, 1];
 const LIMIT_MS = 60_000;
+/** The promised two seconds, and a margin for a busy machine. The simulator checks the exact bound. */
+const MAX_STALE_MS = 5000;
 
-/** It is given a port, and answers each line of keys with a line of their values. */
+/** It is given a port, and answers each line of keys with a line of their values. A failed read gives `error`. */
 export interface CachingProgram {
   readonly name: string;
   readonly cwd: string;
@@ -64,14 +66,18 @@ class Readers implements Disposable {
     });
   }
 
-  /** Waits until every program returns this value for all keys. */
+  /** Waits until every program returns this value for all keys. Reads may fail meanwhile, but not stay stale. */
   async untilAllRead(value: string): Promise<void> {
     const expected = new Array<string>(KEY_COUNT).fill(value).join(' ');
+    const beganMs = performance.now();
     const waits = this.#running.map(({ name, db, child, lines }) =>
       until(`${name} reads ${value}`, LIMIT_MS, async () => {
+        const mayBeStale = performance.now() - beganMs < MAX_STALE_MS;
         child.stdin.write(`${keysOf(db).join(' ')}\n`);
         const line = await lines.next();
         assert.ok(line.done !== true, `${name} has ended`);
+        const stale = line.value.split(' ').find((read) => read !== value && read !== 'error');
+        assert.ok(mayBeStale || stale === undefined, `${name} still reads ${stale} instead of ${value}`);
         return line.value === expected || undefined;
       }),
     );

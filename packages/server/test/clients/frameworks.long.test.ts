@@ -27,6 +27,7 @@ const ruby: InstalledPrograms = {
 const PROGRAMS: readonly (readonly [name: string, InstalledPrograms, file: string, ...args: string[]])[] = [
   ['Bull', node, process.execPath, 'bull.mjs'],
   ['Dramatiq', python, 'venv/bin/python', 'dramatiq-jobs.py'],
+  ["Django's cache", python, 'venv/bin/python', 'django-cache.py'],
   ['Django Channels', python, 'venv/bin/python', 'django-channels.py'],
   ['Flask-Limiter', python, 'venv/bin/python', 'flask-limiter.py'],
   ['Laravel', php, 'php', 'laravel-queue.php'],
