@@ -51,6 +51,8 @@ export interface ClusterShapePlan {
    * reached. If omitted, partitions are never split.
    */
   readonly partitionsPerMember?: number;
+  /** Multiplies the engines' sizes, unless the workload on collections sets its own factor. Default: 1. */
+  readonly engineScale?: number;
 }
 
 export interface MemberPlan {
