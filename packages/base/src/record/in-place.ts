@@ -59,9 +59,11 @@ export function overwriteRecordInPlace(words: DataView, at: number, own: number,
   const { stamp } = version;
   const low = stamp >>> 0;
   const high = (stamp / TWO_32) >>> 0;
-  // Write the first four bytes of the record header: the format version, the flags, and a count of one version. The
-  // next field, the number of version vector entries, does not change.
-  words.setUint32(at, recordVersionOf(version.type) | (recordFlagsForBlindWrite(version) << 8) | (1 << 16), true);
+  // The first four bytes of the record header: the format version, the flags, and a count of one version. The next
+  // field, the number of version vector entries, does not change. V8 does not inline `setUint32` if this expression is
+  // its argument.
+  const firstWord = recordVersionOf(version.type) | (recordFlagsForBlindWrite(version) << 8) | (1 << 16);
+  words.setUint32(at, firstWord, true);
   words.setUint32(at + 8, version.valueBytes, true);
   words.setUint32(at + 12, version.actor, true);
   words.setUint32(at + 16, low, true);

@@ -47,6 +47,12 @@ const COVERED_AHEAD_STAMPS: number = 100 * HYBRID_CLOCK_STAMPS_PER_MS;
  */
 const FURTHEST_MS = 3652 * 86_400_000;
 
+/**
+ * No upper bound is being saved. With 0, V8 would store the field as a small integer, and would discard the compiled
+ * code of the whole write path when the first timestamp is assigned to it, seconds after the start.
+ */
+const NOT_RAISING: number = Number.NEGATIVE_INFINITY;
+
 /** Durable storage for the ceiling: an upper bound on all timestamps that this node has issued. */
 export interface TimestampUpperBoundStore {
   /** Saves the upper bound on timestamps and syncs it immediately. Returns false if it could not be written. */
@@ -95,9 +101,9 @@ export class HybridTimestampSource {
   #aheadStamps = STANDALONE_AHEAD_STAMPS;
   /**
    * The clock periodically saves an upper bound on its timestamps to disk. This is the highest bound that is currently
-   * being saved, or 0 if no save is in progress.
+   * being saved, or `NOT_RAISING`.
    */
-  #raisingTo = 0;
+  #raisingTo = NOT_RAISING;
   /**
    * The highest timestamp from a peer that this clock did not advance to, because it was too far ahead of the wall
    * clock.
@@ -187,7 +193,7 @@ export class HybridTimestampSource {
       if (this.#store.now(ceiling)) this.#ceiling = ceiling;
       return;
     }
-    if (this.#raisingTo === 0) this.#raiseLater(ceiling);
+    if (this.#raisingTo === NOT_RAISING) this.#raiseLater(ceiling);
   }
 
   /**
@@ -212,7 +218,7 @@ export class HybridTimestampSource {
   #raiseLater(ceiling: number): void {
     this.#raisingTo = ceiling;
     this.#store.later(ceiling, (isDurable) => {
-      if (this.#raisingTo === ceiling) this.#raisingTo = 0;
+      if (this.#raisingTo === ceiling) this.#raisingTo = NOT_RAISING;
       if (isDurable) this.#ceiling = Math.max(this.#ceiling, ceiling);
     });
   }
