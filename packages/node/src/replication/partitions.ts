@@ -203,6 +203,10 @@ export class Partitions {
     );
   }
 
+  isMember(node: number): boolean {
+    return this.#topology.members.some(({ actor }) => actor === node);
+  }
+
   /** The ids of the nodes that have a replica, whether or not it counts towards a majority. */
   replicasOf(partition: number): number[] {
     return this.#placementOf(partition)?.replicas.map(({ actor }) => actor) ?? [];

@@ -11,6 +11,7 @@ import { logSegmentFileName, logSegmentNumbers } from '@torc/storage/commit-log/
 import { fsckDirectory } from '@torc/storage/inspect/fsck';
 import { TorcNode } from '../../src/node.ts';
 import { ChangeListReader } from '../../src/replication/replica-store/change-list.ts';
+import { readStoredReplicationStreamState } from '../../src/replication/replica-store/state-codec.ts';
 import { ReplicationStateRecords } from '../../src/replication/replica-store/state-records.ts';
 import { LocalRecordOverwriter } from '../../src/store/local-record-overwriter.ts';
 import { TEST_NODE_OPTIONS } from '../support/node-world.ts';
@@ -42,11 +43,14 @@ function segments(world: ReplicaStoreWorld): number {
   return world.disk.list('').filter((name) => name.startsWith('log-')).length;
 }
 
+function storedValues({ parts: { engine } }: ReplicaStoreWorld, kind: 'stream' | 'tail'): Uint8Array[] {
+  const records = new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine)).load();
+  return records.filter((record) => record.kind === kind).map(({ value }) => value);
+}
+
 /** Counts the stored records that archive the keys of uncommitted changes. */
-function archived({ parts: { engine } }: ReplicaStoreWorld): number {
-  return new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine))
-    .load()
-    .filter(({ kind }) => kind === 'tail').length;
+function archived(world: ReplicaStoreWorld): number {
+  return storedValues(world, 'tail').length;
 }
 
 /** Keys of one partition. */
@@ -320,4 +324,24 @@ test('the deletion of a dropped partition resumes after a crash', async () => {
   assert.equal(world.count(), 0);
   await world.restart();
   assert.deepEqual([world.count(), world.value('k0'), world.store.found(PARTITION)], [0, undefined, undefined]);
+});
+
+test("a former member's stream is deleted once no partition refers to it, and a member's stream is kept", async () => {
+  const [member, followed, unused] = [1, 7, 8];
+  const world = await new ReplicaStoreWorld(2).open(SMALL);
+  const sendersAfterFlush = async (): Promise<number[]> => {
+    world.write(OTHER_KEY, 'v');
+    await world.flush();
+    const senders = storedValues(world, 'stream').map((value) => readStoredReplicationStreamState(value).mark.from);
+    return senders.sort((a, b) => a - b);
+  };
+  const stream = streamStateOf(followed, 3, 3);
+  world.store.markPartition(PARTITION, followerStateOf(stream, logPositionAt(1), logPositionAt(1)));
+  for (const one of [stream, streamStateOf(member, 1, 1), streamStateOf(unused, 1, 1)]) world.store.markStream(one);
+  assert.deepEqual(await sendersAfterFlush(), [member, followed]);
+
+  await world.restart('dropped', SMALL);
+  assert.equal(world.store.found(PARTITION)?.mark.copy.at.number, 3);
+  world.store.markPartition(PARTITION, followerStateOf(undefined, logPositionAt(3), logPositionAt(3)));
+  assert.deepEqual(await sendersAfterFlush(), [member]);
 });

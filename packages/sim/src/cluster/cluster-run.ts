@@ -102,7 +102,7 @@ export class ClusterRun {
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,
-      engineScale: collections?.engineScale ?? plan.shape.engineScale ?? 1,
+      engineScale: collections?.engineScale ?? 1,
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
       settings: plan.shape.isCruel === true ? UNRELIABLE_NETWORK : RELIABLE_NETWORK,

@@ -130,10 +130,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   const doubles = faults.some(({ kind }) => isMembershipChange(kind)) && random.fork('doubling').chance(0.5);
   const few = doubles ? { partitionBits: shape.partitionBits - 2, partitionsPerMember: 4 } : {};
   const layout = random.fork('layout').chance(0.2) ? { isUnsharded: true } : {};
-  // Every flush rewrites one record for each leader that the node has ever followed. After hours of membership changes,
-  // these records alone would fill the smallest memtables, and each flush would cause the next.
-  const sizes = name === 'hours' ? { engineScale: 4 } : {};
-  const whole = { ...shape, ...few, ...layout, ...sizes, tombstoneGraceMs, spareAfterMs };
+  const whole = { ...shape, ...few, ...layout, tombstoneGraceMs, spareAfterMs };
   return {
     format: 1,
     seed,

@@ -51,8 +51,6 @@ export interface ClusterShapePlan {
    * reached. If omitted, partitions are never split.
    */
   readonly partitionsPerMember?: number;
-  /** Multiplies the engines' sizes, unless the workload on collections sets its own factor. Default: 1. */
-  readonly engineScale?: number;
 }
 
 export interface MemberPlan {

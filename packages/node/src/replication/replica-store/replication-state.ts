@@ -135,8 +135,10 @@ export class ReplicationState {
         );
       }
       this.#held.delete(nameText(held.name));
-      if (stream !== undefined) stream.followers -= 1;
       this.#records.remove(held.key);
+      if (stream === undefined) continue;
+      stream.followers -= 1;
+      this.#releaseStream(stream);
     }
     for (const whole of [...this.dropped].filter(isOutdated)) {
       for (const name of this.#unmarkedParts(whole, bits)) this.#markDropped(name);
@@ -251,6 +253,7 @@ export class ReplicationState {
    * write, so the stored value lags on an idle node.
    */
   writeCommits(): void {
+    this.#endStreamsOfFormerMembers();
     for (const stream of this.#streams.values()) this.#writeStream(stream, stream.written.number);
   }
 
@@ -382,6 +385,16 @@ export class ReplicationState {
     if (before !== undefined && compareReplicationStreamIds(before.live.name, stream.live.name) > 0) return;
     this.#newest.set(stream.live.from, stream);
     if (before !== undefined) this.#releaseStream(before);
+  }
+
+  /** A node that has left the ring sends no newer stream, so its last one would otherwise be kept forever. */
+  #endStreamsOfFormerMembers(): void {
+    const partitions = this.#partitions();
+    for (const [sender, stream] of this.#newest) {
+      if (sender === this.#node || partitions.isMember(sender)) continue;
+      this.#newest.delete(sender);
+      this.#releaseStream(stream);
+    }
   }
 
   /** Removes a replication stream's stored state if the stream has ended and no partition refers to it. */
