@@ -60,8 +60,8 @@ export function overwriteRecordInPlace(words: DataView, at: number, own: number,
   const low = stamp >>> 0;
   const high = (stamp / TWO_32) >>> 0;
   // The first four bytes of the record header: the format version, the flags, and a count of one version. The next
-  // field, the number of version vector entries, does not change. V8 does not inline `setUint32` if this expression is
-  // its argument.
+  // field, the number of version vector entries, does not change.
+  // Keep the variable: V8 does not inline `setUint32` if the expression is passed directly.
   const firstWord = recordVersionOf(version.type) | (recordFlagsForBlindWrite(version) << 8) | (1 << 16);
   words.setUint32(at, firstWord, true);
   words.setUint32(at + 8, version.valueBytes, true);

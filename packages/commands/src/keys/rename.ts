@@ -112,7 +112,7 @@ const move: CommandTableRow = {
   syntax: 'key db:integer',
   replyIfChanged: INTEGER_ONE_REPLY,
   databases: (args, db) => [db, ...parseNumberArgs(args, 2)],
-  // The destination is in another database, as with `COPY … DB`.
+  // A pipeline detects conflicts only within the selected database, so a later read could overtake the move.
   comesAfterAll: true,
   places(call) {
     const to = call.database(2);

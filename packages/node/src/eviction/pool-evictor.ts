@@ -111,7 +111,8 @@ export class PoolEvictor {
   /** Decides whether `step` has work. Once eviction has started, it continues to `HYSTERESIS` below the limit. */
   checkDue(): boolean {
     this.#isEvicting = this.#dueShards().length > 0;
-    // The keys can change completely before sampling resumes, so a pool within its limit no longer counts as exhausted.
+    // Forget samples that found nothing to evict. By the time the pool is full again, it may hold evictable keys, and
+    // the old counts would reject writes with OOM.
     if (!this.#isEvicting && this.pool.ledUsages.every(({ bytes, limitBytes }) => bytes <= limitBytes))
       this.#sampler.resetWindowCounts();
     return this.#isEvicting;

@@ -48,8 +48,8 @@ const COVERED_AHEAD_STAMPS: number = 100 * HYBRID_CLOCK_STAMPS_PER_MS;
 const FURTHEST_MS = 3652 * 86_400_000;
 
 /**
- * No upper bound is being saved. With 0, V8 would store the field as a small integer, and would discard the compiled
- * code of the whole write path when the first timestamp is assigned to it, seconds after the start.
+ * The value of `#raisingTo` while no upper bound is being saved. It is not 0, because V8 would then store that field as
+ * a small integer, and would discard the compiled write path when the first timestamp is assigned to it.
  */
 const NOT_RAISING: number = Number.NEGATIVE_INFINITY;
 

@@ -122,7 +122,7 @@ export class CrossNodeCommandPipeline {
 
   /**
    * Whether the connection's next command must wait, whatever command it is. That is the case if too many commands are
-   * in progress, one that affects all keys, or the one for which it already waits.
+   * in progress, a barrier, or the one for which it already waits.
    */
   mustWait(): boolean {
     if (this.#awaited?.reply !== undefined) this.#awaited = undefined;

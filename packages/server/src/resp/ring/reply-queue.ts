@@ -106,7 +106,7 @@ export class ReplyQueue {
   }
 
   /**
-   * Whether a command that affects all keys is in progress. No later command of the connection may start until it has
+   * Whether a barrier (`comesAfterAll`) is in progress. No later command of the connection may start until it has
    * finished.
    */
   get hasBarrier(): boolean {
