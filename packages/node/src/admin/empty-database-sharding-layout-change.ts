@@ -34,6 +34,9 @@ import type { MembershipApi } from './membership-api.ts';
 const STEP_MS = 5000;
 const RETRY_MS = 50;
 
+/** An unrelated topology change invalidates a survey, so steps 2 and 3 are tried this many times within `STEP_MS`. */
+const SWITCH_ATTEMPTS = 3;
+
 const NO_REPORT: Readonly<Record<MissingMemberReportReason, string>> = {
   unreachable: 'is unreachable, and a layout change needs every member: start it, or remove it from the ring',
   'not-ready': 'is still starting: try again',
@@ -112,7 +115,16 @@ export class EmptyDatabaseShardingLayoutChange {
   }
 
   async #switch(): Promise<void> {
-    if (this.#changing(this.#member.ring.topology).length === 0) return;
+    const deadlineMs = this.#clock.monotonicMs() + STEP_MS;
+    for (let attempt = 0; attempt < SWITCH_ATTEMPTS && this.#clock.monotonicMs() < deadlineMs; attempt += 1) {
+      if (await this.#trySwitch()) return;
+    }
+    throw new MemberChangeRefusal('unavailable', 'the topology changed meanwhile: wait until no replicas are moving');
+  }
+
+  /** Returns false, and keeps the layout, if the topology changed during the survey. */
+  async #trySwitch(): Promise<boolean> {
+    if (this.#changing(this.#member.ring.topology).length === 0) return true;
     // A hint may be delivered between two members' reports, and so appear in neither. Count the keys only in a second
     // survey, which starts after every member was seen without hints.
     await this.#survey(NO_HINTS);
@@ -120,17 +132,15 @@ export class EmptyDatabaseShardingLayoutChange {
     const { epoch } = this.#member.ring;
     if (!this.#member.node.probe.planted('layout-change-trusts-first-check')) this.#requireEmpty(reports);
     this.#mayDisagree = true;
+    let isOutdated = false;
     await this.#edit((now) => {
       this.#requireOwn(now);
-      if (this.#changing(now).length === 0) return undefined;
+      const isNeeded = this.#changing(now).length > 0;
       // If replicas have moved since the first report, the survey may have missed their keys.
-      if (now.epoch !== epoch || reports.some((report) => report.epoch !== epoch))
-        throw new MemberChangeRefusal(
-          'unavailable',
-          'the topology changed meanwhile: wait until no replicas are moving',
-        );
-      return withShardingLayout(now, this.#databases, this.#layout);
+      isOutdated = isNeeded && (now.epoch !== epoch || reports.some((report) => report.epoch !== epoch));
+      return isNeeded && !isOutdated ? withShardingLayout(now, this.#databases, this.#layout) : undefined;
     });
+    return !isOutdated;
   }
 
   async #reopen(): Promise<void> {

@@ -99,6 +99,28 @@ test('unsharding waits, with the database unavailable, while a member is receivi
   assert.equal(databasesClosedForShardingChange(world.topology), undefined);
 });
 
+test('unsharding repeats a survey that a newer topology has invalidated, and gives up if that continues', async () => {
+  const world = await newRing();
+  const { databases, ring } = (world.members[0] as SimMember).running;
+  const collect = databases.collect.bind(databases);
+  let surveysWithNewerEpoch = Number.POSITIVE_INFINITY;
+  databases.collect = async () => {
+    const reports = [...(await collect())];
+    const isClosed = databasesClosedForShardingChange(ring.topology) !== undefined;
+    const added = isClosed && surveysWithNewerEpoch-- > 0 ? 1 : 0;
+    return new Map(
+      reports.map(([actor, one]) => [actor, typeof one === 'string' ? one : { ...one, epoch: one.epoch + added }]),
+    );
+  };
+  assert.match(await setLayout(world, 'unsharded'), /the topology changed meanwhile/);
+  assert.equal(shardingLayoutOf(world.topology, DB), 'sharded');
+  assert.equal(databasesClosedForShardingChange(world.topology), undefined);
+  // Both surveys of the first attempt.
+  surveysWithNewerEpoch = 2;
+  await changeLayout(world, 'unsharded');
+  assert.equal(shardingLayoutOf(world.topology, DB), 'unsharded');
+});
+
 /** Starts a member, cut off, on a disk that has keys from before the database was emptied and sharded again. */
 async function startOutdated(world: ClusterWorld): Promise<{ outdated: SimMember; cut: { heal(): void } }> {
   await changeLayout(world, 'unsharded');
