@@ -61,7 +61,7 @@ export function overwriteRecordInPlace(words: DataView, at: number, own: number,
   const high = (stamp / TWO_32) >>> 0;
   // The first four bytes of the record header: the format version, the flags, and a count of one version. The next
   // field, the number of version vector entries, does not change.
-  // Keep the variable: V8 does not inline `setUint32` if the expression is passed directly.
+  // Keep the variable: with the expression as its argument, profiles showed that `setUint32` was not inlined.
   const firstWord = recordVersionOf(version.type) | (recordFlagsForBlindWrite(version) << 8) | (1 << 16);
   words.setUint32(at, firstWord, true);
   words.setUint32(at + 8, version.valueBytes, true);

@@ -34,7 +34,7 @@ import type { MembershipApi } from './membership-api.ts';
 const STEP_MS = 5000;
 const RETRY_MS = 50;
 
-/** An unrelated topology change invalidates a survey, so steps 2 and 3 are tried this many times within `STEP_MS`. */
+/** Maximum number of attempts to switch the layout. An attempt fails if the topology changes while keys are counted. */
 const SWITCH_ATTEMPTS = 3;
 
 const NO_REPORT: Readonly<Record<MissingMemberReportReason, string>> = {

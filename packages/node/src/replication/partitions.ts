@@ -21,7 +21,12 @@ import {
   type ShardingLayoutSwitchAttempt,
 } from '@torc/cluster/topology/layout-changes';
 import { hintStandInMembersOf } from '@torc/cluster/topology/stand-ins';
-import { type PartitionPlacement, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
+import {
+  memberOf,
+  type PartitionPlacement,
+  type Topology,
+  UNSHARDED_PLACEMENT_CLASS,
+} from '@torc/cluster/topology/topology';
 import { readBucketFromKeyPrefix, databaseOfBucket, type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
 import { keyRangeOfRingPositions } from '../store/ranges.ts';
 
@@ -204,7 +209,7 @@ export class Partitions {
   }
 
   isMember(node: number): boolean {
-    return this.#topology.members.some(({ actor }) => actor === node);
+    return memberOf(this.#topology, node) !== undefined;
   }
 
   /** The ids of the nodes that have a replica, whether or not it counts towards a majority. */

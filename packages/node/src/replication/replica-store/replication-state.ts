@@ -387,7 +387,7 @@ export class ReplicationState {
     if (before !== undefined) this.#releaseStream(before);
   }
 
-  /** A node that has left the ring sends no newer stream, so its last one would otherwise be kept forever. */
+  /** Releases the last stream of each former member. Normally the sender's next stream does that, but none follows. */
   #endStreamsOfFormerMembers(): void {
     const partitions = this.#partitions();
     for (const [sender, stream] of this.#newest) {

@@ -122,7 +122,7 @@ export class CrossNodeCommandPipeline {
 
   /**
    * Whether the connection's next command must wait, whatever command it is. That is the case if too many commands are
-   * in progress, a barrier, or the one for which it already waits.
+   * in progress, if a barrier is in progress, or if the command that it already waits for has not finished.
    */
   mustWait(): boolean {
     if (this.#awaited?.reply !== undefined) this.#awaited = undefined;
