@@ -75,17 +75,6 @@ export class Refusal extends Error {
   }
 }
 
-/** A command or transaction has reached a limit on the total size of its changes. This also ends a script. */
-export class WriteSetTooLargeError extends Refusal {
-  /** Describes the limit that was exceeded, for use in other error messages. */
-  readonly limit: string;
-
-  constructor(limit: string) {
-    super('value-too-long', `${limit}; nothing was written`);
-    this.limit = limit;
-  }
-}
-
 /**
  * Removes the "nothing was written" clause from a message. Use it to embed the message in a report on a larger
  * operation, parts of which may have been written.

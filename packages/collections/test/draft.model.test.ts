@@ -8,7 +8,7 @@ import { PageDraftSpliceJournal } from '../src/pages/draft-journal.ts';
 
 test('a prefix of a draft is up to date after any splices and truncations', () => {
   const random = new SimRandom(1);
-  const journal = new PageDraftSpliceJournal();
+  const journal = new PageDraftSpliceJournal(Infinity);
   const { bytes, words } = ByteRange.of(Uint8Array.from({ length: 40 }, (_, n) => n));
   for (let start = 0; start < 16; start += 1) {
     journal.clear();

@@ -22,7 +22,7 @@ export class MemoryStore implements PageStore {
   lookups = 0;
   /** The size of all new pages and splices that were applied. */
   writtenBytes = 0;
-  readonly #journal = new PageDraftSpliceJournal();
+  readonly #journal = new PageDraftSpliceJournal(Infinity);
   readonly #pending = new Map<number, UncommittedPageDraft | undefined>();
   #pendingHead: UncommittedPageDraft | undefined;
 

@@ -10,11 +10,12 @@ import type { Command } from './command.ts';
 /**
  * Throws a `Refusal` if the command that is about to run must be rejected. It is not checked in these cases:
  * - It is queued in a transaction. EXEC has checked all commands, and a later rejection would apply only some of them.
- * - Its script has already written. As in Redis, such a script may continue.
+ * - Its script has already written. As in Redis, such a script may continue. The first write of a script is checked
+ *   even in a transaction, because EXEC cannot know it in advance. A rejection then discards the whole transaction.
  * - It is a write without the leader (a hint), because only leaders know the exact sizes.
  */
 export function admitWithinBudget({ args, db, keyspace, node, session, transaction }: Call, command: Command): void {
-  const isAdmitted = session.isScript ? session.allowsOom || keyspace.pendingBytes > 0 : transaction !== undefined;
+  const isAdmitted = session.isScript ? session.allowsOom : transaction !== undefined;
   if (!isAdmitted && !keyspace.mayBeStale) requireBudget(node.evictor, command, args, db);
 }
 

@@ -179,7 +179,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
    */
   detached(args: CommandArgs): Call<Server> {
     const { account, address, id, needsAclCheck } = this.session;
-    const session = new Session(new ReplyBuffer(), id, address);
+    const session = new Session(new ReplyBuffer(this.node.limits.replyBytes), id, address);
     session.reply.protocol = this.reply.protocol;
     session.db = this.db;
     session.account = account;

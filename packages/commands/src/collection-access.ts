@@ -8,24 +8,22 @@ import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from './call.ts';
-import { CommandAborted, WRONG_TYPE } from './errors.ts';
+import { CommandAborted, WRONG_TYPE, TorcLimitError } from './errors.ts';
 import { countHitOrMiss, removeKey, holdReplyUntilReadValueCommits } from './key-access.ts';
 import { notifyKeyspaceEvent } from './pubsub/notify.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
 import type { TimeSlicedSteps } from './slicing/sliced.ts';
 
-/** An open collection takes a few KiB of memory (`docs/reference/limits.md`). */
-const MAX_SOURCES = 16_384;
-
 /** Opens the collections in the arguments from `first` up to `end`, which then stay open together. */
 export function* openCollectionsOfInputKeys<Source>(
+  { node }: Call,
   first: number,
   end: number,
   open: (arg: number) => Source,
 ): TimeSlicedSteps<Source[]> {
-  if (end - first > MAX_SOURCES) {
-    throw new CommandAborted(
-      `ERR a command may combine at most ${MAX_SOURCES} keys: store partial results, and combine those`,
+  if (end - first > node.limits.combinedKeys) {
+    throw new TorcLimitError(
+      `ERR a command may combine at most ${node.limits.combinedKeys} keys: store partial results, and combine those`,
     );
   }
   const sources: Source[] = [];

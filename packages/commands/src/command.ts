@@ -162,8 +162,8 @@ export interface LongRunningCommandContext {
   /** Runs the only command of the run, whose arguments are in `call`. If it throws, the run fails. */
   command(command: Command): Promise<void>;
   /**
-   * Runs a command of a transaction or script. If it fails, only its own writes are dropped, and it gets an error. But
-   * if the disk or the memory has become full, the whole run fails, so that no transaction is applied in part.
+   * Runs a command of a transaction or script. After an error that `failsOnlyItsCommand`, its own writes are dropped,
+   * and it gets an error reply. Other errors are thrown, and fail the whole run.
    */
   nested(call: Call, command: Command): Promise<void>;
   /** Runs a generator to its end. */
@@ -306,10 +306,10 @@ export interface CommandRoutingTraits {
    */
   readonly acrossSlots?: 'sum' | 'list' | 'ok' | 'values' | undefined;
   /**
-   * Validates a multi-key command before it is split into one request per partition. If this throws a `Refusal`, none
-   * of those requests runs.
+   * Throws if the arguments exceed a limit. It is called before any part of a command or transaction is sent, if the
+   * parts run on different nodes and so cannot be rolled back together.
    */
-  readonly checkParts?: ((call: Call) => void) | undefined;
+  readonly checkLimits?: ((call: Call) => void) | undefined;
   /** Index of the first name-value option. Routing searches these options for LEVEL and ID. */
   readonly optionsAt?: number | undefined;
   /**
@@ -332,13 +332,10 @@ export interface CommandTransactionTraits {
   readonly runsQueue?: boolean | undefined;
   /** Set if the command runs Lua code. It says what argument 1 is: a source, a SHA-1, or the name of a function. */
   readonly script?: 'source' | 'sha' | 'function' | undefined;
+  /** Whether argument 2 is a script that later commands of the transaction may run by its SHA-1. */
+  readonly loadsScript?: boolean | undefined;
   /** Returns the database that this call selects for later commands, or `undefined` if the call will fail. */
   readonly selects?: ((call: Call) => number | undefined) | undefined;
-  /**
-   * Whether the command reads the storage engine directly, and so cannot see a transaction's buffered writes. EXEC
-   * applies those writes before it runs such a command.
-   */
-  readonly readsEngine?: boolean | undefined;
   /**
    * Whether the command accesses all keys of its database. If one node has them all, the command may be part of a
    * transaction or script, in which neither its `begin` nor its `onRing` is called.

@@ -27,6 +27,18 @@ export class CommandAborted extends Error {
   override readonly name = 'CommandAborted';
 }
 
+/** Ends a command that Redis would run, because of a limit or restriction that only Torc has. */
+export class TorcLimitError extends CommandAborted {}
+
+/**
+ * Whether an exception is an error that Redis reports too, such as WRONGTYPE. A transaction or script continues only
+ * after such an error. After any other, all its writes are dropped: its author could not expect that failure, and the
+ * remaining commands might delete data that the failed one was to read or copy.
+ */
+export function failsOnlyItsCommand(error: unknown): boolean {
+  return error instanceof CommandAborted && !(error instanceof TorcLimitError);
+}
+
 export function errorReplyOfRefusedOperation(refusal: Refusal): string {
   return `${ERROR_PREFIX_BY_REFUSAL_CODE[refusal.code]} ${refusal.message}`;
 }
@@ -163,9 +175,4 @@ export function leadershipLostError(isRead: boolean): string {
   return isRead
     ? 'UNAVAILABLE this node stopped leading before the read could be answered: try again'
     : 'UNKNOWN this node stopped leading before the commit: the write may or may not be applied';
-}
-
-/** Whether the node rejects writes for the time being, whatever their arguments. */
-export function isNodeRejectingWrites(error: unknown): boolean {
-  return error instanceof Refusal && ['disk-full', 'memory-full', 'stopped'].includes(error.code);
 }

@@ -2,7 +2,7 @@
 import { admitWithinBudget } from './budget-admission.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { errorReplyOfException } from './errors.ts';
+import { errorReplyOfException, failsOnlyItsCommand } from './errors.ts';
 import { holdReplyUntilWriteCommits } from './key-access.ts';
 import { requireForwardedReplySizeLimit } from './routing/forwarded-reply.ts';
 import { recordIfKeysSpanSlots } from './routing/multi-slot-use.ts';
@@ -28,12 +28,11 @@ export function runCommand(call: Call, command: Command): void {
   }
 }
 
-/** Like `runCommand`, for a command of a transaction. It is counted in the statistics. */
-export function runQueuedCommand(call: Call, command: Command): void {
-  const { stats } = call.server;
-  stats.mark();
+/** Like `runCommand`, for a command of a transaction or script. Throws if the failure must end that as well. */
+export function runNestedCommand(call: Call, command: Command): void {
+  call.failure = undefined;
   runCommand(call, command);
-  stats.ran(command, call);
+  if (call.failure !== undefined && !failsOnlyItsCommand(call.failure)) throw call.failure as Error;
 }
 
 /** Like `runCommand`, but it throws if the command fails. */

@@ -109,7 +109,7 @@ export class Session {
   libraryVersion = '';
   noEvict = false;
   noTouch = false;
-  /** Set in the session of a script with the flag `allow-oom`. */
+  /** Set in the session of a script that has the flag `allow-oom`, or has already written. */
   allowsOom = false;
   lastCommand = '';
   /** Monotonic times at which the client connected, and at which the server last started to process its input. */

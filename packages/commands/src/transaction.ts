@@ -39,7 +39,7 @@ export class Transaction<Command> {
    * WATCH.
    */
   isOpen = false;
-  /** A command was rejected instead of queued, so EXEC runs none. */
+  /** A command was rejected instead of queued, or WATCH exceeded its limit, so EXEC runs nothing. */
   hasFailed = false;
   /**
    * The database chosen by the last queued SELECT, if any. Later queued commands have their ACL permissions checked

@@ -10,7 +10,7 @@ import type { PageGarbageCollector } from './collector/collector.ts';
 import type { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
 import type { Evictor } from './eviction/evictor.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
-import type { NodeLimits } from './options.ts';
+import type { NodeLimits } from './limits.ts';
 import type { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import type { Broker } from './pubsub/broker.ts';
 import type { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-writer.ts';

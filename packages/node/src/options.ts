@@ -1,15 +1,9 @@
-/** A node's options. The limits are published in `docs/reference/limits.md`. */
+/** A node's options. */
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/options';
 import { DEFAULT_BUCKETS, type Bucket } from './bucket.ts';
 import type { Budget } from './eviction/budget.ts';
-
-export interface NodeLimits {
-  readonly keyBytes: number;
-  readonly valueBytes: number;
-  /** Maximum siblings per key. It applies to client writes, but not to merges between replicas. */
-  readonly siblings: number;
-}
+import { DEFAULT_LIMITS, type NodeLimits } from './limits.ts';
 
 export interface NodeOptions {
   readonly engine: EngineOptions;
@@ -24,15 +18,6 @@ export interface NodeOptions {
   /** The page sizes of collections. Default: `DEFAULT_TREE_SIZE_LIMITS`. Tests use tiny pages. */
   readonly treeSizes?: TreeSizeLimits;
 }
-
-/** The default of the `valueBytes` limit, which can only be lowered. */
-export const MAX_VALUE_BYTES: number = 16 * 1024 * 1024;
-
-export const DEFAULT_LIMITS: NodeLimits = {
-  keyBytes: 64 * 1024,
-  valueBytes: MAX_VALUE_BYTES,
-  siblings: 100,
-};
 
 export const DEFAULT_NODE_OPTIONS: NodeOptions = {
   engine: DEFAULT_ENGINE_OPTIONS,

@@ -20,7 +20,7 @@ import { keyIndexesOfSpec } from '@torc/commands/table/keys';
 import type { Bucket } from '@torc/node/bucket';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import { MAX_VALUE_BYTES } from '@torc/node/options';
+import { MAX_VALUE_BYTES } from '@torc/node/limits';
 import type { Reply } from '@torc/wire/resp/reply';
 import { NodeRuntime } from './runtime.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';

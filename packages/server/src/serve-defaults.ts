@@ -1,6 +1,7 @@
 /** Server defaults. They have their own file so that client commands can use them without loading the server. */
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/node/eviction/budget';
-import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES } from '@torc/node/options';
+import { MAX_VALUE_BYTES } from '@torc/node/limits';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { parseEventClasses } from '@torc/node/pubsub/keyspace-events';
 
 export const DEFAULT_PORT = 7379;

@@ -4,22 +4,9 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import { ByteRange } from '@torc/base/byte-range';
-import { WriteSetTooLargeError } from '@torc/base/errors';
+import { Refusal } from '@torc/base/errors';
 
 const CHUNK_BYTES: number = 64 * 1024;
-
-/**
- * Limits the memory of the pages that one command changes. A ring has a lower limit (`MAX_BYTES_WRITTEN_PER_COMMAND`).
- */
-const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
-
-/** Throws a `Refusal` if one write set's drafts may not take this much memory. */
-export function checkPageDraftMemoryLimit(sizeBytes: number): void {
-  if (sizeBytes <= MAX_DRAFT_BYTES) return;
-  throw new WriteSetTooLargeError(
-    `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections`,
-  );
-}
 
 export class PageDraftSpliceJournal {
   /** The encoded splices. `reserve` may replace both views. */
@@ -32,8 +19,10 @@ export class PageDraftSpliceJournal {
   readonly #firstChunk = ByteRange.of(new Uint8Array(CHUNK_BYTES));
   #chunk: ByteRange = this.#firstChunk;
   #chunkEnd = 0;
+  readonly #maxBytes: number;
 
-  constructor() {
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
     this.bytes = this.#firstSplices.bytes;
     this.words = this.#firstSplices.words;
   }
@@ -69,8 +58,17 @@ export class PageDraftSpliceJournal {
     return new ByteRange(this.#chunk.bytes, this.#chunk.words, start, this.#chunkEnd);
   }
 
+  /** Throws a `Refusal` if one write set's drafts may not take this much memory. */
+  requireWithinLimit(sizeBytes: number): void {
+    if (sizeBytes <= this.#maxBytes) return;
+    throw new Refusal(
+      'value-too-long',
+      `a command or transaction may change at most ${this.#maxBytes} bytes of collections; nothing was written`,
+    );
+  }
+
   #grow(sizeBytes: number): void {
-    checkPageDraftMemoryLimit(sizeBytes);
+    this.requireWithinLimit(sizeBytes);
     const larger = new Uint8Array(Math.max(sizeBytes, 2 * this.bytes.length));
     larger.set(this.bytes);
     this.bytes = larger;

@@ -12,7 +12,7 @@ const MIN_VALUE_BYTES = 6;
 
 /** Throws `ReplyTooLong` if `count` values cannot fit into a reply, however short they are. */
 export function requireCountWithinReplyLimit(count: number): void {
-  if (count * MIN_VALUE_BYTES > MAX_REPLY_BYTES) throw new ReplyTooLong();
+  if (count * MIN_VALUE_BYTES > MAX_REPLY_BYTES) throw new ReplyTooLong(MAX_REPLY_BYTES);
 }
 
 export function parseRandomCountArg(call: Call, arg: number): Int64 {

@@ -8,6 +8,7 @@ import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { argText, hasKeywordArg, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionOfAnyType } from '../collection-access.ts';
+import { TorcLimitError } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -17,9 +18,6 @@ import { localVersionsOfKey } from '../version-vectors/records.ts';
 import { writeRdbUpToSizeLimit } from './sections.ts';
 import { STREAM_ENTRIES_PER_RDB_NODE } from './stream-sections.ts';
 import { collectionToRdbSections, type DumpOptions, stringToRdbSections } from './value-sections.ts';
-
-/** The limit of one argument, so that RESTORE accepts every payload. */
-const MAX_PAYLOAD_BYTES: number = 17 * 1024 * 1024;
 
 /** The first part has at most this size. A later one ends with the element that takes it past it. */
 const PART_BYTES: number = 256 * 1024;
@@ -52,8 +50,9 @@ const dump: CommandTableRow = {
     // The payload omits all expired fields, and counting them reports that.
     if (collection !== undefined && view.type === HASH) hashFromCollection(call, 1, collection, options.nowMs).count();
     const out = new RdbOutput();
-    const next = yield* serialize(call, collection, options, out, 0, MAX_PAYLOAD_BYTES - DUMP_TRAILER_BYTES);
-    if (next !== undefined) return reply.error(`ERR the payload exceeds ${MAX_PAYLOAD_BYTES} bytes: use torc export`);
+    const { dumpBytes } = call.node.limits;
+    const next = yield* serialize(call, collection, options, out, 0, dumpBytes - DUMP_TRAILER_BYTES);
+    if (next !== undefined) throw new TorcLimitError(`ERR the payload exceeds ${dumpBytes} bytes: use torc export`);
     const payload = appendDumpTrailer(out);
     reply.bulk(payload, 0, payload.length);
   }),

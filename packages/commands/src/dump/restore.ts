@@ -8,12 +8,12 @@ import { ValueReader } from '@torc/rdb/read/value-reader';
 import { parseInt64Arg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
-import { CommandAborted } from '../errors.ts';
+import { CommandAborted, TorcLimitError } from '../errors.ts';
 import { readKey, removeKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
-import { invalidExpiryError, expiryTimeMsOf } from '../values/expiry.ts';
+import { keyExpiryTimeMsOf } from '../values/expiry.ts';
 import { BAD_FORMAT_ERROR, type CollectionBuilder, newCollectionBuilder } from './builders.ts';
 
 /** The input that is parsed between two yields. Compression can make it stand for 88 times as much. */
@@ -44,8 +44,7 @@ export const restore: CommandTableRow = {
     if (ttl < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
     const payload = parseDumpPayload(argBytes(call, 3).view());
     if (payload === undefined) return reply.error('ERR DUMP payload version or checksum are wrong');
-    const expiresAtMs = ttl === 0 ? 0 : expiryTimeMsOf(options.isAbsolute ? 'pxat' : 'px', ttl, nowMs);
-    if (expiresAtMs === undefined) return reply.error(invalidExpiryError('restore'));
+    const expiresAtMs = ttl === 0 ? 0 : keyExpiryTimeMsOf(options.isAbsolute ? 'pxat' : 'px', ttl, nowMs, 'restore');
 
     const reader = new ValueReader(payload.version, { db: call.db, name: argBytes(call, 1).view(), expiresAtMs });
     const events = eventsOf(reader, payload.value);
@@ -89,7 +88,7 @@ function* store(
   for (const event of events) {
     if (event === undefined) yield;
     else if (event.kind === 'skipped' || event.kind === 'omitted') {
-      throw new CommandAborted(`ERR the payload has ${event.detail}, which Torc cannot store`);
+      throw new TorcLimitError(`ERR the payload has ${event.detail}, which Torc cannot store`);
     } else if (event.kind === 'string') {
       call.next.value(event.value, 0, event.value.length, expiresAtMs);
       writeKey(call, 1);

@@ -8,7 +8,7 @@ import type { StreamEntry } from '@torc/rdb/events';
 import { RDB_VALUE_TYPE, GROUP_ENTRIES_READ_UNKNOWN } from '@torc/rdb/format';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { writeStreamNode } from '@torc/rdb/write/stream-node-writer';
-import { CommandAborted } from '../errors.ts';
+import { TorcLimitError } from '../errors.ts';
 import { rdbSectionOfElements, type RdbValueSections, singleItemRdbSection } from './sections.ts';
 
 /** The number of nodes precedes them, so every node has the same number of entries, whatever their size. */
@@ -51,7 +51,7 @@ function writeNode(out: RdbOutput, cursor: Cursor, count: number): void {
     cursor.next();
     sizeBytes += cursor.value().length;
     if (sizeBytes > MAX_NODE_BYTES) {
-      throw new CommandAborted(`ERR the stream's entries are too large to dump ${count} at a time: use torc export`);
+      throw new TorcLimitError(`ERR the stream's entries are too large to dump ${count} at a time: use torc export`);
     }
     entries.push(entryAt(cursor));
   }

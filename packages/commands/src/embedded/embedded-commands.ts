@@ -3,7 +3,7 @@
  * connection.
  */
 import { assert } from '@torc/base/assert';
-import { CodecError, Refusal } from '@torc/base/errors';
+import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
 import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/admin/ring-api';
 import type { Message } from '@torc/node/pubsub/message';
@@ -13,7 +13,6 @@ import { type BlockingCommand, isBlockingCommand, blockingTimeoutMsOf } from '..
 import { Call } from '../call.ts';
 import type { Command, CommandPreparationResult } from '../command.ts';
 import { dispatch } from '../dispatch.ts';
-import { CommandAborted } from '../errors.ts';
 import { execute } from '../execute.ts';
 import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
@@ -112,7 +111,8 @@ export class EmbeddedCommands {
     }
     const reply = this.#reply.take();
     const messages = takeMessages(call);
-    if (call.failure !== undefined && !(call.failure instanceof CommandAborted)) throw call.failure as Error;
+    const { failure } = call;
+    if (failure instanceof Refusal || failure instanceof DamageError || failure instanceof DiskError) throw failure;
     caller.mayHaveTakenEffect = true;
     if (call.waitBatch <= call.node.engine.durableBatch) return this.#release(reply, messages);
     return this.#server.batches.wait(call.waitBatch).then((isDurable) => {

@@ -44,7 +44,7 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
 }
 
 /** Returns the matches in the requested order, up to the requested count. */
-function* selectMatches(set: SortedSet | undefined, query: SearchQuery): TimeSlicedSteps<Match[]> {
+function* selectMatches({ node }: Call, set: SortedSet | undefined, query: SearchQuery): TimeSlicedSteps<Match[]> {
   const { count, direction } = query;
   const compare = (a: Match, b: Match): number => direction * (a.distanceM - b.distanceM);
   let held: Match[] = [];
@@ -55,7 +55,7 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): TimeSli
       continue;
     }
     sizeBytes += match.member.length;
-    requireResultWithinMemoryLimit(held.length + 1, sizeBytes);
+    requireResultWithinMemoryLimit(node.limits, held.length + 1, sizeBytes);
     // A span into a page would keep the whole page in memory.
     held.push({ ...match, member: match.member.copy() });
     if (held.length < 2 * count + SPARE_MATCHES) continue;
@@ -65,10 +65,10 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): TimeSli
   return direction === 0 ? held : (yield* mergeSortInSteps(held, compare)).slice(0, count);
 }
 
-function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): TimeSlicedSteps {
+function* storeMatches(call: Call, set: SortedSet | undefined, query: SearchQuery, result: SortedSet): TimeSlicedSteps {
   const needsSorting = query.count < Infinity && !query.switches.has('any');
   const pace = new YieldPacer();
-  for (const match of needsSorting ? yield* selectMatches(set, query) : matchesOf(set, query)) {
+  for (const match of needsSorting ? yield* selectMatches(call, set, query) : matchesOf(set, query)) {
     if (match !== undefined)
       result.set(match.member, query.storesDistances ? match.distanceM / query.unitM : match.score);
     if (match === undefined || pace.shouldYield(match.member.length)) yield;
@@ -89,9 +89,9 @@ function* search(call: Call, form: SearchCommand, acceptsStore: boolean): TimeSl
   const query = new SearchQuery(call, set, form, acceptsStore);
   if (query.storeArg !== 0) {
     const event = form === 'geosearchstore' ? form : 'georadiusstore';
-    return yield* storeSortedSet(call, query.storeArg, event, (result) => storeMatches(set, query, result));
+    return yield* storeSortedSet(call, query.storeArg, event, (result) => storeMatches(call, set, query, result));
   }
-  const matches = yield* selectMatches(set, query);
+  const matches = yield* selectMatches(call, set, query);
   call.reply.array(matches.length);
   for (const [index, match] of matches.entries()) {
     replyMatch(call.reply, query, match);

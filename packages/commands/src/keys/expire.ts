@@ -4,7 +4,7 @@ import type { Call } from '../call.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
-import { invalidExpiryError, type ExpiryOption, expiryTimeMsOf } from '../values/expiry.ts';
+import { type ExpiryOption, keyExpiryTimeMsOf } from '../values/expiry.ts';
 import { keyExpiryOf, setKeyExpiry } from '../values/key-expiry.ts';
 
 function expireRow(name: string, since: string, option: ExpiryOption): CommandTableRow {
@@ -59,8 +59,7 @@ function expireKey(call: Call, option: ExpiryOption, command: string): void {
   const amount = call.int64(2);
   if (amount === undefined) return reply.error(NOT_AN_INTEGER);
   const wallMs = call.node.wallMs();
-  const moment = expiryTimeMsOf(option, amount, wallMs);
-  if (moment === undefined) return reply.error(invalidExpiryError(command));
+  const moment = keyExpiryTimeMsOf(option, amount, wallMs, command);
   if (!readKey(call, 1) || !holds(conditions, keyExpiryOf(view), moment)) return reply.integer(0);
   if (moment <= wallMs) removeKey(call, 1);
   else setKeyExpiry(call, moment);

@@ -3,12 +3,11 @@
  * commands wait. In a sharded database they are deleted page by page while other commands run.
  */
 import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
-import { MAX_BYTES_WRITTEN_PER_COMMAND } from '@torc/node/store/running-command';
 import type { EngineKey } from '@torc/storage/key';
 import { KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { CommandAborted } from '../errors.ts';
+import { TorcLimitError } from '../errors.ts';
 import { renderError, ERROR_PREFIX_BY_REJECTION_CODE, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
@@ -67,8 +66,6 @@ const STRANDED =
 
 const INCOMPLETE = 'some keys may not have been deleted: flush again';
 
-const TOO_LARGE = `ERR inside a transaction or script, FLUSHDB may write at most ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes: run it by itself; nothing was deleted`;
-
 function allDatabases({ node }: Call): number[] {
   return node.buckets.map(({ db }) => db);
 }
@@ -76,11 +73,14 @@ function allDatabases({ node }: Call): number[] {
 function* flushInTransaction(call: Call): TimeSlicedSteps {
   const { db, keyspace, next, reply } = call;
   if (!hasValidMode(call)) return reply.error(SYNTAX_ERROR);
+  const { changeBytes } = call.node.limits;
   const earlierBytes = keyspace.pendingBytes;
   const remove = ({ bytes, start, end }: EngineKey): boolean => {
     keyspace.write(db, bytes, start, end, next.deletion());
-    if (keyspace.pendingBytes - earlierBytes > MAX_BYTES_WRITTEN_PER_COMMAND) throw new CommandAborted(TOO_LARGE);
-    return false;
+    if (keyspace.pendingBytes - earlierBytes <= changeBytes) return false;
+    throw new TorcLimitError(
+      `ERR inside a transaction or script, FLUSHDB may write at most ${changeBytes} bytes: run it by itself; nothing was deleted`,
+    );
   };
   yield* keyListerForCurrentTransaction(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);
   reply.ok();

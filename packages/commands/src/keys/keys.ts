@@ -1,9 +1,11 @@
 /** KEYS, DBSIZE and RANDOMKEY: commands about all keys of a database. */
 import { Glob } from '@torc/base/glob';
+import type { NodeLimits } from '@torc/node/limits';
 import type { KeyVisitor } from '@torc/node/store/key-walk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
+import { TorcLimitError } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -16,10 +18,6 @@ import {
   defineWholeDatabaseHandlers,
 } from './whole-database.ts';
 
-/** Limits for the reply of KEYS, which is held in memory. A larger result is an error. */
-const MAX_KEYS = 1_000_000;
-const MAX_BYTES: number = 16 * 1024 * 1024;
-
 const keys: CommandTableRow = {
   name: 'keys',
   flags: ['readonly'],
@@ -30,12 +28,13 @@ const keys: CommandTableRow = {
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
   ...defineAsyncCommandHandlers(async (call) => {
-    const matches = new Matches(call.copy(1));
+    const matches = new Matches(call);
     return (await forEachAclReadableKey(call, {}, matches.add)) ?? matches.render;
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
-    const matches = new Matches(call.copy(1));
+    const matches = new Matches(call);
     yield* keyListerForCurrentTransaction(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
+    if (matches.error !== undefined) throw new TorcLimitError(matches.error);
     matches.render(call.reply);
   }),
 };
@@ -43,16 +42,16 @@ const keys: CommandTableRow = {
 /** The reply of KEYS. The keys are encoded as they are found, so that the last turn only copies bytes. */
 class Matches {
   readonly #glob: Glob;
+  readonly #limits: NodeLimits;
   readonly #found = new ReplyBuffer();
   #count = 0;
   #keyBytes = 0;
+  /** The error reply, once the keys exceed the limits. */
+  error: string | undefined;
 
-  constructor(pattern: Uint8Array) {
-    this.#glob = new Glob(pattern);
-  }
-
-  get #isTooMuch(): boolean {
-    return this.#count > MAX_KEYS || this.#keyBytes > MAX_BYTES;
+  constructor(call: Call) {
+    this.#glob = new Glob(call.copy(1));
+    this.#limits = call.node.limits;
   }
 
   /** Returns true if the search can stop. */
@@ -60,12 +59,14 @@ class Matches {
     if (!this.#glob.isAll && !this.#glob.matches(bytes, start, end)) return false;
     this.#count += 1;
     this.#keyBytes += end - start;
-    if (!this.#isTooMuch) this.#found.bulk(bytes, start, end);
-    return this.#isTooMuch;
+    const { listedKeys, listedKeyBytes } = this.#limits;
+    if (this.#count <= listedKeys && this.#keyBytes <= listedKeyBytes) this.#found.bulk(bytes, start, end);
+    else this.error = `ERR more than ${listedKeys} keys or ${listedKeyBytes} bytes match: use SCAN`;
+    return this.error !== undefined;
   };
 
   readonly render: ReplyRenderer = (reply) => {
-    if (this.#isTooMuch) return reply.error(`ERR more than ${MAX_KEYS} keys or ${MAX_BYTES} bytes match: use SCAN`);
+    if (this.error !== undefined) return reply.error(this.error);
     reply.array(this.#count);
     reply.reserveValues(this.#found.end);
     reply.append(this.#found);

@@ -9,7 +9,7 @@ import { EngineKey } from '@torc/storage/key';
 import type { KeyFilter } from '../acl/rights.ts';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
-import { CommandAborted } from '../errors.ts';
+import { TorcLimitError } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
@@ -57,6 +57,13 @@ export function keyListerForCurrentTransaction(call: Call): TransactionKeyLister
   return new TransactionKeyLister(call.node, call.keyspace, call.db);
 }
 
+/** Counts this node's keys in each database, including the changes that the call's transaction has buffered. */
+export function* countKeysByDatabase({ keyspace, node }: Call): TimeSlicedSteps<ReadonlyMap<number, number>> {
+  const counts = new Map<number, number>();
+  for (const { db } of node.buckets) counts.set(db, yield* new TransactionKeyLister(node, keyspace, db).count());
+  return counts;
+}
+
 /** Like `Session.visibleKeys`, also if the command's user is that of a script or of a forwarded transaction. */
 export function aclReadableKeyFilter({ db, origin, server, session }: Call): KeyFilter | undefined {
   const { scriptContext } = origin;
@@ -69,7 +76,7 @@ export function aclReadableKeyFilter({ db, origin, server, session }: Call): Key
 export function requireUnshardedDatabase(call: Call): void {
   const { db, ringHost } = call;
   if (ringHost !== undefined && !isUnshardedDatabase(call, db))
-    throw new CommandAborted(unroutableError(ringHost.leaders, db));
+    throw new TorcLimitError(unroutableError(ringHost.leaders, db));
 }
 
 /**

@@ -9,12 +9,8 @@
  *
  * Nested commands, such as those of a transaction, share the outbox of their session.
  */
-import { Refusal } from '@torc/base/errors';
 import { type Broker, MAX_UNCOMMITTED_KEYSPACE_EVENT_BYTES } from '@torc/node/pubsub/broker';
 import { memoryBytesOf, type Message } from '@torc/node/pubsub/message';
-
-/** Limit on the messages of one command or transaction. Published in `docs/reference/limits.md`. */
-const MAX_MESSAGE_BYTES = 20 * 1024 * 1024;
 
 export interface PublishedMessage extends Message {
   /** The index, within its transaction, of the command that published the message; 0 outside a transaction. */
@@ -38,18 +34,12 @@ export class PubSubOutbox {
   /** The number of keyspace events that were dropped because the running command exceeded their size limit. */
   #droppedEvents = 0;
 
-  /** Adds a message. Throws a `Refusal` if the command has published too much. */
   publish(message: Message): void {
-    this.#requireRoom(memoryBytesOf(message));
     this.#add(message, false);
   }
 
-  /**
-   * Adds everything to another outbox, as that of its running command unless `keepsSteps` is set. Throws a `Refusal`,
-   * and adds nothing, if that would be too much.
-   */
+  /** Adds everything to another outbox, as that of its running command unless `keepsSteps` is set. */
   copyTo(other: PubSubOutbox, keepsSteps = false): void {
-    other.#requireRoom(this.messageBytes);
     for (const { message, isEvent } of this.#entries)
       other.#add(message, isEvent, keepsSteps ? message.step : other.step);
     other.#droppedEvents += this.#droppedEvents;
@@ -91,12 +81,6 @@ export class PubSubOutbox {
     const messages = this.#entries.filter(({ isEvent }) => !isEvent).map(({ message }) => message);
     this.truncate(0);
     return messages;
-  }
-
-  #requireRoom(moreBytes: number): void {
-    if (moreBytes === 0 || this.messageBytes + moreBytes <= MAX_MESSAGE_BYTES) return;
-    const text = `one command or transaction may publish at most ${MAX_MESSAGE_BYTES} bytes: the message was not sent`;
-    throw new Refusal('value-too-long', text);
   }
 
   #add(message: Message, isEvent: boolean, step: number = this.step): void {

@@ -1,6 +1,8 @@
 /** PUBLISH and SPUBLISH. They only fill the session's outbox, which explains when a message is sent. */
-import { MAX_CHANNEL_BYTES, type Message } from '@torc/node/pubsub/message';
+import { MAX_CHANNEL_BYTES, type Message, MESSAGE_OVERHEAD_BYTES } from '@torc/node/pubsub/message';
+import { argLength } from '../args.ts';
 import type { Call } from '../call.ts';
+import { TorcLimitError } from '../errors.ts';
 import type { CommandTableRow } from '../table/row.ts';
 
 const publish: CommandTableRow = {
@@ -28,14 +30,31 @@ const spublish: CommandTableRow = {
 
 function send(call: Call, kind: Message['kind']): void {
   const { node, reply, session } = call;
-  const { refusal, subscriptions } = node.broker;
-  if (refusal !== undefined) return reply.error(`ERR ${refusal}`);
+  // Otherwise the outbox holds only messages that have been checked already, by a leader or by `forwardExec`.
+  const isNested = call.transaction !== undefined || session.isScript;
+  requirePublishable(call, isNested ? session.outbox.messageBytes : 0);
   const message = { kind, channel: call.copy(1), payload: call.copy(2) };
-  if (message.channel.length > MAX_CHANNEL_BYTES) {
-    return reply.error(`ERR a channel name may have at most ${MAX_CHANNEL_BYTES} bytes`);
-  }
   session.outbox.publish(message);
-  reply.integer(subscriptions.receivers(message));
+  reply.integer(node.broker.subscriptions.receivers(message));
+}
+
+/** Returns the size of the call's message. Throws if it cannot be sent after `earlierBytes` of other messages. */
+export function requirePublishable(call: Call, earlierBytes: number): number {
+  const { args, node } = call;
+  const { refusal } = node.broker;
+  if (refusal !== undefined) throw new TorcLimitError(`ERR ${refusal}`);
+  if (argLength(args, 1) > MAX_CHANNEL_BYTES) {
+    throw new TorcLimitError(`ERR a channel name may have at most ${MAX_CHANNEL_BYTES} bytes`);
+  }
+  const sizeBytes = argLength(args, 1) + argLength(args, 2) + MESSAGE_OVERHEAD_BYTES;
+  requireWithinPublishLimit(call, earlierBytes + sizeBytes);
+  return sizeBytes;
+}
+
+export function requireWithinPublishLimit({ node }: Call, totalBytes: number): void {
+  const maxBytes = node.limits.publishedBytes;
+  if (totalBytes <= maxBytes) return;
+  throw new TorcLimitError(`ERR one command or transaction may publish at most ${maxBytes} bytes: no message was sent`);
 }
 
 export const PUBLISH_COMMANDS: readonly CommandTableRow[] = [publish, spublish];

@@ -24,7 +24,7 @@ const FIRST_KEYS = { unknown: 8, estimated: 64 };
 const MAX_KEYS = 256;
 const WAVE_BYTES = 2 * 1024 * 1024;
 
-const TOO_LONG = encodeErrorReply(`ERR ${new ReplyTooLong().message}`);
+const TOO_LONG = encodeErrorReply(`ERR ${new ReplyTooLong(MAX_REPLY_BYTES).message}`);
 const NO_ROOM = encodeErrorReply(
   'OOM other calls are reading many large values, leaving too little memory: retry, or request fewer keys',
 );

@@ -21,7 +21,7 @@ import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
 import { commandKeys, commandKeysUpToLimit } from '../table/keys.ts';
 import { Transaction } from '../transaction.ts';
-import { MAX_FORWARDED_REPLY_BYTES, REPLY_TOO_LONG } from './forwarded-reply.ts';
+import { forwardedReplyExcess } from './forwarded-reply.ts';
 import {
   DecodedArgs,
   ForwardedCommandReader,
@@ -130,12 +130,11 @@ export class ForwardedCommandRunner implements CommandRunner {
     const { outbox } = call.session;
     const ranScript = call.origin.scriptContext !== undefined;
     const wantsResend = ranScript && writeResend(call, command);
-    if (reply.end + outbox.messageBytes > MAX_FORWARDED_REPLY_BYTES) {
+    // Only a read can fail here: a write with a large reply has checked it before its changes were applied.
+    const excess = forwardedReplyExcess(call);
+    if (excess !== undefined) {
       reply.end = 0;
-      // Replace the oversized reply with an error. A single command that writes has checked its reply already, so a
-      // plain error is correct. A transaction or script may have written, so its error must say that it ran.
-      const ran = command?.runsQueue === true ? 'transaction' : ranScript && 'script';
-      reply.error(ran === false ? `ERR ${REPLY_TOO_LONG}` : `UNKNOWN the ${ran} ran, but ${REPLY_TOO_LONG}`);
+      reply.error(`ERR ${excess.message}`);
     }
     const published = outbox.size > 0;
     const endedMs = clock.monotonicMs();

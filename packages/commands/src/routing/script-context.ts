@@ -10,7 +10,7 @@
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text } from '@torc/base/bytes';
-import { CommandAborted } from '../errors.ts';
+import { TorcLimitError } from '../errors.ts';
 
 export interface ForwardedScriptContext {
   /** A ring position in the slot that the scripts may use. */
@@ -44,7 +44,7 @@ export const SCRIPT_RESEND_REPLY_PREFIX = '?';
  * A leader has not run a script, and wants the command again: with the script's `source`, or at the leader of another
  * ring position.
  */
-export class ScriptResendNeededError extends CommandAborted {
+export class ScriptResendNeededError extends TorcLimitError {
   constructor(wanted: 'source' | number) {
     super(`${SCRIPT_RESEND_REPLY_PREFIX}${wanted}\r\n`);
   }

@@ -45,7 +45,7 @@ export function splitByPartition(
   if (problem !== CROSS_SLOT || command.acrossSlots === undefined || command.acrossSlots === 'values') return problem;
   // The number of arguments is wrong: send the whole command to any leader, which reports the error.
   if ((args.count - 1) % step !== 0) return [{ rangeId, picks: undefined }];
-  command.checkParts?.(call);
+  command.checkLimits?.(call);
   const picks = new Map<number, number[]>();
   for (const arg of keyArguments(command, args)) {
     const at = leaders.rangeIdAt(db, ringPositionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));

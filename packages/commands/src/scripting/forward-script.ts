@@ -80,12 +80,11 @@ export function scriptContextOfTransaction(
   queue: readonly QueuedTransactionCall[],
   position: number,
 ): ForwardedScriptContext | undefined {
-  const scripts = queue.filter(({ command }) => command.script !== undefined);
-  const first = scripts[0] ?? queue.find(({ command }) => command.coversDatabase === true);
+  const first = queue.find(({ command }) => command.script !== undefined || command.coversDatabase === true);
   if (first === undefined) return undefined;
   const programs = new Map<string, ForwardedScriptSource>();
   const shas = new Set<string>();
-  for (const { call, command } of scripts) {
+  for (const { call, command } of queue) {
     const found = findProgram(call, command);
     if (found === undefined) continue;
     const { name, sha, source } = found;
@@ -102,12 +101,17 @@ export function scriptContextOfTransaction(
 }
 
 /**
- * Returns the program that a queued EVALSHA or FCALL names, if this node has it. The script of an EVAL is only added to
- * the cache. Nothing is compiled here, because that could take long for a large transaction; the leader reports errors.
+ * Returns the program that a queued EVALSHA or FCALL names, if this node has it. The script of an EVAL or SCRIPT LOAD
+ * is only added to the cache. Nothing is compiled here, because that could take long for a large transaction; the
+ * leader reports errors.
  */
-function findProgram({ args, server: { scripts } }: Call, { script }: Command): ForwardedScriptSource | undefined {
-  const text = argText(args, 1);
-  if (script === 'source') {
+function findProgram(
+  { args, server: { scripts } }: Call,
+  { loadsScript = false, script }: Command,
+): ForwardedScriptSource | undefined {
+  if (script === undefined && !loadsScript) return undefined;
+  const text = argText(args, loadsScript ? 2 : 1);
+  if (script === 'source' || loadsScript) {
     if (text.length <= MAX_SOURCE_BYTES) scripts.cache.add(scripts.cache.programOf(text), 'eval');
     return undefined;
   }

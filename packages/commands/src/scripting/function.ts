@@ -7,7 +7,7 @@ import { sleep } from '@torc/node/time/sleep';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
-import { subcommandSyntaxError, CommandAborted } from '../errors.ts';
+import { subcommandSyntaxError, CommandAborted, TorcLimitError } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
 import { simpleStringSetReply } from '../table/description.ts';
 import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
@@ -60,8 +60,8 @@ export const functionCommand: ContainerCommandRow = {
       run(call): void {
         if (call.result !== undefined) return call.reply.ok();
         checkFlush(call);
-        if (call.server.scripts.libraries.all.length === 0) call.reply.ok();
-        else call.reply.error('ERR FUNCTION FLUSH cannot delete libraries inside a transaction');
+        if (call.server.scripts.libraries.all.length === 0) return call.reply.ok();
+        throw new TorcLimitError('ERR FUNCTION FLUSH cannot delete libraries inside a transaction');
       },
     },
     dump: {

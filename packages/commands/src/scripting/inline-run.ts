@@ -5,7 +5,7 @@
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import type { Call } from '../call.ts';
 import { RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
-import { runCommand } from '../run-command.ts';
+import { runNestedCommand } from '../run-command.ts';
 import { spendWorkBudgetOrRestartCommand, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { scriptInvocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { ScriptCommandRequest, ScriptHost } from './lua/bridge.ts';
@@ -49,7 +49,7 @@ function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): 
     node.withFrozenClock(() => server.scripts.interpreter.run(scriptInvocationOf(call, script), host, commands.reply));
     reply.reserveValues(commands.reply.end);
     reply.append(commands.reply);
-    commands.keepMessages();
+    commands.finish();
   } finally {
     commands.close();
   }
@@ -91,7 +91,7 @@ class InlineHost implements ScriptHost {
     this.#allowance.spend(1);
     const command = commands.begin(request);
     if (command !== undefined) {
-      runCommand(commands.call, command);
+      runNestedCommand(commands.call, command);
       commands.end(command);
     }
     return commands.reply.bytes;

@@ -3,7 +3,7 @@ import { isUnsharded } from '@torc/node/request';
 import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { CommandAborted } from '../errors.ts';
+import { CommandAborted, TorcLimitError } from '../errors.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
 import { FIRST_SCRIPT_KEY_ARG_INDEX } from '../table/keys.ts';
 import type { ScriptInvocation, LuaProgramSource } from './lua/bridge.ts';
@@ -34,7 +34,7 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
   const flags = scripts.flagsOf(program, functionName);
   if (flags === undefined) return { program, functionName, keyCount, isReadOnly: !writes };
   if (flags.includes('no-cluster') && isSharded(call)) {
-    throw new CommandAborted("ERR Can not run script on cluster, 'no-cluster' flag is set.");
+    throw new TorcLimitError("ERR Can not run script on cluster, 'no-cluster' flag is set.");
   }
   const isReadOnly = flags.includes('no-writes');
   if (!isReadOnly && !writes) {
@@ -62,10 +62,10 @@ function textsOf(args: CommandArgs, first: number, end: number): string[] {
   return texts;
 }
 
-/** Returns an argument that may be the source of a program. Throws a `CommandAborted` if it is too long. */
+/** Returns an argument that may be the source of a program. Throws a `TorcLimitError` if it is too long. */
 export function scriptSourceArg({ args }: Call, arg: number): string {
   if ((args.ends[arg] as number) - (args.starts[arg] as number) <= MAX_SOURCE_BYTES) return argText(args, arg);
-  throw new CommandAborted(
+  throw new TorcLimitError(
     `ERR a script or library may have at most ${MAX_SOURCE_BYTES} bytes: pass data as arguments`,
   );
 }

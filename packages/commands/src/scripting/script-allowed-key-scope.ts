@@ -5,7 +5,7 @@ import type { LockedKeySet } from '@torc/node/store/key-lock';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { CommandAborted } from '../errors.ts';
+import { TorcLimitError } from '../errors.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
 import {
   appendUnshardDatabaseAdviceToError,
@@ -23,7 +23,7 @@ export function scriptAllowedKeyScopeOf({ origin, ringHost }: Call): ScriptAllow
   const { localScriptAt, partition, scriptContext } = origin;
   if (localScriptAt !== undefined) return new ScriptAllowedKeyScope(ringHost.leaders, partition, localScriptAt, false);
   if (scriptContext === undefined)
-    throw new CommandAborted('ERR malformed forwarded command: a script lacks its context');
+    throw new TorcLimitError('ERR malformed forwarded command: a script lacks its context');
   return new ScriptAllowedKeyScope(ringHost.leaders, partition, scriptContext.position, scriptContext.isGuess);
 }
 
@@ -52,7 +52,7 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
     return isInSlot && this.#leaders.partitionAt(bucket, position) === partition;
   }
 
-  /** Throws a `CommandAborted` unless all keys of a script's command are in the scope. */
+  /** Throws a `TorcLimitError` unless all keys of a script's command are in the scope. */
   require(call: Call, command: Command): void {
     const { args, db } = call;
     if (command.places !== undefined) {
@@ -73,11 +73,11 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
   #requireKey(bucket: number, position: number): void {
     const leaders = this.#leaders;
     if (this.#allows(bucket, position)) return;
-    if (!this.covers(bucket, this.#position)) throw new CommandAborted(CROSS_DATABASE_ERROR);
-    if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutableError(leaders, bucket));
+    if (!this.covers(bucket, this.#position)) throw new TorcLimitError(CROSS_DATABASE_ERROR);
+    if (!leaders.admits(this.partition, bucket)) throw new TorcLimitError(unroutableError(leaders, bucket));
     throw this.#isGuess
       ? new ScriptResendNeededError(position)
-      : new CommandAborted(appendUnshardDatabaseAdviceToError(OTHER_SLOT, bucket));
+      : new TorcLimitError(appendUnshardDatabaseAdviceToError(OTHER_SLOT, bucket));
   }
 }
 

@@ -2,11 +2,9 @@
  * Runs the commands that one script calls. They run in a session of their own, so that the script cannot change its
  * caller's connection, and on the caller's write set.
  *
- * An error that a command gives because of its arguments or its data goes to the script. If instead the node cannot
- * serve the command, or the script has written too much, the script is aborted and all its writes are dropped.
+ * An error that Redis reports too goes to the script. Any other failure ends the script, even inside `pcall`, and all
+ * its writes are dropped (`failsOnlyItsCommand`).
  */
-import { WriteSetTooLargeError, DamageError, DiskError } from '@torc/base/errors';
-import { MAX_BYTES_WRITTEN_PER_COMMAND } from '@torc/node/store/running-command';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { checkAndLogDenial } from '../acl/access-check.ts';
 import { CommandPermissions } from '../acl/command-permissions.ts';
@@ -14,9 +12,11 @@ import type { AclUserWithRights, PermissionDenial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { CommandAborted, errorReplyOfException, isNodeRejectingWrites, memberNeedsUpgradeError } from '../errors.ts';
+import { memberNeedsUpgradeError, TorcLimitError } from '../errors.ts';
 import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-keys.ts';
+import { requireWithinPublishLimit } from '../pubsub/publish.ts';
 import { RESTART_ON_LOCKED_KEY_SIGNAL } from '../restart.ts';
+import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
@@ -36,8 +36,8 @@ const DENIALS: Readonly<Record<PermissionDenial['reason'], string>> = {
 const NO_WORDS: readonly string[] = [];
 
 /** The error reply for a script that has exceeded a limit. */
-export function scriptLimitExceededError(problem: string): CommandAborted {
-  return new CommandAborted(`ERR ${problem}; the script was stopped, and nothing was written`);
+export function scriptLimitExceededError(problem: string): TorcLimitError {
+  return new TorcLimitError(`ERR ${problem}; the script was stopped, and nothing was written`);
 }
 
 /** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
@@ -45,7 +45,7 @@ export function isCommandSafeToRerun(call: Call, command: Command): boolean {
   if (command.script !== undefined || command.blocking !== undefined || command.coversDatabase === true) return true;
   // A long run has its own session, of which only the selected database is kept.
   if (command.needsConnection === true && command.selects === undefined) return false;
-  return command.runsInScripts && !needsAllKeys(call, command, true);
+  return command.runsInScripts && !needsAllKeys(call, command);
 }
 
 export class ScriptCommandRunner {
@@ -79,7 +79,7 @@ export class ScriptCommandRunner {
 
   /**
    * Returns the command of a request. The caller must run it on `call`, and then call `end`. Returns `undefined` if the
-   * reply is in `reply` already. Throws a `CommandAborted` or a `CommandRestartSignal`.
+   * reply is in `reply` already. Throws a `TorcLimitError` or a `CommandRestartSignal`.
    */
   begin({ kind, words, protocol }: ScriptCommandRequest): Command | undefined {
     const { call } = this;
@@ -101,28 +101,33 @@ export class ScriptCommandRunner {
       return undefined;
     }
     this.#admit(command);
-    call.failure = undefined;
     return command;
   }
 
-  /** Throws a `CommandAborted` if the outcome of the command ends the script. */
+  /** Throws a `TorcLimitError` if the script has written too much. */
   end(command: Command): void {
     const { call } = this;
-    const { failure, keyspace } = call;
-    const writtenBytes = command.writes ? keyspace.pendingBytes - this.#earlierBytes : 0;
-    if (writtenBytes > MAX_BYTES_WRITTEN_PER_COMMAND)
-      throw scriptLimitExceededError(`the script wrote more than ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes`);
-    if (command.writes && failure instanceof WriteSetTooLargeError) throw scriptLimitExceededError(failure.limit);
-    if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(errorReplyOfException(failure));
+    const { changeBytes } = call.node.limits;
+    const writtenBytes = command.writes ? call.keyspace.pendingBytes - this.#earlierBytes : 0;
+    if (writtenBytes > changeBytes) throw scriptLimitExceededError(`the script wrote more than ${changeBytes} bytes`);
+    if (writtenBytes !== 0) call.session.allowsOom = true;
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
     call.server.onScriptCommand(command, call);
     if (command.isRead && call.node.keyChanges.isActive) reportReadKeys(call, command);
   }
 
-  /** Passes the script's messages and keyspace events to its caller. */
-  keepMessages(): void {
+  /**
+   * Passes the script's messages and keyspace events to its caller, whose reply must be written already. Throws if the
+   * two are too large to deliver.
+   */
+  finish(): void {
+    const outer = this.#outer;
     const { outbox } = this.call.session;
-    if (outbox.size > 0) outbox.copyTo(this.#outer.session.outbox);
+    if (outbox.size > 0) {
+      requireWithinPublishLimit(outer, outer.session.outbox.messageBytes + outbox.messageBytes);
+      outbox.copyTo(outer.session.outbox);
+    }
+    requireForwardedReplySizeLimit(outer);
   }
 
   /** Releases what the script has left in the reused session. */
@@ -147,18 +152,19 @@ export class ScriptCommandRunner {
     if (denial !== undefined) return `The user executing the script ${DENIALS[denial.reason]}`;
     const hasEffects = command.writes || command.publishes === true;
     if (hasEffects && this.#isReadOnly) return 'Write commands are not allowed from read-only scripts.';
-    if (command.coversDatabase === true && isUnshardedDatabase(call, call.db)) return undefined;
-    if (needsAllKeys(call, command, command.readsEngine === true && call.keyspace.pendingBytes > 0)) {
-      return `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`;
-    }
     return undefined;
   }
 
   #admit(command: Command): void {
     const { call } = this;
+    if (needsAllKeys(call, command) && !(command.coversDatabase === true && isUnshardedDatabase(call, call.db))) {
+      throw scriptLimitExceededError(
+        `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`,
+      );
+    }
     const feature = call.ringHost && command.needsFeature?.(call.args);
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
-    if (outdated !== undefined) throw new CommandAborted(memberNeedsUpgradeError(command, outdated));
+    if (outdated !== undefined) throw new TorcLimitError(memberNeedsUpgradeError(command, outdated));
     this.#scope?.require(call, command);
     this.#use?.add(call, command);
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
@@ -183,17 +189,12 @@ function reportReadKeys({ args, node, origin, session }: Call, command: Command)
 }
 
 function newScriptCall({ server, session: { id } }: Call): Call {
-  const session = new Session(new ReplyBuffer(), id, () => 'lua');
+  const session = new Session(new ReplyBuffer(server.node.limits.replyBytes), id, () => 'lua');
   session.isScript = true;
   return new Call(server, session, new ScriptArgs());
 }
 
-/** Whether the command takes several event-loop turns, involves other nodes, or would not see buffered writes. */
-function needsAllKeys(call: Call, { begin, mayQueue, onRing, readsEngine }: Command, hasWrites: boolean): boolean {
-  if (begin !== undefined && mayQueue?.(call) !== true) return true;
-  return (onRing !== undefined && call.ringHost !== undefined) || (readsEngine === true && hasWrites);
-}
-
-function isNodeFailure(failure: unknown): boolean {
-  return isNodeRejectingWrites(failure) || failure instanceof DamageError || failure instanceof DiskError;
+/** Whether the command takes several event-loop turns, or involves other nodes. */
+function needsAllKeys(call: Call, { begin, mayQueue, onRing }: Command): boolean {
+  return (begin !== undefined && mayQueue?.(call) !== true) || (onRing !== undefined && call.ringHost !== undefined);
 }

@@ -35,6 +35,8 @@ export const script: ContainerCommandRow = {
       complexity: 'O(N)',
       syntax: 'script',
       needsFeature: FEATURE_SCRIPTS,
+      loadsScript: true,
+      checkLimits: (call) => void scriptSourceArg(call, 2),
       ...onAllNodes('load', (call) => {
         const { sha } = call.server.scripts.add(scriptSourceArg(call, 2), 'load');
         return () => (reply) => reply.text(sha);

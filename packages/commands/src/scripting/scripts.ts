@@ -1,11 +1,12 @@
 /** A node's state for scripts and functions, which all of its connections share. */
 import { latin1Text } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
+import { NestingError, ResourceLimitError } from '@torc/lua/runtime/errors';
 import type { KeyLocks } from '@torc/node/store/key-locks';
 import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import type { CommandCatalog } from '../acl/command-catalog.ts';
 import type { CommandArgs } from '../args.ts';
-import { CommandAborted } from '../errors.ts';
+import { CommandAborted, TorcLimitError } from '../errors.ts';
 import { CallerAclCodec } from './caller-acl-codec.ts';
 import { Libraries } from './libraries.ts';
 import type { LuaProgramSource, ScriptWorkers } from './lua/bridge.ts';
@@ -95,5 +96,7 @@ export class ScriptingState {
 }
 
 function asReply(error: unknown): unknown {
-  return error instanceof ProgramError ? new CommandAborted(error.message) : error;
+  if (!(error instanceof ProgramError)) return error;
+  const isLimit = error.cause instanceof ResourceLimitError || error.cause instanceof NestingError;
+  return isLimit ? new TorcLimitError(error.message) : new CommandAborted(error.message);
 }

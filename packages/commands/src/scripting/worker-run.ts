@@ -8,7 +8,10 @@ import { scriptInvocationOf, resolveScript, type ScriptCommand } from './invocat
 import type { WorkerScriptExecution } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
 
-/** Runs the script whose arguments are in `run.call`, and appends its reply. If it throws, its writes are dropped. */
+/**
+ * Runs the script whose arguments are in `run.call`, and appends its reply. Once the script has started, any exception
+ * fails the whole run, so no savepoint is needed.
+ */
 export async function runInWorker(run: LongRunningCommandContext, command: ScriptCommand): Promise<void> {
   const { call, lock } = run;
   const { runningFunctions, workers } = call.server.scripts;
@@ -16,7 +19,6 @@ export async function runInWorker(run: LongRunningCommandContext, command: Scrip
   run.requireLock();
   const script = resolveScript(call, command);
   const commands = new ScriptCommandRunner(call, script);
-  const rollBack = lock.savepoint();
   const worker = workers.start(scriptInvocationOf(call, script));
   lock.onEnd = () => worker.stop();
   const running = { args: call.args, beganMs: call.server.clock.monotonicMs() };
@@ -25,10 +27,7 @@ export async function runInWorker(run: LongRunningCommandContext, command: Scrip
     const reply = await serve(run, worker, commands);
     call.reply.reserveValues(reply.length);
     call.reply.raw(reply);
-    commands.keepMessages();
-  } catch (error) {
-    if (lock.isValid) rollBack();
-    throw error;
+    commands.finish();
   } finally {
     lock.onEnd = () => {};
     runningFunctions.delete(running);

@@ -71,7 +71,7 @@ function* filter(
 }
 
 function lookUpSources(call: Call, first: number, end: number = call.args.count): TimeSlicedSteps<Sources> {
-  return openCollectionsOfInputKeys(first, end, (arg) => lookUpSet(call, arg));
+  return openCollectionsOfInputKeys(call, first, end, (arg) => lookUpSet(call, arg));
 }
 
 function replyRow({ name, result, complexity, repeats, walk }: Operation): CommandTableRow {

@@ -16,7 +16,7 @@ import type {
   LongRunningCommandWork,
   CommandPreparationResult,
 } from '../command.ts';
-import { CommandAborted, errorReplyOfException, isNodeRejectingWrites } from '../errors.ts';
+import { CommandAborted, errorReplyOfException, failsOnlyItsCommand } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
 import { loadKeysFromDisk } from '../load-keys.ts';
 import { RETRY_COMMAND_AFTER_WAIT } from '../restart.ts';
@@ -96,7 +96,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     try {
       await this.#execute(call, command);
     } catch (error) {
-      if (errorReplyOfException(error) === undefined || isNodeRejectingWrites(error)) throw error;
+      if (!failsOnlyItsCommand(error)) throw error;
       rollBack();
       outbox.truncate(size);
       replyWithFailure(call, command, error);

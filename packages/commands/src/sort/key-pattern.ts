@@ -9,7 +9,7 @@ import { ByteSpan } from '@torc/collections/pages/span';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes, openCollectionOfAnyType } from '../collection-access.ts';
-import { CommandAborted } from '../errors.ts';
+import { TorcLimitError } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
@@ -40,7 +40,7 @@ export class KeyPattern {
     this.#field = hasField ? ByteSpan.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
     if (!staysInSlot(call, this.#prefix)) {
       if (!isUnshardedDatabase(call, call.db))
-        throw new CommandAborted(appendUnshardDatabaseAdviceToError(OTHER_SLOT, call.db));
+        throw new TorcLimitError(appendUnshardDatabaseAdviceToError(OTHER_SLOT, call.db));
       recordCrossSlotSortPattern(call, pattern);
     }
     this.#lookup = call.nested(call.args, call.db);

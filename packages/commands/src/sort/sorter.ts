@@ -1,7 +1,7 @@
 /** Computes the result of one SORT in memory, within limits. Elements and values have one character per byte. */
 import type { Call } from '../call.ts';
 import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
-import { CommandAborted } from '../errors.ts';
+import { CommandAborted, TorcLimitError } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { KeyPattern, bytesAsText } from './key-pattern.ts';
 import { mergeSort } from './merge-sort.ts';
@@ -10,10 +10,7 @@ import type { SortSource } from './sort-source.ts';
 import { parseSortWeight } from './sort-weight.ts';
 
 /** Each element, and each value of a pattern, counts with its length and `ITEM_BYTES` (`docs/reference/limits.md`). */
-const MAX_SORT_BYTES: number = 64 * 1024 * 1024;
 const ITEM_BYTES = 96;
-
-const TOO_LARGE = `ERR SORT may use at most ${MAX_SORT_BYTES} bytes of memory: sort fewer elements, or keep them in a sorted set`;
 
 interface Item {
   readonly element: string;
@@ -27,11 +24,13 @@ export class Sorter {
   readonly #gets: readonly KeyPattern[];
   /** Whether even the order of an unsorted set must be the same on every server, as in Redis. */
   readonly #mustBeDeterministic: boolean;
+  readonly #maxBytes: number;
   #usedBytes = 0;
   #steps = 0;
 
   constructor(call: Call, options: SortOptions) {
     this.#options = options;
+    this.#maxBytes = call.node.limits.sortBytes;
     this.#by = options.by === undefined || !options.sorts ? undefined : new KeyPattern(call, options.by);
     this.#gets = options.gets.map((pattern) => new KeyPattern(call, pattern));
     this.#mustBeDeterministic = options.storeArg !== undefined || call.session.isScript;
@@ -98,7 +97,10 @@ export class Sorter {
 
   #use(sizeBytes: number): void {
     this.#usedBytes += sizeBytes;
-    if (this.#usedBytes > MAX_SORT_BYTES) throw new CommandAborted(TOO_LARGE);
+    if (this.#usedBytes <= this.#maxBytes) return;
+    throw new TorcLimitError(
+      `ERR SORT may use at most ${this.#maxBytes} bytes of memory: sort fewer elements, or keep them in a sorted set`,
+    );
   }
 
   #shouldYield(): boolean {

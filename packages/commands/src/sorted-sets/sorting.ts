@@ -1,18 +1,17 @@
 /** Sorts the results that ZUNION, GEOSEARCH and similar commands hold in memory, and limits their size. */
-import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
-import { CommandAborted } from '../errors.ts';
+import type { NodeLimits } from '@torc/node/limits';
+import { TorcLimitError } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
-
-const MAX_HELD_MEMBERS = 500_000;
 
 /** The number of items that are sorted or merged between two yields. */
 const RUN_LENGTH = 256;
 
 /** Aborts the command if a result of `count` members with `sizeBytes` in all is too large to hold. */
-export function requireResultWithinMemoryLimit(count: number, sizeBytes: number): void {
-  if (count <= MAX_HELD_MEMBERS && sizeBytes <= MAX_REPLY_BYTES) return;
-  throw new CommandAborted(
-    `ERR the result exceeds ${MAX_HELD_MEMBERS} members or ${MAX_REPLY_BYTES} bytes: store all of it in a key, and read that in ranges`,
+export function requireResultWithinMemoryLimit(limits: NodeLimits, count: number, sizeBytes: number): void {
+  const { heldMembers, replyBytes } = limits;
+  if (count <= heldMembers && sizeBytes <= replyBytes) return;
+  throw new TorcLimitError(
+    `ERR the result exceeds ${heldMembers} members or ${replyBytes} bytes: store all of it in a key, and read that in ranges`,
   );
 }
 

@@ -3,6 +3,7 @@ import { latin1Text } from '@torc/base/bytes';
 import { SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import { SortedSet } from '@torc/collections/types/sorted-set';
+import type { NodeLimits } from '@torc/node/limits';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionOfAnyType, openCollectionsOfInputKeys } from '../collection-access.ts';
@@ -77,7 +78,7 @@ function lookUpSources(call: Call, firstKey: number, name: string): TimeSlicedSt
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
   if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
-  return openCollectionsOfInputKeys(firstKey, firstKey + Number(count), (arg) => {
+  return openCollectionsOfInputKeys(call, firstKey, firstKey + Number(count), (arg) => {
     const collection = openCollectionOfAnyType(call, arg);
     const { live, type } = call.view;
     countHitOrMiss(call, arg, live);
@@ -97,9 +98,14 @@ function weightAt(call: Call, arg: number): number {
 class HeldResult implements SetOperationOutput {
   readonly #byName = new Map<string, HeldMember>();
   readonly members: HeldMember[] = [];
+  readonly #limits: NodeLimits;
   #sizeBytes = 0;
   /** The member that was last passed to `score`. */
   #name = '';
+
+  constructor(limits: NodeLimits) {
+    this.#limits = limits;
+  }
 
   get count(): number {
     return this.members.length;
@@ -116,7 +122,7 @@ class HeldResult implements SetOperationOutput {
     if (held !== undefined) held.score = score;
     else {
       this.#sizeBytes += name.length;
-      requireResultWithinMemoryLimit(this.count + 1, this.#sizeBytes);
+      requireResultWithinMemoryLimit(this.#limits, this.count + 1, this.#sizeBytes);
       const added = { name, score };
       this.#byName.set(name, added);
       this.members.push(added);
@@ -146,7 +152,7 @@ function readingRow(name: Operation): CommandTableRow {
     ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
       const { reply } = call;
       const request = yield* parseRequest(call, name, '');
-      const result = new HeldResult();
+      const result = new HeldResult(call.node.limits);
       yield* combine(request, result);
       const members = yield* mergeSortInSteps(result.members, compareMembers);
       const layout = memberScoreLayoutOf(reply, request.withScores);

@@ -2,10 +2,11 @@
 import { STRING } from '@torc/base/record/value-type';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { TorcLimitError } from '../errors.ts';
 import { lookUpValue, readKey } from '../key-access.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
-import { commonSubsequence, type CommonSubsequence, lcsCellCount, MAX_LCS_CELLS } from './longest-subsequence.ts';
+import { commonSubsequence, type CommonSubsequence, lcsCellCount } from './longest-subsequence.ts';
 
 interface LcsOptions {
   length: boolean;
@@ -32,8 +33,8 @@ export const lcs: CommandTableRow = {
     if (typeof asked === 'string') return reply.error(asked);
     const a = lookUpValue(call, 1) ?? new Uint8Array(0);
     const b = lookUpValue(call, 2) ?? new Uint8Array(0);
-    if (lcsCellCount(a, b) > MAX_LCS_CELLS) {
-      return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
+    if (lcsCellCount(a, b) > call.node.limits.lcsCells) {
+      throw new TorcLimitError('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
     }
     const found = commonSubsequence(a, b);
     if (asked.positions) answerPositions(call, asked, found);

@@ -1,8 +1,5 @@
 /** Finds the longest common subsequence of two strings. It uses Redis's algorithm, so it breaks ties the same way. */
 
-/** Maximum size of the table, at 4 bytes per cell. Building a larger one would block all clients for too long. */
-export const MAX_LCS_CELLS: number = 8 * 1024 * 1024;
-
 export interface SubsequenceMatchRange {
   readonly aFrom: number;
   readonly aTo: number;

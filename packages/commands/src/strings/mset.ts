@@ -27,7 +27,7 @@ const mset: CommandTableRow = {
   syntax: '{key value} ...',
   isBlind: true,
   acrossSlots: 'ok',
-  checkParts: requirePairSizes,
+  checkLimits: requirePairSizes,
   run(call): void {
     if (call.args.count % 2 === 0) return call.reply.error(wrongArity(mset));
     runInArgumentBatches(call, PAIRS, undefined);
@@ -54,9 +54,9 @@ function* areAll(call: Call, first: number, end: number, isPresent: boolean): Ti
   return true;
 }
 
-function requirePairSizes(call: Call): void {
+function requirePairSizes(call: Call, first = 1, end: number = call.args.count): void {
   const { args } = call;
-  for (let at = 1; at < args.count; at += 2) {
+  for (let at = first; at + 1 < end; at += 2) {
     requireKeyAndValueSizeLimits(call, at, argLength(args, at + 1));
   }
 }
@@ -103,6 +103,7 @@ const msetex: CommandTableRow = {
   // `isBlind` would imply these two traits, but also the reply OK.
   isHintable: ignoresStoredValues,
   isSeparable: ignoresStoredValues,
+  checkLimits: (call) => requirePairSizes(call, 2, Math.min(endOfPairs(call.args) ?? 0, call.args.count)),
   replyIfChanged: INTEGER_ONE_REPLY,
   ...timeSlicedCommandHandler(function* (call) {
     const { args, reply, view } = call;

@@ -1,7 +1,7 @@
 /** SET and its older forms: commands that replace one whole value. */
 import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION as WRITE_ACCESS } from '../acl/user.ts';
-import { hasKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import { hasKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR, argLength } from '../args.ts';
 import type { Call } from '../call.ts';
 import {
   CONDITIONAL_WRITE_SKIP,
@@ -10,10 +10,11 @@ import {
   updateKey,
   CONDITIONAL_WRITE_APPLY,
   setKeyToArgValue,
+  requireKeyAndValueSizeLimits,
 } from '../key-access.ts';
 import { notifySetAndExpireEvents } from '../pubsub/notify.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
-import { invalidExpiryError, type ExpiryOption, expiryTimeMsIfArgIsPositive } from '../values/expiry.ts';
+import { type ExpiryOption, positiveExpiryTimeMsOf } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { BAD_DIGEST, hasWrongDigestLength, hasValueComparisonOption, passesValueComparison } from './comparison.ts';
 import { StringCommandOptions } from './string-command-options.ts';
@@ -34,6 +35,7 @@ const set: CommandTableRow = {
   syntax:
     'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   isQuick: true,
+  checkLimits: (call) => requireKeyAndValueSizeLimits(call, 1, argLength(call.args, 2)),
   needsFeature: (args) => (hasValueComparisonOption(args, 3) ? FEATURE_CONDITIONAL_WRITES : undefined),
   isBlind: (args) => !hasKeywordArg(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasValueComparisonOption(args, 3),
   replyIfChanged: (args) => (hasKeywordArg(args, 3, 'get') ? undefined : OK_REPLY),
@@ -108,6 +110,7 @@ const setex: CommandTableRow = {
   summary: 'Sets a key with a time to live in seconds.',
   syntax: 'key seconds:integer value',
   isBlind: true,
+  checkLimits: (call) => requireKeyAndValueSizeLimits(call, 1, argLength(call.args, 3)),
   run: (call) => setExpiring(call, 'ex', 'setex'),
 };
 
@@ -123,8 +126,7 @@ const psetex: CommandTableRow = {
 function setExpiring(call: Call, unit: ExpiryOption, name: string): void {
   const amount = call.int64(2);
   if (amount === undefined) return call.reply.error(NOT_AN_INTEGER);
-  const expiresAtMs = expiryTimeMsIfArgIsPositive(unit, amount, call.node.wallMs());
-  if (expiresAtMs === undefined) return call.reply.error(invalidExpiryError(name));
+  const expiresAtMs = positiveExpiryTimeMsOf(unit, amount, call.node.wallMs(), name);
   setKeyToArgValue(call, 1, 3, expiresAtMs);
   notifySetAndExpireEvents(call, 1, expiresAtMs);
   call.reply.ok();

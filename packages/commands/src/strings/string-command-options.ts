@@ -1,7 +1,7 @@
 /** The options that SET, MSETEX and GETEX share, with Redis's rules for combining and repeating them. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { invalidExpiryError, expiryOption, type ExpiryOption, expiryTimeMsIfArgIsPositive } from '../values/expiry.ts';
+import { expiryOption, type ExpiryOption, positiveExpiryTimeMsOf } from '../values/expiry.ts';
 import { type ValueComparisonOption, parseValueComparisonArg } from './comparison.ts';
 
 export class StringCommandOptions {
@@ -71,6 +71,6 @@ export class StringCommandOptions {
     if (this.unit === undefined) return 0;
     const amount = call.int64(this.amountArg);
     if (amount === undefined) return NOT_AN_INTEGER;
-    return expiryTimeMsIfArgIsPositive(this.unit, amount, call.node.wallMs()) ?? invalidExpiryError(command);
+    return positiveExpiryTimeMsOf(this.unit, amount, call.node.wallMs(), command);
   }
 }

@@ -1,17 +1,17 @@
 /**
  * MULTI, EXEC and DISCARD. EXEC runs the queue on one write set, so no other command is interleaved, and a crash
- * preserves all of its writes or none. As in Redis, the remaining commands still run after one fails; the failed
- * command's writes are undone. It takes one event-loop turn, unless it runs long (`long-exec.ts`). On a ring, EXEC runs
- * on the leader of the keys (`forward-exec.ts`).
+ * preserves all of its writes or none. As in Redis, the remaining commands still run after an error such as WRONGTYPE;
+ * the failed command's writes are undone. A failure that Redis does not have discards the whole transaction
+ * (`failsOnlyItsCommand`). EXEC takes one event-loop turn, unless it runs long (`long-exec.ts`). On a ring, it runs on
+ * the leader of the keys (`forward-exec.ts`).
  */
-import { Refusal } from '@torc/base/errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { EXEC_ABORT, errorReplyOfRefusedOperation } from '../errors.ts';
+import { EXEC_ABORT, errorReplyOfException } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
 import { CommandRestartSignal, RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
-import { runCommand, runQueuedCommand } from '../run-command.ts';
+import { runNestedCommand } from '../run-command.ts';
 import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
 import { MAX_ARGS_BEFORE_TIME_SLICING, spendWorkBudgetOrRestartCommand } from '../slicing/sliced.ts';
 import { commandKeys, queuedTransactionCalls } from '../table/keys.ts';
@@ -19,7 +19,7 @@ import type { CommandTableRow } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
 import { forwardExec } from './forward-exec.ts';
 import { longRunningTransaction } from './long-exec.ts';
-import { admitTransaction, beginQueuedCommand, markCallAsInTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
+import { admitTransaction, beginQueuedCommand, markCallAsInTransaction, endQueuedCommand } from './queued-command.ts';
 import { hasWatchedKeyChanged } from './watch.ts';
 
 const multi: CommandTableRow = {
@@ -115,10 +115,11 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
   } catch (error) {
     call.session.db = call.db;
     if (error instanceof CommandRestartSignal) call.session.transaction = transaction;
-    if (!(error instanceof Refusal)) throw error;
+    const text = errorReplyOfException(error);
+    if (text === undefined) throw error;
     outbox.truncate(savepoint);
     call.reply.truncate(call.replyBegin);
-    call.reply.error(EXEC_ABORT + errorReplyOfRefusedOperation(error));
+    call.reply.error(EXEC_ABORT + text);
   } finally {
     outbox.step = 0;
     call.node.workBudget.end();
@@ -127,22 +128,17 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
 
 function runQueue(outer: Call, transaction: Transaction<Command>): void {
   const { queue } = transaction;
-  const { keyspace, node, reply } = outer;
-  reply.array(queue.length);
-  const full = reply.end + MAX_REPLY_BYTES;
+  outer.reply.array(queue.length);
   const call = outer.nested(outer.args, outer.db);
   call.slicing.mayRunLong = mayRunLong(outer, transaction);
   markCallAsInTransaction(call, transaction);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
-    if (!beginQueuedCommand(call, queued, step, full)) continue;
-    if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.engine.openBatch;
+    beginQueuedCommand(call, queued, step);
     if (call.slicing.mayRunLong) spendWorkBudgetOrRestartCommand(call, 1);
-    if (step < transaction.countedCommands) runCommand(call, command);
-    else {
-      runQueuedCommand(call, command);
-      transaction.countedCommands += 1;
-    }
+    call.server.stats.mark();
+    runNestedCommand(call, command);
+    endQueuedCommand(call, transaction, command, step);
   }
   outer.waitBatch = Math.max(outer.waitBatch, call.waitBatch);
 }

@@ -8,6 +8,7 @@
  *    to reject it.
  * 3. Commands without keys run on this node, after the leaders have replied. PUBLISH therefore sends its message
  *    after the commit. It is skipped unless every leader has confirmed its part.
+ * 4. The commands of rules 2 and 3 cannot roll back the others, so their limits are checked before anything is sent.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
@@ -16,8 +17,9 @@ import type { RequestOutcome } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
 import type { CommandForwardingContext } from '../command.ts';
-import { EXEC_ABORT } from '../errors.ts';
-import { runQueuedCommand } from '../run-command.ts';
+import { EXEC_ABORT, errorReplyOfException } from '../errors.ts';
+import { requirePublishable } from '../pubsub/publish.ts';
+import { runCommand } from '../run-command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
 import {
   renderError,
@@ -112,6 +114,8 @@ class ForwardedExec {
     for (const { call, command } of steps) if (command.script !== undefined) place.addPosition(call.db, place.position);
     this.#position = place.position;
     const { rangeId, problem } = place;
+    const excess = limitErrorOf(problem === undefined ? this.#queue.filter((one) => !('parts' in one)) : this.#queue);
+    if (excess !== undefined) return this.#settle(renderError(excess));
     if (problem !== undefined) return this.#sendSeparately(problem);
     if (rangeId === undefined) return this.#answerLater(new Map());
     for (const step of steps) step.parts = [{ rangeId, picks: undefined }];
@@ -156,7 +160,10 @@ class ForwardedExec {
 
   #send(groups: ReadonlyMap<number, TransactionCommand[]>, ended: (outcomes: readonly RequestOutcome[]) => void): void {
     const { protocol } = this.#call.reply;
-    const context = scriptContextOfTransaction(this.#steps, this.#position);
+    const context = scriptContextOfTransaction(
+      this.#queue.filter((one) => 'parts' in one || one.command.loadsScript === true),
+      this.#position,
+    );
     const requests = [...groups].map(([rangeId, group]) => ({
       rangeId,
       body: encodeTransaction(this.#watched, group, protocol, context),
@@ -204,7 +211,9 @@ class ForwardedExec {
     if (command.onRing !== undefined) return command.onRing(call, this.#ringHost.ring, this.#ringHost);
     return () => {
       call.begin();
-      runQueuedCommand(call, command);
+      call.server.stats.mark();
+      runCommand(call, command);
+      call.server.stats.ran(command, call);
     };
   }
 
@@ -214,6 +223,22 @@ class ForwardedExec {
       if (command.publishes !== true) continue;
       call.node.broker.publish({ kind: 'channel', channel: call.copy(1), payload: call.copy(2) });
     }
+  }
+}
+
+/** Returns the reply of EXEC if the arguments of these commands exceed a limit. */
+function limitErrorOf(queue: readonly QueuedTransactionCall[]): string | undefined {
+  let publishedBytes = 0;
+  try {
+    for (const { call, command } of queue) {
+      command.checkLimits?.(call);
+      if (command.publishes === true) publishedBytes += requirePublishable(call, publishedBytes);
+    }
+    return undefined;
+  } catch (error) {
+    const text = errorReplyOfException(error);
+    if (text === undefined) throw error;
+    return EXEC_ABORT + text;
   }
 }
 

@@ -1,13 +1,13 @@
 /** Runs the queue of a transaction as a long run (`slicing/long-running-command.ts`). */
 import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandContext, LongRunningCommandWork } from '../command.ts';
-import { errorReplyOfException, isNodeRejectingWrites } from '../errors.ts';
+import { failsOnlyItsCommand } from '../errors.ts';
 import { replyWithFailure } from '../run-command.ts';
 import { keysLockedByScript } from '../scripting/script-allowed-key-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';
-import { admitTransaction, beginQueuedCommand, markCallAsInTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
+import { admitTransaction, beginQueuedCommand, markCallAsInTransaction, endQueuedCommand } from './queued-command.ts';
 import { hasWatchedKeyChanged } from './watch.ts';
 
 export function longRunningTransaction(outer: Call): LongRunningCommandWork {
@@ -44,12 +44,10 @@ async function runQueue(run: LongRunningCommandContext, transaction: Transaction
   markCallAsInTransaction(call, transaction);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
-    if (!beginQueuedCommand(call, queued, step, MAX_REPLY_BYTES)) continue;
+    beginQueuedCommand(call, queued, step);
     await (command.script === undefined ? run.nested(call, command) : runScript(run, command));
-    if (step < transaction.countedCommands) continue;
     stats.mark();
-    stats.ran(command, call);
-    transaction.countedCommands += 1;
+    endQueuedCommand(call, transaction, command, step);
   }
 }
 
@@ -57,7 +55,7 @@ async function runScript(run: LongRunningCommandContext, command: Command): Prom
   try {
     await runInWorker(run, command);
   } catch (error) {
-    if (errorReplyOfException(error) === undefined || isNodeRejectingWrites(error)) throw error;
+    if (!failsOnlyItsCommand(error)) throw error;
     replyWithFailure(run.call, command, error);
   }
 }

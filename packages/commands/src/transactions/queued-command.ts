@@ -2,11 +2,9 @@
 import { requireBudget } from '../budget-admission.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
+import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
 import type { QueuedCommand, Transaction } from '../transaction.ts';
-
-/** Once the replies exceed this size, the remaining commands are skipped. It leaves room for one maximum-size value. */
-export const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
 
 /** Marks `call` as the context of a transaction's queued commands, whether they run in one turn or in slices. */
 export function markCallAsInTransaction(call: Call, { queue }: Transaction<Command>): void {
@@ -28,26 +26,22 @@ export function admitTransaction(call: Call, queue: readonly QueuedCommand<Comma
   }
 }
 
-/**
- * Prepares `call` for a queued command. If the replies so far end beyond the offset `full`, replies with an error and
- * returns false. The check must come before the command runs, because a command that has written data must not be
- * reported as failed.
- */
-export function beginQueuedCommand(
-  call: Call,
-  { args, db }: QueuedCommand<Command>,
-  step: number,
-  full: number,
-): boolean {
+export function beginQueuedCommand(call: Call, { args, db }: QueuedCommand<Command>, step: number): void {
   const { reply, session } = call;
-  if (reply.end > full) {
-    reply.error(`ERR this command was not run: earlier replies in the transaction exceed ${MAX_REPLY_BYTES} bytes`);
-    return false;
-  }
   session.outbox.step = step;
   // `call.waitBatch` is not reset, because the transaction's reply waits for the reads of all its commands.
   call.replyBegin = reply.end;
   call.args = args;
   call.db = db ?? session.db;
-  return true;
+}
+
+/** Counts the command in the statistics. Throws if the replies so far could not be delivered. */
+export function endQueuedCommand(call: Call, transaction: Transaction<Command>, command: Command, step: number): void {
+  if (step >= transaction.countedCommands) {
+    call.server.stats.ran(command, call);
+    transaction.countedCommands += 1;
+  }
+  // Integers and errors are written without a check of the limit.
+  call.reply.reserveValues(0);
+  requireForwardedReplySizeLimit(call);
 }

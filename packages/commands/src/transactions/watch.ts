@@ -32,7 +32,7 @@ const watch: CommandTableRow = {
   run(call): void {
     const { args, db, reply, session } = call;
     if (session.transaction?.isOpen === true) return reply.error('ERR WATCH inside MULTI is not allowed');
-    if (args.count - 1 > MAX_WATCHED_KEYS) return reply.error(TOO_MANY);
+    if (args.count - 1 > MAX_WATCHED_KEYS) return rejectExcessKeys(session)(reply);
     const versions = Array.from({ length: args.count - 1 }, (_, i) => versionOf(call, copyKeyArg(args, db, i + 1)));
     if (call.origin.isForwarded) reply.value(versions.map(({ stamp, wasLive }) => (wasLive ? stamp : 0 - stamp)));
     else remember(session, versions)(reply);
@@ -53,6 +53,7 @@ function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
 }
 
 function rememberVersions({ db, session }: Call, args: CommandArgs, versions: Uint8Array): ReplyRenderer {
+  if (args.count - 1 > MAX_WATCHED_KEYS) return rejectExcessKeys(session);
   if (isError(versions)) return (reply) => reply.raw(versions);
   const stamps = elementsOf(versions).map((element) => Number(firstLineOf(element)));
   const keys = stamps.map((stamp, i) => ({
@@ -65,9 +66,15 @@ function rememberVersions({ db, session }: Call, args: CommandArgs, versions: Ui
 
 function remember(session: Session, keys: readonly WatchedKey[]): ReplyRenderer {
   const transaction = session.transaction ?? new Transaction();
-  if (!keys.every((key) => transaction.watch(key))) return (reply) => reply.error(TOO_MANY);
+  if (!keys.every((key) => transaction.watch(key))) return rejectExcessKeys(session);
   session.transaction = transaction;
   return (reply) => reply.ok();
+}
+
+/** Also fails the next EXEC, which may have been pipelined, and would run although some keys are not watched. */
+function rejectExcessKeys(session: Session): ReplyRenderer {
+  (session.transaction ??= new Transaction()).hasFailed = true;
+  return (reply) => reply.error(TOO_MANY);
 }
 
 const unwatch: CommandTableRow = {

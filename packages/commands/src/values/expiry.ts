@@ -1,6 +1,7 @@
 /** Expiry times in arguments: relative or absolute, in seconds or milliseconds. */
 import type { Call } from '../call.ts';
-import { type Int64, INT64_MIN } from './int64.ts';
+import { TorcLimitError, CommandAborted } from '../errors.ts';
+import { type Int64, INT64_MIN, INT64_MAX } from './int64.ts';
 
 export type ExpiryOption = 'ex' | 'px' | 'exat' | 'pxat';
 
@@ -13,7 +14,7 @@ export function expiryOption(call: Call, arg: number): ExpiryOption | undefined 
 
 /**
  * Converts an expiry argument, which may be negative, to a Unix time in ms. Returns `undefined` if it overflows 64
- * bits, as in Redis, or exceeds 2^53 ms. All times before 1970 are returned as -1.
+ * bits, as in Redis. All times before 1970 are returned as -1, and those after 2^53 ms are rounded.
  */
 export function expiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
   const inSeconds = option === 'ex' || option === 'exat';
@@ -25,13 +26,22 @@ export function expiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: numb
   const amountMs = BigInt(amount) * (inSeconds ? 1000n : 1n);
   if (amountMs < INT64_MIN) return undefined;
   const moment = amountMs + BigInt(isRelative ? wallMs : 0);
-  if (moment > BigInt(Number.MAX_SAFE_INTEGER)) return undefined;
+  if (moment > INT64_MAX) return undefined;
   return moment < 0n ? -1 : Number(moment);
 }
 
-/** Like `expiryTimeMsOf`, but returns `undefined` unless the amount is positive. */
-export function expiryTimeMsIfArgIsPositive(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
-  return amount <= 0 ? undefined : expiryTimeMsOf(option, amount, wallMs);
+/** Like `expiryTimeMsOf`, but throws the error of `command` if the time is invalid, or too late to store. */
+export function keyExpiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: number, command: string): number {
+  const moment = expiryTimeMsOf(option, amount, wallMs);
+  if (moment === undefined) throw new CommandAborted(invalidExpiryError(command));
+  if (moment > Number.MAX_SAFE_INTEGER) throw new TorcLimitError(invalidExpiryError(command));
+  return moment;
+}
+
+/** Like `keyExpiryTimeMsOf`, for a command that requires a positive amount. */
+export function positiveExpiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: number, command: string): number {
+  if (amount <= 0) throw new CommandAborted(invalidExpiryError(command));
+  return keyExpiryTimeMsOf(option, amount, wallMs, command);
 }
 
 export function invalidExpiryError(command: string): string {

@@ -14,7 +14,6 @@ export const torcExplain: CommandTableRow = {
   since: '0.1.0',
   summary: 'Traces a read of a key: the places searched, the versions found, and the cost.',
   syntax: 'key [LEVEL level]',
-  readsEngine: true,
   run(call): void {
     const { args, node, reply } = call;
     const level = parseConsistencyOption(call, 2);

@@ -10,11 +10,12 @@ import { highestStamp, type VersionVector } from '@torc/base/record/version-vect
 import { MAX_CLOCK_SKEW_MS } from '@torc/node/peers/receive-message';
 import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { TorcLimitError } from '../errors.ts';
 import { readKey, holdReplyUntilWriteCommits } from '../key-access.ts';
 import { notifyIfNewKey, notifySetAndExpireEvents, isNewKeyEventEnabled } from '../pubsub/notify.ts';
 import { achievedConsistency, parseAchievableConsistencyLevelArg } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { expiryOption, expiryTimeMsIfArgIsPositive } from '../values/expiry.ts';
+import { expiryOption, positiveExpiryTimeMsOf } from '../values/expiry.ts';
 import { versionDotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
 
 const CONTEXT_AHEAD = `ERR the context is ahead of this node's clock by more than ${MAX_CLOCK_SKEW_MS / 1000} s: pass the context that TORC.GET returned, and check the clocks`;
@@ -92,7 +93,7 @@ function readOption(call: Call, arg: number): Option {
   if (call.isWord(arg, 'id')) {
     const id = call.copy(arg + 1);
     if (id.length === 0 || id.length > MAX_OPERATION_ID_BYTES)
-      return { problem: `ERR the ID must be 1 to ${MAX_OPERATION_ID_BYTES} bytes long` };
+      throw new TorcLimitError(`ERR the ID must be 1 to ${MAX_OPERATION_ID_BYTES} bytes long`);
     return { id };
   }
   if (call.isWord(arg, 'level')) {
@@ -103,8 +104,7 @@ function readOption(call: Call, arg: number): Option {
   if (expiry === undefined) return { problem: SYNTAX_ERROR };
   const amount = call.int64(arg + 1);
   if (amount === undefined) return { problem: NOT_AN_INTEGER };
-  const expiresAtMs = expiryTimeMsIfArgIsPositive(expiry, amount, call.node.wallMs());
-  return expiresAtMs === undefined ? { problem: "ERR invalid expire time in 'torc.put' command" } : { expiresAtMs };
+  return { expiresAtMs: positiveExpiryTimeMsOf(expiry, amount, call.node.wallMs(), 'torc.put') };
 }
 
 /**
@@ -124,7 +124,8 @@ function readContext(call: Call, arg: number): Option {
   if (bytes !== undefined) {
     try {
       const context = decodeVector(bytes);
-      return isCredible(call, highestStamp(context)) ? { context } : { problem: CONTEXT_AHEAD };
+      if (isCredible(call, highestStamp(context))) return { context };
+      throw new TorcLimitError(CONTEXT_AHEAD);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
     }

@@ -1,5 +1,8 @@
 /** A standalone node or a ring of three, with the production RESP server, on simulated time, disks and sockets. */
 import assert from 'node:assert/strict';
+import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
+import { withShardingLayout } from '@torc/cluster/topology/database-layout';
+import { DEFAULT_LIMITS, type NodeLimits } from '@torc/node/limits';
 import type { Socket } from 'node:net';
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { RingApi } from '@torc/node/admin/ring-api';
@@ -28,6 +31,11 @@ export interface Setup {
   readonly treeSizes: TreeSizeLimits;
   /** The index of the node that clients connect to. */
   readonly entryNode: number;
+  /** Whether database 0 of a ring is unsharded. */
+  readonly isUnsharded?: boolean;
+  readonly limits?: NodeLimits;
+  /** Rarely taken code paths that are forced every time. */
+  readonly always?: readonly string[];
 }
 
 interface RunningNode {
@@ -66,9 +74,9 @@ export class SimulatedTorc implements TestServer {
     return this.#nodes.reduce((sum, { node }) => sum + node.pageLookups, 0);
   }
 
-  connect(): TestConnection {
+  connect(entryNode: number = this.#setup.entryNode): TestConnection {
     const scheduler = this.#scheduler;
-    const { server, clock } = this.#nodes[this.#setup.entryNode] as RunningNode;
+    const { server, clock } = this.#nodes[entryNode] as RunningNode;
     const reader = new ReplyTreeReader();
     const socket = new SimSocket(clock, (bytes) => reader.push(Buffer.from(bytes)));
     let isClosed = false;
@@ -97,12 +105,16 @@ export class SimulatedTorc implements TestServer {
       { scheduler: this.#scheduler, random: this.#random.fork('network') },
       { distances: { host: LATENCY, rack: LATENCY, dc: LATENCY, world: LATENCY } },
     );
-    const topology = buildInitialTopology({
+    const sharded = buildInitialTopology({
       members: MEMBERS.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
       partitionBits: 2,
       classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
       buckets: DEFAULT_BUCKETS.map((bucket) => ({ ...bucket, placementClass: 'main' })),
     });
+    const topology =
+      this.#setup.isUnsharded === true
+        ? withShardingLayout(withUnshardedPlacementClass(sharded), [0], 'unsharded')
+        : sharded;
     for (const name of MEMBERS) network.addHost({ name });
     for (const [index, host] of MEMBERS.entries()) {
       await this.#startNode(host, (clock) => ({
@@ -115,6 +127,7 @@ export class SimulatedTorc implements TestServer {
   }
 
   async #startNode(name: string, membership?: (clock: SimClock) => Parameters<typeof composeNode>[3]): Promise<void> {
+    const { always = [], limits = DEFAULT_LIMITS, treeSizes } = this.#setup;
     const random = this.#random.fork(name);
     const clock = new SimClock(this.#scheduler, { wallStartMs: WALL_START_MS });
     const disk = new SimDisk({ clock, random: random.fork('disk') });
@@ -122,7 +135,7 @@ export class SimulatedTorc implements TestServer {
       clock,
       disk,
       random,
-      probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }),
+      probe: new SimCoverageAndFaultProbe({ random, cruelty: 0, always }),
     });
     let server: RespServer | undefined;
     const listener: CommitLogBatchListener = {
@@ -131,7 +144,7 @@ export class SimulatedTorc implements TestServer {
       refused: () => assert.fail('the disk is full'),
       stopped: (error) => assert.fail(error),
     };
-    const options = { ...DEFAULT_NODE_OPTIONS, engine: ENGINE, treeSizes: this.#setup.treeSizes };
+    const options = { ...DEFAULT_NODE_OPTIONS, engine: ENGINE, limits, treeSizes };
     const node = await this.#scheduler.settle(composeNode(ports, listener, options, membership?.(clock)));
     server = serve(node, clock, random.fork('server'));
     this.#nodes.push({ node, server, clock });

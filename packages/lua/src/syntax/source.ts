@@ -1,5 +1,5 @@
 /** A source text and its name. It maps offsets to lines, and builds syntax errors. */
-import { LuaError } from '../runtime/errors.ts';
+import { LuaError, NestingError } from '../runtime/errors.ts';
 
 /** The deepest nesting of blocks, expressions and brackets, as in Lua. */
 export const MAX_SYNTAX_LEVELS = 200;
@@ -33,6 +33,7 @@ export class Source {
   }
 
   nestingError(offset: number): LuaError {
-    return this.error(offset, 'chunk has too many syntax levels');
+    const { value, position } = this.error(offset, 'chunk has too many syntax levels');
+    return new NestingError(value, position);
   }
 }

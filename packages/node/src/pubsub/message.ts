@@ -14,9 +14,9 @@ export interface Message {
 export const MAX_CHANNEL_BYTES: number = 65 * 1024;
 
 /** The memory charged for a queued message in addition to its channel and payload. */
-const OVERHEAD_BYTES = 256;
+export const MESSAGE_OVERHEAD_BYTES = 256;
 
 /** The approximate memory that a queued message holds. */
 export function memoryBytesOf({ channel, payload }: Message): number {
-  return channel.length + payload.length + OVERHEAD_BYTES;
+  return channel.length + payload.length + MESSAGE_OVERHEAD_BYTES;
 }

@@ -46,7 +46,7 @@ export class KeyLockWriteSet extends WriteSet {
   readonly #store: RecordStore;
 
   constructor(store: RecordStore) {
-    super(store, new ScratchBuffer(), new ValueBytesCopier());
+    super(store, new ScratchBuffer(store.limits), new ValueBytesCopier());
     this.#store = store;
   }
 

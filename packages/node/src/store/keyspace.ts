@@ -273,16 +273,6 @@ export class Keyspace {
   }
 
   /**
-   * Stores the transaction's buffered writes now, before the transaction ends. This is for a command that reads the
-   * storage engine directly, and would otherwise not see those writes. Returns whether there were any.
-   */
-  applyPending(): boolean {
-    const hasWrites = (this.#writeSet?.size ?? 0) > 0;
-    this.#writeSet?.apply();
-    return hasWrites;
-  }
-
-  /**
    * Deletes all current versions of the key, and returns whether it had a live value. If it had none, no tombstone is
    * written, unless these records may be out of date (`mayBeStale`). `seen.pendingBatch` is set if the result depends
    * on a write that is not durable yet.

@@ -58,7 +58,7 @@ import {
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
 import { liveSiblings } from '@torc/base/record/visibility';
-import type { NodeLimits } from '../options.ts';
+import type { NodeLimits } from '../limits.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { CollectionFeatureGate } from './collections/collection-feature-gate.ts';
 import { StoredCollections, type StoredCollectionsDeps } from './collections/stored-collections.ts';
@@ -109,7 +109,7 @@ export class RecordStore {
   readonly #engine: Engine;
   readonly #stamps: HybridTimestampSource;
   readonly #clock: ExpiryClock;
-  readonly #limits: NodeLimits;
+  readonly limits: NodeLimits;
   readonly #siblingBuckets: ReadonlySet<number>;
   readonly #version: BlindWriteMetadata;
   readonly #dropsSiblings: boolean;
@@ -153,7 +153,7 @@ export class RecordStore {
   constructor(deps: RecordStoreDeps, identity: VersionVectorWriterIdentity) {
     this.#identity = identity;
     this.#engine = deps.engine;
-    this.running = new RunningCommand(deps.engine);
+    this.running = new RunningCommand(deps.engine, deps.limits.changeBytes);
     this.expiries = new ExpiredKeyAccessReporter(deps.clock);
     this.#patcher = new InPlaceRecordPatcher(deps.engine, this.running);
     this.pages = new StoredPages(deps.engine, this.running, this.#patcher, identity.actor);
@@ -161,7 +161,7 @@ export class RecordStore {
     this.writeSetBug = deps.writeSetBug;
     this.#stamps = deps.stamps;
     this.#clock = deps.clock;
-    this.#limits = deps.limits;
+    this.limits = deps.limits;
     this.#siblingBuckets = new Set(deps.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
     this.#dropsSiblings = deps.dropsSiblings === true;
     this.#keepsType = deps.keepsType === true;
@@ -511,7 +511,7 @@ export class RecordStore {
   }
 
   writeSet(): WriteSet {
-    return new WriteSet(this, (this.#scratch ??= new ScratchBuffer()), this.#pendingValues);
+    return new WriteSet(this, (this.#scratch ??= new ScratchBuffer(this.limits)), this.#pendingValues);
   }
 
   hashOf(key: EngineKey): number {
@@ -573,7 +573,7 @@ export class RecordStore {
 
   /** Throws a `Refusal` if a key or a value is too long. See `ValueVersionToWrite.storedBytes`. */
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
-    const limits = this.#limits;
+    const limits = this.limits;
     if (keyBytes > limits.keyBytes) {
       throw new Refusal('key-too-long', `key too long (at most ${limits.keyBytes} bytes); nothing was written`);
     }
@@ -620,7 +620,7 @@ export class RecordStore {
       dot,
       context === undefined ? { lineageFloor } : { lineageFloor, context },
     );
-    requireWithinSiblingLimits(record, encodedRecordBytes(record), this.#limits.siblings);
+    requireWithinSiblingLimits(record, encodedRecordBytes(record), this.limits.siblings);
     return tombstoneLosingCollectionSiblings(record);
   }
 

@@ -4,24 +4,17 @@
  * log batch that is being filled.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { WriteSetTooLargeError, Refusal } from '@torc/base/errors';
+import { Refusal } from '@torc/base/errors';
 import {
   type RecordChangesByteRange,
   recordChangesInByteRange,
   byteRangeOfRecordChanges,
 } from '@torc/cluster/replication/changes';
-import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import { ENTRY_HEADER_BYTES, ENTRY_TYPE_STATE_VARIABLE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_RESERVED_BUCKET_NUMBER, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { ExpiredHashFields } from './expired-hash-fields.ts';
-
-/**
- * Maximum total size of the records that one command writes. They must fit into one replication message. The margin of
- * 512 KiB allows for version vectors that turn out longer than estimated.
- */
-export const MAX_BYTES_WRITTEN_PER_COMMAND: number = REPLICATION_LIMITS.changesBytes - 512 * 1024;
 
 export class RunningCommand {
   /**
@@ -42,6 +35,7 @@ export class RunningCommand {
   /** Called if the commit log is about to write its current batch to disk in the middle of this command. */
   onCut: () => void = () => {};
   readonly #engine: Engine;
+  readonly #maxBytes: number;
   readonly #range = { ...byteRangeOfRecordChanges(new Uint8Array(0)) };
   /**
    * The number of the commit log batch to which the command's changes are being added. `#fromBytes` is the offset in
@@ -54,8 +48,9 @@ export class RunningCommand {
   #copied: ByteWriter | undefined;
   #writtenBytes = 0;
 
-  constructor(engine: Engine) {
+  constructor(engine: Engine, maxBytes: number) {
     this.#engine = engine;
+    this.#maxBytes = maxBytes;
     engine.beforeBatch(() => {
       if (!this.isActive) return;
       this.onCut();
@@ -132,9 +127,10 @@ export class RunningCommand {
    */
   requireRoom(bytes: number): void {
     if (this.isActive && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    if (!this.isActive || this.#writtenBytes + bytes <= MAX_BYTES_WRITTEN_PER_COMMAND) return;
-    throw new WriteSetTooLargeError(
-      `on a ring, a command or transaction may change at most ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes`,
+    if (!this.isActive || this.#writtenBytes + bytes <= this.#maxBytes) return;
+    throw new Refusal(
+      'value-too-long',
+      `on a ring, a command or transaction may change at most ${this.#maxBytes} bytes; nothing was written`,
     );
   }
 

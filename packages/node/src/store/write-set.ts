@@ -21,7 +21,7 @@ import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { Collection } from '@torc/collections/collection';
 import { UncommittedPageDraft } from '@torc/collections/pages/draft';
-import { type PageDraftSpliceJournal, checkPageDraftMemoryLimit } from '@torc/collections/pages/draft-journal';
+import type { PageDraftSpliceJournal } from '@torc/collections/pages/draft-journal';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
@@ -32,7 +32,7 @@ import {
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { EngineKey } from '@torc/storage/key';
-import { MAX_VALUE_BYTES } from '../options.ts';
+import { MAX_VALUE_BYTES } from '../limits.ts';
 import {
   CollectionStore,
   type OpenedCollectionRecord,
@@ -295,7 +295,7 @@ export class WriteSet implements PageReader, PageEditor {
   /** Returns `result`, unless the buffered changes are too large. */
   #withinLimits<T>(result: T): T {
     this.#store.running.requireRoom(this.#logBytes());
-    checkPageDraftMemoryLimit(this.bufferedBytes + this.#journal.end);
+    this.#journal.requireWithinLimit(this.bufferedBytes + this.#journal.end);
     return result;
   }
 

@@ -25,5 +25,5 @@ test('ZUNIONSTORE rejects over 16,384 inputs, and rewrites of one member count t
   await sendCommandLine(client, union(16_384));
   await sendCommandLine(client, union(16_384));
   await sendCommandLine(client, union(16_384));
-  assert.match(await sendCommandLine(client, 'EXEC'), /^1 1 -ERR a command or transaction may change at most/);
+  assert.match(await sendCommandLine(client, 'EXEC'), /^-EXECABORT .* a command or transaction may change at most/);
 });

@@ -10,7 +10,7 @@ test('a transaction whose changes exceed one replication message is rejected', a
   await using talk = await MemberWithClient.begin();
   const commands = Array.from({ length: 23 }, (_, n) => `SETRANGE {t}${n} 1048575 x`);
   const reply = (await talk.ask('MULTI', ...commands, 'EXEC')).at(-1) ?? '';
-  assert.equal(reply.match(/:"1048576"/g)?.length, 21);
-  assert.equal(reply.match(/may change at most \d+ bytes/g)?.length, 2);
-  assert.deepEqual(await talk.ask('EXISTS {t}20', 'EXISTS {t}21'), [':"1"', ':"0"']);
+  assert.match(reply, /^-"EXECABORT .* may change at most \d+ bytes/);
+  assert.deepEqual(await talk.ask('EXISTS {t}0 {t}22'), [':"0"']);
+  assert.equal((await talk.ask('MULTI', ...commands.slice(0, 21), 'EXEC', 'EXISTS {t}0 {t}20')).at(-1), ':"2"');
 });

@@ -1,7 +1,7 @@
 /** Messages of commands that run on a leader: they return with the reply, and leave in the connection's order. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { Refusal } from '@torc/base/errors';
+import { CommandAborted } from '@torc/commands/errors';
 import { argsFromValues } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 import { setKeyToArgValue } from '@torc/commands/key-access';
@@ -27,7 +27,7 @@ const announce: CommandTableRow = {
       call.nested(argsFromValues(['PUBLISH', 'c', call.copy(2)]), call.db),
       COMMANDS.findByName('publish') as Command,
     );
-    if (call.isWord(2, 'fail')) throw new Refusal('value-too-long', 'the command failed');
+    if (call.isWord(2, 'fail')) throw new CommandAborted('ERR the command failed');
     setKeyToArgValue(call, 1, 2);
   },
 };

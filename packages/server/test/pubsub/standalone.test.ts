@@ -174,7 +174,7 @@ test('a SUBSCRIBE or PUBLISH that exceeds a size or count limit fails without an
   client.send('MULTI', ...Array.from({ length: 3 }, () => `PUBLISH c ${'x'.repeat(7 * MIB)}`), 'EXEC');
   await world.scheduler.runFor(10);
   assert.match(client.replies.pop() ?? '', /may publish at most 20971520 bytes/);
-  assert.equal(counts.published, 2);
+  assert.equal(counts.published, 0);
 });
 
 test('keyspace events beyond 64 MiB from one command are dropped and counted', async () => {

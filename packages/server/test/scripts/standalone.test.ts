@@ -110,8 +110,10 @@ for (const always of [[], ['script-runs-long']]) {
       const subscriber = await started(world, 'SUBSCRIBE c');
       const script = evalOf("redis.call('PUBLISH', 'c', 'once') return redis.call('INCR', 'n')");
       const failing = evalOf("redis.call('INCR', 'n') redis.call('PUBLISH', 'c', 'never') return ('x'):rep(2^27)");
-      const replies = await ask(world, 'MULTI', 'SELECT 1', 'INCR n', script, failing, 'INCR n', 'EXEC', 'GET n');
-      assert.match(replies.at(-2) ?? '', /OK\W+1\W+2\W+.*nothing was written\W+3/);
+      const discarded = await ask(world, 'MULTI', 'SELECT 1', 'INCR n', script, failing, 'EXEC');
+      assert.match(discarded.at(-1) ?? '', /^EXECABORT .*nothing was written/);
+      const replies = await ask(world, 'MULTI', 'SELECT 1', 'INCR n', script, 'INCR n', 'EXEC', 'GET n');
+      assert.match(replies.at(-2) ?? '', /OK\W+1\W+2\W+3/);
       assert.equal(replies.at(-1), '3');
       await world.scheduler.runFor(10);
       assert.match(subscriber.replies.slice(1).join('\n'), /^[^\n]*once\W*$/);
@@ -161,10 +163,9 @@ test('SCRIPT KILL aborts the whole transaction that contains the script', async 
 
 test('a long script fails in a transaction that also has an unrepeatable command such as CLIENT ID', async () => {
   const world = await RespWorld.open();
-  const replies = await ask(world, 'MULTI', 'INCR n', 'CLIENT ID', ENDLESS, 'EXEC', 'MGET n k');
-  assert.match(replies.at(-2) ?? '', /1\W+\d+\W+.*cannot be repeated/);
-  assert.match(replies.at(-1) ?? '', /^\W*1\W/);
-  assert.doesNotMatch(replies.at(-1) ?? '', /left/);
+  const replies = await ask(world, 'MULTI', 'INCR n', 'CLIENT ID', ENDLESS, 'EXEC', 'EXISTS n k');
+  assert.match(replies.at(-2) ?? '', /^EXECABORT .*cannot be repeated/);
+  assert.equal(replies.at(-1), '0');
 });
 
 test('a long script runs again if one of its keys is written meanwhile', async () => {

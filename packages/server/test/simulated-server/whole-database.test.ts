@@ -73,8 +73,8 @@ for (const [mode, options] of Object.entries(MODES)) {
     test('writes that a failed script has dropped are neither counted nor listed', async () => {
       const world = await filled(1, options);
       const failing = evalOf("redis.call('MSET', 'a', 1, 'b', 2) redis.call('KEYS', '*') return ('x'):rep(2^27)");
-      const reply = (await ask(world, 'MULTI', 'SET c 1', failing, 'SET d 1', LIST, 'EXEC')).at(-1);
-      assert.match(reply ?? '', /nothing was written.* 3\|c,d,k0\|c,d,k0\|1/);
+      const reply = (await ask(world, 'SET c 1', failing, 'MULTI', 'SET d 1', LIST, 'EXEC')).join(' ');
+      assert.match(reply, /nothing was written.* 3\|c,d,k0\|c,d,k0\|1/);
     });
 
     test('in a transaction, KEYS omits an expired key unless it is set again, and FLUSHDB zeroes DBSIZE', async () => {

@@ -16,9 +16,9 @@ test('a command that fails at its second key writes nothing, alone and within EX
   const failing = `MSET a lost ${'k'.repeat(world.node.limits.keyBytes + 1)} v`;
   assert.match((await ask(world, failing))[0] ?? '', /ERR key too long/);
   assert.deepEqual(await ask(world, 'EXISTS a'), ['0']);
-  const replies = await ask(world, 'MULTI', 'SET a kept', failing, 'APPEND a !', 'EXEC', 'GET a');
-  assert.match(replies.at(-2) ?? '', /OK.*ERR key too long.*5/);
-  assert.equal(replies.at(-1), 'kept!');
+  const replies = await ask(world, 'SET a kept', 'MULTI', failing, 'APPEND a !', 'EXEC', 'GET a');
+  assert.match(replies.at(-2) ?? '', /^EXECABORT .*ERR key too long/);
+  assert.equal(replies.at(-1), 'kept');
 });
 
 test("commands in a transaction, including DBSIZE, see the transaction's earlier writes", async () => {

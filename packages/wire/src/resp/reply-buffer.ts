@@ -31,12 +31,12 @@ const NULL_ARRAY2 = asciiBytes('*-1\r\n');
 
 export type RespProtocol = 2 | 3;
 
-/** A reply would exceed `MAX_REPLY_BYTES`. The caller must discard the part that was already written. */
+/** A reply would exceed its size limit. The caller must discard the part that was already written. */
 export class ReplyTooLong extends Error {
   override readonly name = 'ReplyTooLong';
 
-  constructor() {
-    super(`the reply exceeds the limit of ${MAX_REPLY_BYTES} bytes: request less data per command`);
+  constructor(maxBytes: number) {
+    super(`the reply exceeds the limit of ${maxBytes} bytes: request less data per command`);
   }
 }
 
@@ -74,6 +74,11 @@ export class ReplyBuffer {
    * frees them once those writes have finished.
    */
   readonly #lent: Uint8Array[] = [];
+  readonly #maxBytes: number;
+
+  constructor(maxBytes: number = MAX_REPLY_BYTES) {
+    this.#maxBytes = maxBytes;
+  }
 
   /** Discards the bytes from offset `end` on. Used to remove a partly written reply. */
   truncate(end: number): void {
@@ -229,7 +234,7 @@ export class ReplyBuffer {
 
   /** Reserves `length` bytes for values and their framing. Throws `ReplyTooLong` if that exceeds the limit. */
   reserveValues(length: number): void {
-    if (this.end + length > MAX_REPLY_BYTES) throw new ReplyTooLong();
+    if (this.end + length > this.#maxBytes) throw new ReplyTooLong(this.#maxBytes);
     this.reserve(length);
   }
 
@@ -238,8 +243,7 @@ export class ReplyBuffer {
     const needed = this.end + length;
     if (needed <= this.bytes.length) return;
     // `bulk` checks the limit only when the array is full, so growth must stop at the limit.
-    const doubled =
-      needed <= MAX_REPLY_BYTES ? Math.min(2 * this.bytes.length, MAX_REPLY_BYTES) : 2 * this.bytes.length;
+    const doubled = needed <= this.#maxBytes ? Math.min(2 * this.bytes.length, this.#maxBytes) : 2 * this.bytes.length;
     const larger = new Uint8Array(Math.max(needed, doubled));
     copyBytes(this.bytes, 0, this.end, larger, 0);
     if (this.bytes.length > KEEP_BYTES) freeBufferNow(this.bytes);

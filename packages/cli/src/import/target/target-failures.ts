@@ -29,7 +29,13 @@ const NOTE_AFTER_MS = 5000;
 export function errorRepliesIn(replies: readonly Reply[], from: number, to: number): ErrorReply[] {
   const last = replies[to - 1];
   const all = [...replies.slice(from, to), ...(to - from > 1 && Array.isArray(last) ? (last as Reply[]) : [])];
-  return all.filter((reply) => reply instanceof ErrorReply);
+  return all.filter((reply) => reply instanceof ErrorReply).map(causeOf);
+}
+
+/** Returns the error for which EXEC has discarded a transaction, if its reply names one. */
+function causeOf(error: ErrorReply): ErrorReply {
+  const cause = /^EXECABORT [^:]*: ([A-Z]+ .*)/.exec(error.text)?.[1];
+  return cause === undefined ? error : new ErrorReply(cause);
 }
 
 /** Returns `undefined` if these errors concern the request itself. Throws if they would affect all later requests. */
@@ -37,8 +43,7 @@ export function retryableFailureOf(errors: readonly ErrorReply[]): RetryableFail
   const fatal = errors.find(({ code }) => FATAL.has(code));
   if (fatal !== undefined) throw new TargetRefusal(`the target refused: ${stripControlCharacters(fatal.text)}`);
   const uncertain = errors.find(({ code }) => UNCERTAIN.has(code));
-  // EXECABORT without a rejected command means that the node is full or overloaded.
-  const error = uncertain ?? errors.find(({ code }, at) => NOT_RUN.has(code) || (code === 'EXECABORT' && at === 0));
+  const error = uncertain ?? errors.find(({ code }) => NOT_RUN.has(code));
   return error === undefined ? undefined : { text: error.text, isUncertain: uncertain !== undefined };
 }
 

@@ -19,15 +19,19 @@ export interface InfoSection {
 /** The sections that the Sentinel port shares with the client port. */
 const SENTINEL_SECTIONS: readonly string[] = ['Server', 'Clients', 'Stats', 'CPU'];
 
-export function infoSections(call: AdminCall): readonly InfoSection[] {
+export function infoSections(call: AdminCall, keysByDb: ReadonlyMap<number, number>): readonly InfoSection[] {
   const mode = serverMode(call);
-  const sections = nodeSections(call, mode);
+  const sections = nodeSections(call, mode, keysByDb);
   if (mode !== 'sentinel') return sections;
   const shared = sections.filter(({ title }) => SENTINEL_SECTIONS.includes(title));
   return [...shared, { title: 'Sentinel', fields: sentinelInfo(sentinelView(call)) }];
 }
 
-function nodeSections({ node, server: info, ringHost: host }: AdminCall, mode: ServerMode): readonly InfoSection[] {
+function nodeSections(
+  { node, server: info, ringHost: host }: AdminCall,
+  mode: ServerMode,
+  keysByDb: ReadonlyMap<number, number>,
+): readonly InfoSection[] {
   const figures = node.figures();
   const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
   const cpu = info.cpuSeconds();
@@ -75,7 +79,7 @@ function nodeSections({ node, server: info, ringHost: host }: AdminCall, mode: S
     { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
     { title: 'Errorstats', fields: errorStats(info) },
     { title: 'Cluster', fields: host && mode === 'cluster' ? clusterInfoFields(host, 0) : { cluster_enabled: 0 } },
-    { title: 'Keyspace', fields: keyspace(node, figures.keysByDb) },
+    { title: 'Keyspace', fields: keyspace(node, keysByDb) },
     torcSection(node, figures, info, host),
   ];
 }

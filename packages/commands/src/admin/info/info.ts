@@ -1,4 +1,6 @@
 /** INFO [section …]: server information and statistics, with Redis's field names. */
+import { countKeysByDatabase } from '../../keys/whole-database.ts';
+import { runTimeSlicedSteps, type TimeSlicedSteps } from '../../slicing/sliced.ts';
 import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
 import { type InfoSection, infoSections } from './info-sections.ts';
 
@@ -10,20 +12,21 @@ export const info: AdminCommandRow = {
   since: '1.0.0',
   summary: 'Returns information and statistics, by section.',
   syntax: '[section ...]',
-  readsEngine: true,
   // In a transaction or a script, the expiries are those of the last census.
   begin: (call) => (isAsked(namesOf(call), { title: 'Keyspace' }) ? call.node.expiryCensus.refresh() : undefined),
   mayQueue: () => true,
-  run(call): void {
-    const asked = namesOf(call);
-    const sections = infoSections(call).filter((one) => isAsked(asked, one));
-    const texts = sections.map(({ title, fields }) => {
-      const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
-      return `# ${title}\r\n${lines.join('')}`;
-    });
-    call.reply.verbatim(texts.join('\r\n'));
-  },
+  run: (call) => runTimeSlicedSteps(call, replyWithSections(call)),
 };
+
+function* replyWithSections(call: AdminCall): TimeSlicedSteps {
+  const asked = namesOf(call);
+  const sections = infoSections(call, yield* countKeysByDatabase(call)).filter((one) => isAsked(asked, one));
+  const texts = sections.map(({ title, fields }) => {
+    const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+    return `# ${title}\r\n${lines.join('')}`;
+  });
+  call.reply.verbatim(texts.join('\r\n'));
+}
 
 function namesOf(call: AdminCall): string[] {
   return Array.from({ length: call.args.count - 1 }, (_, at) => call.text(at + 1).toLowerCase());

@@ -3,7 +3,9 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import { openCollectionOfAnyType } from '../../collection-access.ts';
 import { readKey } from '../../key-access.ts';
 import { estimateCollectionPageBytes } from '../../keys/page-bytes.ts';
-import type { AdminContainerCommand } from '../admin-server.ts';
+import { countKeysByDatabase } from '../../keys/whole-database.ts';
+import { runTimeSlicedSteps, type TimeSlicedSteps } from '../../slicing/sliced.ts';
+import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
 import { dataInMemoryBytes } from './info-sections.ts';
 
 /**
@@ -40,23 +42,7 @@ export const memory: AdminContainerCommand = {
     stats: {
       tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
       summary: 'Returns memory statistics.',
-      readsEngine: true,
-      run(call): void {
-        const { server, node, reply } = call;
-        const all = node.figures();
-        const { engine, keysByDb } = all;
-        let keys = 0;
-        for (const count of keysByDb.values()) keys += count;
-        reply.value({
-          'total.allocated': server.usedBytes(),
-          'keys.count': keys,
-          'dataset.bytes': dataInMemoryBytes(all),
-          'torc.budget.bytes': engine.memoryBytes,
-          'torc.memtables.bytes': engine.memtableHeldBytes,
-          'torc.block-cache.bytes': engine.memory.blockCacheBytes,
-          'torc.record-cache.bytes': engine.memory.recordCacheBytes,
-        });
-      },
+      run: (call) => runTimeSlicedSteps(call, replyWithStats(call)),
     },
     usage: {
       flags: ['readonly'],
@@ -82,3 +68,20 @@ export const memory: AdminContainerCommand = {
     },
   },
 };
+
+function* replyWithStats(call: AdminCall): TimeSlicedSteps {
+  const { server, node, reply } = call;
+  const all = node.figures();
+  const { engine } = all;
+  let keys = 0;
+  for (const count of (yield* countKeysByDatabase(call)).values()) keys += count;
+  reply.value({
+    'total.allocated': server.usedBytes(),
+    'keys.count': keys,
+    'dataset.bytes': dataInMemoryBytes(all),
+    'torc.budget.bytes': engine.memoryBytes,
+    'torc.memtables.bytes': engine.memtableHeldBytes,
+    'torc.block-cache.bytes': engine.memory.blockCacheBytes,
+    'torc.record-cache.bytes': engine.memory.recordCacheBytes,
+  });
+}

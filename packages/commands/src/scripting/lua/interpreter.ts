@@ -210,7 +210,7 @@ function checked<T>(heading: string, work: () => T): T {
   } catch (error) {
     if (!(error instanceof LuaError || error instanceof ResourceLimitError)) throw error;
     const isTable = error instanceof LuaError && error.value instanceof LuaTable;
-    throw new ProgramError(`ERR ${heading}: ${isTable ? errorText(error) : error.message}`);
+    throw new ProgramError(`ERR ${heading}: ${isTable ? errorText(error) : error.message}`, { cause: error });
   }
 }
 
