@@ -99,7 +99,7 @@ async function runStart(command: StartCommand, redisConf: string | undefined, fl
   const config = readStartConfig(command, redisConf, process.env);
   const { plan, redis, warnings } = config;
   const isDryRun = flags.printConfig || flags.configCheck;
-  if (isDryRun) for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
+  if (isDryRun) for (const warning of warnings) printWarning(warning);
   if (flags.printConfig) {
     process.stdout.write(formatEffectiveConfig(START_SETTINGS, plan.resolved) + formatIgnoredDirectives(redis.ignored));
     if (!flags.configCheck) return;
@@ -121,7 +121,8 @@ async function printCheck(
 ): Promise<void> {
   const result = await checkStartConfig(plan);
   if (dataFiles !== undefined)
-    process.stderr.write(`warning: the node does not load ${dataFiles.files}; to import: ${dataFiles.command}\n`);
+    printWarning(`the node does not load ${dataFiles.files}; to import: ${dataFiles.command}`);
+  if (dataFiles?.warning !== undefined) printWarning(dataFiles.warning);
   if (redis.ignored.size > 0 && !printConfig)
     process.stderr.write(`note: unnecessary, and ignored: ${[...redis.ignored.keys()].join(' ')}\n`);
   // With `--print-config`, print the result as a comment, so that the output remains valid TOML.
@@ -133,16 +134,26 @@ function startWithWarnings(
   dataFiles: RedisDataFiles | undefined,
 ): Promise<void> {
   const { options, forming } = plan.start;
-  const { pidFile } = plan.process;
+  const { pidFile, logFile } = plan.process;
   const log = new NodeLog(options.logger);
+  const warn = (warning: string): void => {
+    log.emit('config-warning', { warning });
+    // An operator rarely reads the log file after a start that has succeeded.
+    if (logFile !== undefined) printWarning(warning);
+  };
   if (redis.ignored.size > 0) log.emit('directives-ignored', { directives: [...redis.ignored.keys()].join(' ') });
-  for (const warning of warnings) log.emit('config-warning', { warning });
-  if (dataFiles !== undefined) log.emit('redis-files-ignored', { ...dataFiles });
+  for (const warning of warnings) warn(warning);
+  if (dataFiles !== undefined) log.emit('redis-files-ignored', { files: dataFiles.files, command: dataFiles.command });
+  if (dataFiles?.warning !== undefined) warn(dataFiles.warning);
   // Write the pid file only once the node listens, so that a failed start does not overwrite that of a running node.
   return startNode(options, forming, () => {
     const warning = pidFile === undefined ? undefined : writePidFile(pidFile);
-    if (warning !== undefined) log.emit('config-warning', { warning });
+    if (warning !== undefined) warn(warning);
   });
+}
+
+function printWarning(warning: string): void {
+  process.stderr.write(`warning: ${warning}\n`);
 }
 
 /** Combines all sources of settings, once `command` has parsed its arguments. Throws a `SettingsError`. */

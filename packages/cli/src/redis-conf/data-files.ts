@@ -13,10 +13,20 @@ import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/nam
 import { SettingsError } from '../settings/settings-error.ts';
 import type { StartPlan } from '../settings/start-plan.ts';
 
+const DEFAULT_NAMES = { dbfilename: 'dump.rdb', appenddirname: 'appendonlydir', appendfilename: 'appendonly.aof' };
+
 export interface RedisDataFiles {
   /** The paths of the files, separated by commas. */
   readonly files: string;
   readonly command: string;
+  /** The reason why `command` may load outdated data, if there is one. */
+  readonly warning: string | undefined;
+}
+
+interface DataFile {
+  readonly path: string;
+  /** Whether Redis looks for this file at startup, with the given directives. */
+  readonly isConfigured: boolean;
 }
 
 /**
@@ -30,27 +40,61 @@ export function checkRedisDataFiles(
 ): RedisDataFiles | undefined {
   const { options } = plan.start;
   const own = dataFilesIn(options.dataDirectory, values);
-  const others = redisDirectory === undefined ? [] : dataFilesIn(redisDirectory, values);
-  const paths = [...new Set([...own, ...others])];
-  if (paths[0] === undefined) return undefined;
-  const found = { files: paths.join(', '), command: importCommand(paths[0], options) };
+  const all = [...(redisDirectory === undefined ? [] : dataFilesIn(redisDirectory, values)), ...own];
+  const chosen = all.find(({ isConfigured }) => isConfigured) ?? all[0];
+  if (chosen === undefined) return undefined;
+  const paths = [...new Set([chosen, ...all].map(({ path }) => path))];
+  const warning = outdatedDataWarning(chosen, paths);
+  const found = { files: paths.join(', '), command: importCommand(chosen.path, options), warning };
   if (own.length === 0 || plan.process.ignoresRedisFiles || isUsedByTorc(options.dataDirectory)) return found;
   const port = options.isPortClosed === true ? ' and a --port' : '';
   throw new SettingsError([
     `the data directory holds data of Redis, which a node does not load by itself: ${found.files}. To keep the data, start with --ignore-redis-files (or TORC_IGNORE_REDIS_FILES=true)${port}, and before clients connect, run: ${found.command}`,
+    ...(warning === undefined ? [] : [warning]),
   ]);
 }
 
-/** Returns the paths of Redis's non-empty data files, beginning with the one that Redis would load. */
-function dataFilesIn(directory: string, values: ReadonlyMap<string, string>): readonly string[] {
-  const named = (directive: string, usual: string): string[] => [values.get(directive) ?? usual, usual];
-  const snapshots = named('dbfilename', 'dump.rdb');
-  const logs = [...named('appenddirname', 'appendonlydir'), ...named('appendfilename', 'appendonly.aof')];
-  const names = values.get('appendonly')?.toLowerCase() === 'no' ? [...snapshots, ...logs] : [...logs, ...snapshots];
-  return [...new Set(names)]
+/**
+ * Returns Redis's non-empty data files, under their configured and their default names. Redis loads the append-only
+ * files with `appendonly yes`, and otherwise the snapshot. It never falls back from one kind to the other.
+ */
+function dataFilesIn(directory: string, values: ReadonlyMap<string, string>): readonly DataFile[] {
+  const nameOf = (directive: keyof typeof DEFAULT_NAMES): string => values.get(directive) ?? DEFAULT_NAMES[directive];
+  const snapshots = [nameOf('dbfilename')];
+  const logs = [nameOf('appenddirname'), nameOf('appendfilename')];
+  const configured = isAppendOnly(values) ? logs : snapshots;
+  return [...new Set([...snapshots, ...logs, ...Object.values(DEFAULT_NAMES)])]
     .filter((name) => name !== '')
-    .map((name) => resolve(directory, name))
-    .filter(hasContent);
+    .map((name) => ({ path: resolve(directory, name), isConfigured: configured.includes(name) }))
+    .filter(({ path }) => hasContent(path));
+}
+
+function isAppendOnly(values: ReadonlyMap<string, string>): boolean {
+  return values.get('appendonly')?.toLowerCase() === 'yes';
+}
+
+/** Redis may have run with other settings than those given here, because of its flags or CONFIG SET. */
+function outdatedDataWarning({ path, isConfigured }: DataFile, paths: readonly string[]): string | undefined {
+  const newest = paths.reduce((best, other) => (modifiedMs(other) > modifiedMs(best) ? other : best), path);
+  if (!isConfigured) {
+    const newer = newest === path ? '' : `, and ${newest} is newer`;
+    return `Redis would not load ${path} with these settings${newer}: check that the data is current before you import it`;
+  }
+  if (newest === path) return undefined;
+  return `${newest} is newer than ${path}, which Redis would load with these settings: if Redis ran with another appendonly setting or file name, import the newer one instead`;
+}
+
+/** For a directory, returns the latest time of its files, because appending to a file does not modify the directory. */
+function modifiedMs(path: string): number {
+  const files = fallbackOnSystemError([path], () => readdirSync(path).map((name) => join(path, name)));
+  return files.reduce(
+    (latest, file) =>
+      Math.max(
+        latest,
+        fallbackOnSystemError(0, () => statSync(file).mtimeMs),
+      ),
+    0,
+  );
 }
 
 function hasContent(path: string): boolean {

@@ -1,6 +1,6 @@
 /** How a redis.conf and the flags of redis-server become settings: syntax, includes, precedence and messages. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
@@ -332,7 +332,12 @@ describe("Redis's data files", () => {
     ].entries()) {
       write(`first-${index}/${file}`, 'data');
       const command = `run: torc import first-${index}/${file?.split('/')[0]} --port 7379`;
-      assert.ok(problemsOf(() => check(`first-${index}`, ...flags)).endsWith(command), command);
+      assert.ok(
+        problemsOf(() => check(`first-${index}`, ...flags))
+          .split('\n')[0]
+          ?.endsWith(command),
+        command,
+      );
     }
   });
 
@@ -351,9 +356,40 @@ describe("Redis's data files", () => {
     assert.equal(check('empty'), undefined);
   });
 
+  // The files are listed from oldest to newest.
+  const aof = 'appendonlydir/appendonly.aof.1.incr.aof';
+  for (const [index, [lines, files, chosen, warning]] of (
+    [
+      ['', [aof, 'dump.rdb'], 'dump.rdb', /^$/],
+      ['', ['appendonly.aof', 'dump.rdb'], 'dump.rdb', /^$/],
+      ['', ['dump.rdb', aof], 'dump.rdb', /^appendonlydir is newer than dump\.rdb/],
+      ['appendonly YES', ['dump.rdb', 'appendonly.aof', aof], 'appendonlydir', /^$/],
+      ['appendonly yes', [aof, 'dump.rdb'], 'appendonlydir', /^dump\.rdb is newer than appendonlydir/],
+      ['appendonly yes\nappenddirname logs', [aof, 'appendonly.aof'], 'appendonly.aof', /^$/],
+      ['dbfilename a.rdb', ['a.rdb', 'dump.rdb'], 'a.rdb', /^dump\.rdb is newer than a\.rdb/],
+      ['dbfilename a.rdb', ['dump.rdb'], 'dump.rdb', /^Redis would not load dump\.rdb/],
+      ['appendonly yes', ['dump.rdb'], 'dump.rdb', /^Redis would not load dump\.rdb/],
+      ['', [aof], 'appendonlydir', /^Redis would not load appendonlydir/],
+      ['dir redis', ['dump.rdb', 'redis/dump.rdb'], 'redis/dump.rdb', /^$/],
+    ] as const
+  ).entries()) {
+    test(`${files.join(', ')} with ${JSON.stringify(lines)}: the command names ${chosen}`, () => {
+      const directory = join(root, `choice-${index}`);
+      for (const [seconds, file] of files.entries()) utimesSync(write(`choice-${index}/${file}`, 'data'), 0, seconds);
+      const { plan, redis } = fromFile(`dir ${directory}\n${lines}`, '--data', directory);
+      const problems = problemsOf(() => checkRedisDataFiles(plan, redis.values, redis.values.get('dir')));
+      const [refusal = '', doubt = ''] = problems.replaceAll(`choice-${index}/`, '').split('\n');
+      assert.equal(/torc import (\S+)/.exec(refusal)?.[1], chosen);
+      assert.match(doubt, warning);
+    });
+  }
+
   test('are imported from the file that Redis would load, with the address of the node', () => {
     for (const name of ['dump.rdb', 'appendonly.aof']) write(`a b/${name}`, 'data');
-    assert.equal(check('a b', '--ignore-redis-files'), "torc import 'a b/appendonly.aof' --port 7379");
+    assert.equal(
+      check('a b', '--ignore-redis-files', '--appendonly', 'yes'),
+      "torc import 'a b/appendonly.aof' --port 7379",
+    );
     assert.equal(
       check('a b', '--ignore-redis-files', '--appendonly', 'no', '--requirepass', 'secret', '--bind', '127.0.0.2'),
       "TORC_PASSWORD=PASSWORD torc import 'a b/dump.rdb' --host 127.0.0.2 --port 7379",
