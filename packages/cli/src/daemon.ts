@@ -10,6 +10,13 @@ import { SettingsError } from './settings/settings-error.ts';
 
 const INHERITED_DESCRIPTOR = /^\/(dev\/(stdin|fd\/)|proc\/self\/fd\/)/;
 
+/** Tells the detached process that it is a daemon, because its own `daemonize` setting is turned off. */
+const DAEMON_VARIABLE = 'TORC_IS_DAEMON';
+
+export function isDaemon(): boolean {
+  return process.env[DAEMON_VARIABLE] === '1';
+}
+
 /**
  * Runs this command again as a detached process, and relays its output until the node listens. Resolves to 0 on
  * success, or to the child's exit code if it fails to start. The child reads `configFiles` again, so they cannot be
@@ -19,7 +26,8 @@ export async function startInBackground(configFiles: readonly (string | undefine
   const piped = configFiles.find((path) => INHERITED_DESCRIPTOR.test(path ?? ''));
   if (piped !== undefined) throw new SettingsError([`daemonize cannot read ${piped} again: use a regular file`]);
   const args = [...process.execArgv, ...process.argv.slice(1), '--daemonize', 'no'];
-  const node = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+  const env = { ...process.env, [DAEMON_VARIABLE]: '1' };
+  const node = spawn(process.execPath, args, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   const closed = once(node, 'close');
   node.stderr.pipe(process.stderr);
   for await (const line of createInterface(node.stdout)) {

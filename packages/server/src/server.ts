@@ -74,6 +74,7 @@ export interface ServeOptions
   readonly version: string;
   /** Whether DEBUG may be used. */
   readonly debugCommand?: boolean;
+  readonly disabledCommands?: RespServerOptions['disabledCommands'];
   /**
    * Admission policy for new nodes. `any` (the default) admits every node that requests to join. With `added`, a node
    * waits until an operator or the autoscaler adds it.
@@ -448,6 +449,7 @@ export function toRespServerOptions(
     directory: resolve(dataDirectory),
     sync: (engine?.syncEveryMs ?? 0) > 0 ? 'everysec' : 'always',
     debugAllowed: debugCommand === true,
+    disabledCommands: options.disabledCommands,
     clusterEnabled: options.clusterEnabled,
     sentinelName: options.sentinelName,
     scriptWorkers: new ScriptThreads(),

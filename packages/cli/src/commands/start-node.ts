@@ -12,6 +12,7 @@ import { DirectoryLockLostError } from '@torc/server/directory/directory-lock-gu
 import { resolveOwnAddress, REJOIN_ADVICE, ProcessSupersededError } from '@torc/server/join/peer-network';
 import { UnsafeBindError } from '@torc/server/secure-bind';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
+import { isDaemon } from '../daemon.ts';
 import { setExitCode } from '../exit.ts';
 import type { RingCreateOrJoinOptions } from '../settings/ring-formation.ts';
 import { startErrorMessage } from '../settings/start-error-message.ts';
@@ -173,11 +174,16 @@ function printHints(cli: string): void {
   process.stdout.write(`\nTry:\n  ${cli} set greeting hello\n  ${cli} get greeting\n  ${cli} set code 42 ex 60\n\n`);
 }
 
-/** Resolves on SIGTERM, SIGINT or SIGHUP, or when a parent such as `torc dev` closes the IPC channel. */
+/**
+ * Resolves on SIGTERM, SIGINT or SIGHUP, or when a parent such as `torc dev` closes the IPC channel. A daemon ignores
+ * SIGHUP, as Redis does: it has no terminal, so the signal comes from a tool such as logrotate.
+ */
 function stopSignal(): Promise<undefined> {
   return new Promise((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT', 'disconnect'] as const) process.once(signal, () => resolve(undefined));
     // Closing a terminal sends SIGHUP twice (from the shell and the kernel). The second must not abort the shutdown.
-    process.on('SIGHUP', () => resolve(undefined));
+    process.on('SIGHUP', () => {
+      if (!isDaemon()) resolve(undefined);
+    });
   });
 }

@@ -1,13 +1,13 @@
 /**
- * `torc start`: runs one node, standalone or as a member of a ring, until SIGTERM, SIGINT or SIGHUP. Its settings are
- * defined in `../settings/start-settings.ts`, and Redis's directives in `../redis-conf/directives.ts`.
+ * `torc start`: runs one node, standalone or as a member of a ring, until it is stopped. Its settings are defined in
+ * `../settings/start-settings.ts`, and Redis's directives in `../redis-conf/directives.ts`.
  */
 import process from 'node:process';
 import { NodeLog } from '@torc/server/log/node-log';
 import { Command, Option, type ParseOptionsResult } from 'commander';
 import { requireWritableLogFile, startInBackground, writePidFile } from '../daemon.ts';
 import { setExitCode } from '../exit.ts';
-import { checkRedisDataFiles, type RedisDataFiles } from '../redis-conf/data-files.ts';
+import { checkRedisDataFiles, persistenceWarnings, type RedisDataFiles } from '../redis-conf/data-files.ts';
 import { sourceOf, withRedisDefaults } from '../redis-conf/defaults.ts';
 import { commonRedisOptions, splitRedisFlags, type SplitFlags } from '../redis-conf/flags.ts';
 import { expandIncludes, readRedisConf } from '../redis-conf/reader.ts';
@@ -194,7 +194,7 @@ export function readStartConfig(
     warn("REDIS_PASSWORD sets only the password: for Redis's port and addresses, run the command redis-server");
   const scaled = options.policyFile === undefined ? {} : { autoscale: readPolicyFile(options.policyFile) };
   const plan = planStart(resolved, { ...options, ...scaled }, packageVersion());
-  return { plan, redis, warnings: [...warnings, ...plan.warnings] };
+  return { plan, redis, warnings: [...warnings, ...plan.warnings, ...persistenceWarnings(plan, redis.values)] };
 }
 
 /**

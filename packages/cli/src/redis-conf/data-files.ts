@@ -1,10 +1,11 @@
 /**
- * Finds the snapshots and append-only files that Redis has left behind, and builds the command that imports them.
+ * Finds the snapshots and append-only files that Redis has left behind, and builds the command that imports them. Also
+ * warns of directives about these files that have another effect in Torc.
  *
  * Torc does not load these files, so clients would see empty databases. A node therefore refuses to start in a new data
  * directory that contains them. If Torc already uses the directory, the node starts and logs a warning.
  */
-import { readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isWildcardAddress } from '@torc/server/net/endpoint';
 import { fallbackOnSystemError } from '@torc/server/process/error-code';
@@ -52,6 +53,22 @@ export function checkRedisDataFiles(
     `the data directory holds data of Redis, which a node does not load by itself: ${found.files}. To keep the data, start with --ignore-redis-files (or TORC_IGNORE_REDIS_FILES=true)${port}, and before clients connect, run: ${found.command}`,
     ...(warning === undefined ? [] : [warning]),
   ]);
+}
+
+export function persistenceWarnings(plan: StartPlan, values: ReadonlyMap<string, string>): readonly string[] {
+  const { dataDirectory } = plan.start.options;
+  const warnings: string[] = [];
+  if (values.get('dir') === resolve(dataDirectory) && !existsSync(dataDirectory)) {
+    warnings.push(
+      `dir ${dataDirectory} does not exist, so the node creates it and starts WITHOUT DATA, where Redis would not start: if you expected data there, stop the node, and correct the path or mount the volume`,
+    );
+  }
+  if (values.get('save') === '' && !isAppendOnly(values)) {
+    warnings.push(
+      `save "" does not keep data off the disk: Torc stores every write in ${dataDirectory}, and serves it again after a restart; to avoid the disk, put that directory on a tmpfs`,
+    );
+  }
+  return warnings;
 }
 
 /**

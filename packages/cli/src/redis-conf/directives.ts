@@ -58,11 +58,24 @@ export interface DirectiveContext {
   readonly warn: (warning: string) => void;
 }
 
-/** The directives that take any number of arguments. All others take one. */
-export const VARIADIC_DIRECTIVES: ReadonlySet<string> = new Set(
-  `bind client-output-buffer-limit latency-tracking-info-percentiles loadmodule oom-score-adj-values rdma-bind
-  rename-command replicaof save sentinel shutdown-on-sigint shutdown-on-sigterm slaveof user`.split(/\s+/),
-);
+const SHUTDOWN_MODES = /^((default|save|nosave|now|force|safe|failover) )*$/i;
+
+/**
+ * The directives that take several arguments; all others take one. The pattern matches the arguments, with a space
+ * after each. Directives without a pattern are validated when they are applied, or are always refused.
+ */
+export const VARIADIC_DIRECTIVES: ReadonlyMap<string, RegExp | undefined> = new Map([
+  ['save', /^(\d+ \d+ )*$/],
+  ['client-output-buffer-limit', /^((normal|replica|slave|pubsub) (\d+[kmg]?b? ){2}\d+ )+$/i],
+  ['latency-tracking-info-percentiles', /^([\d.]+ )*$/],
+  ['oom-score-adj-values', /^([-+]?\d+ ){3}$/],
+  ['shutdown-on-sigint', SHUTDOWN_MODES],
+  ['shutdown-on-sigterm', SHUTDOWN_MODES],
+  ['replicaof', /^(\S+ \S+ )?$/],
+  ['slaveof', /^(\S+ \S+ )?$/],
+  ['rdma-bind', /^([-\da-f.:*]+ )*$/i],
+  ...['bind', 'loadmodule', 'rename-command', 'sentinel', 'user'].map((name) => [name, undefined] as const),
+]);
 
 /** The directives whose arguments may contain a password. */
 export const SECRET_DIRECTIVES: RegExp = /^(requirepass|users?|masterauth|primaryauth|tls-.*-pass)$/;
@@ -85,6 +98,9 @@ const APPLIED: readonly AppliedRow[] = [
   }),
   applied('user', 'users', { note: 'Users are [stored](acl.md), so changes by `ACL SETUSER` survive a restart.' }),
   applied('aclfile', 'aclfile', { isPath: true }),
+  applied('rename-command', 'disable-commands', {
+    note: 'Only with `""` as the new name. Instead of a secret name, give the command to one [user](acl.md).',
+  }),
   applied('acllog-max-len', 'acllog-max-len', capped(runtimeConfigBounds('acllog-max-len')[1], String)),
   applied('enable-debug-command', 'enable-debug-command', {
     note: '`local` means `no`.',
@@ -108,8 +124,10 @@ const APPLIED: readonly AppliedRow[] = [
       return lookUp(value, { yes: 'true', no: String(isOn) });
     },
   }),
-  applied('dir', 'data', { note: "Torc's files are created directly in it." }),
-  applied('daemonize', 'daemonize'),
+  applied('dir', 'data', {
+    note: "Torc's files are created directly in it. If it is missing, it is created with a warning.",
+  }),
+  applied('daemonize', 'daemonize', { note: 'A daemon ignores SIGHUP.' }),
   applied('pidfile', 'pidfile', { isPath: true }),
   applied('logfile', 'logfile', { isPath: true }),
   applied('loglevel', 'log-level', {
@@ -153,10 +171,6 @@ const REFUSED: readonly RefusedRow[] = [
     'min-replicas-to-write min-slaves-to-write',
     'use a ring with `--without-majority refuse`, where a write needs a majority of its replicas',
     only('0'),
-  ),
-  refused(
-    'rename-command',
-    'deny the command with an ACL rule, such as: `user default on >PASSWORD ~* &* +@all -flushall`',
   ),
   refused('loadmodule', 'Torc loads no modules: remove it if your clients do not use the commands of the module'),
   refused('sentinel', 'Torc fails over without Sentinel: use a ring, with `--sentinel-name` for Sentinel clients'),

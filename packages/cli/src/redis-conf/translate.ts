@@ -4,6 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { hashPassword } from '@torc/server/acl/passwords';
+import { isKnownCommand } from '@torc/server/admin/server-commands';
 import { userLineProblem } from '@torc/server/open-users';
 import { InvalidArgumentError } from 'commander';
 import { closestName } from '../settings/closest-name.ts';
@@ -64,6 +65,7 @@ class Translation implements RedisConfig {
   readonly warnings: string[] = [];
   readonly #environment: DirectiveContext['environment'];
   readonly #userLines = new Map<string, string>();
+  readonly #disabledCommands = new Set<string>();
 
   constructor(values: ReadonlyMap<string, string>, environment: DirectiveContext['environment']) {
     this.values = values;
@@ -93,6 +95,7 @@ class Translation implements RedisConfig {
     if (value.includes(REPLACEMENT_CHARACTER))
       throw new InvalidArgumentError(`the value of ${name} is not valid UTF-8`);
     if (name === 'user') return this.#addUser(args);
+    if (name === 'rename-command') return this.#disableCommand(args);
     // An empty value turns a feature off, as in `logfile ""`.
     const hasDefault = ALL_SETTINGS.find((setting) => setting.name === row.setting)?.defaultValue !== undefined;
     if (value === '' && !hasDefault) return undefined;
@@ -103,6 +106,18 @@ class Translation implements RedisConfig {
     } catch (error) {
       throw error instanceof InvalidArgumentError ? new InvalidArgumentError(`${name}: ${error.message}`) : error;
     }
+  }
+
+  /** Adds the command of a `rename-command` directive, and returns the list of all disabled commands so far. */
+  #disableCommand([command = '', ...newName]: readonly string[]): string {
+    if (newName.length !== 1) throw new InvalidArgumentError(invalidArguments('rename-command'));
+    if (newName[0] !== '') {
+      throw new InvalidArgumentError(
+        'rename-command is not supported with a new name: use "" to disable the command, or deny it with an ACL rule, such as: user default on >PASSWORD ~* &* +@all -flushall',
+      );
+    }
+    if (!isKnownCommand(command)) throw new InvalidArgumentError(`cannot disable ${command}: there is no such command`);
+    return [...this.#disabledCommands.add(command.toLowerCase())].join();
   }
 
   /** Adds the user of a `user` directive, and returns all users so far as the text of an ACL file. */
@@ -122,18 +137,32 @@ class Translation implements RedisConfig {
 }
 
 /**
- * Checks the name and the number of arguments. Ignored directives are checked too: if `requirepass` were joined to such
+ * Checks the name and the form of the arguments. Ignored directives are checked too: if `requirepass` were joined to such
  * a line by mistake, it would otherwise be dropped silently.
  */
 function requireWellFormed({ name, args }: Directive): DirectiveRow {
   const row = DIRECTIVES.get(name);
   if (row === undefined && name !== 'include') throw new InvalidArgumentError(unknownDirective(name));
-  const isValid = VARIADIC_DIRECTIVES.has(name) || args.length === 1;
+  const isValid = VARIADIC_DIRECTIVES.has(name) ? isValidList(name, args) : args.length === 1;
   if (row !== undefined && isValid) return row;
   if (args[0] === '=') throw new InvalidArgumentError(`redis.conf has no = after a name; a TOML file needs --config`);
   if (args.slice(1).some((arg) => arg.startsWith('#')))
-    throw new InvalidArgumentError(`${name} takes one value: move the comment to a line of its own`);
+    throw new InvalidArgumentError(`${name} is followed by a comment: move the comment to a line of its own`);
+  if (VARIADIC_DIRECTIVES.has(name)) throw new InvalidArgumentError(invalidArguments(name));
   throw new InvalidArgumentError(`${name} takes one value${args.length > 1 ? ': put quotes around spaces' : ''}`);
+}
+
+function isValidList(name: string, args: readonly string[]): boolean {
+  // Like Redis, accept the whole list in one argument: `--save "60 1"`.
+  const words = args.flatMap((arg) => arg.match(/\S+/g) ?? []);
+  // Almost any word is a valid host name, so look for a directive and its value after an address.
+  if (name === 'bind')
+    return !words.slice(0, -1).some((word) => DIRECTIVES.has(word.replace(/^[-\d.:*]+/, '').toLowerCase()));
+  return VARIADIC_DIRECTIVES.get(name)?.test(words.map((word) => `${word} `).join('')) ?? true;
+}
+
+function invalidArguments(name: string): string {
+  return `invalid arguments for ${name}: correct them, or if two lines were joined, put each directive on its own line`;
 }
 
 function plainText(markdown: string): string {

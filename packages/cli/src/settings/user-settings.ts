@@ -1,10 +1,18 @@
 /** The settings of `torc start` for users and passwords. See `docs/operating/security.md`. */
 import { DamageError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
+import { isKnownCommand } from '@torc/server/admin/server-commands';
 import { loadUsersReadOnly } from '@torc/server/open-users';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 import { InvalidArgumentError } from 'commander';
-import { mapSettingToServerOption, secretSetting, textSetting, type Setting, type StartOptions } from './setting.ts';
+import {
+  listSetting,
+  mapSettingToServerOption,
+  secretSetting,
+  textSetting,
+  type Setting,
+  type StartOptions,
+} from './setting.ts';
 import { SettingsError } from './settings-error.ts';
 
 export const USER_SETTINGS: readonly Setting[] = [
@@ -30,6 +38,11 @@ export const USER_SETTINGS: readonly Setting[] = [
     mapSettingToServerOption('aclFile'),
   ),
   secretSetting('users', 'the lines of an ACL file, instead of --aclfile', mapSettingToServerOption('userLines')),
+  listSetting(
+    'disable-commands',
+    'commands that no user or script can run, such as flushall,keys; use the same value on all nodes',
+    disabledCommands,
+  ),
 ];
 
 /** Validates the ACL file or the users. Throws a `SettingsError` that lists the invalid lines. */
@@ -45,6 +58,13 @@ export function validateAclFile({ aclFile, userLines, dataDirectory = '' }: Star
     if (!(error instanceof UsersError)) throw error;
     throw new SettingsError([error.message]);
   }
+}
+
+function disabledCommands(list: string): StartOptions {
+  const names = list.toLowerCase().match(/[^\s,]+/g) ?? [];
+  const unknown = names.find((name) => !isKnownCommand(name));
+  if (unknown !== undefined) throw new InvalidArgumentError(`there is no command ${unknown}.`);
+  return { disabledCommands: names };
 }
 
 function passwordIn(path: string): string {

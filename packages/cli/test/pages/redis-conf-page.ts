@@ -18,7 +18,7 @@ torc start redis.conf --print-config > torc.toml    # converts the file, except 
 
 The syntax is Redis's, including quotes, escapes, units, and \`include\` with wildcards. The last line with a name wins.
 Relative paths in the file are relative to \`dir\`, and those in flags to the working directory. An unknown directive is
-an error. The values of unnecessary directives are not checked.
+an error. So are two directives on one line. **\`save ""\` does not keep data off the disk**, and causes a warning.
 
 A [setting](configuration.md) comes from the first of these that has it:
 

@@ -19,7 +19,7 @@ const at = (name: string): string => join(place.folder, name);
 const READY = /^torc ready/m;
 const REDIS_6 = findRedisServerOfVersion('redis-server', '6.2', 'TORC_REDIS_6');
 
-test('a daemon keeps its pid file and its log, through a failed second start and a rotation', async (context) => {
+test('a daemon keeps its pid file and its log, through SIGHUP, a failed second start and a rotation', async (context) => {
   const port = await freePortRange(1);
   const conf = `port ${port}\nbind 127.0.0.1\ndaemonize yes\ndir daemon\npidfile ../torc.pid\nlogfile ../torc.log\n`;
   writeFileSync(at('daemon.conf'), conf);
@@ -27,7 +27,9 @@ test('a daemon keeps its pid file and its log, through a failed second start and
   assert.equal(started.code, 0, started.err);
   const pid = Number(/^torc daemon pid=(\d+)$/m.exec(started.text)?.[1]);
   context.after(() => existsSync(at('torc.pid')) && process.kill(pid, 'SIGKILL'));
+  process.kill(pid, 'SIGHUP');
   assert.equal(await redisCliOutput(port, 'config', 'get', 'slowlog-max-len'), 'slowlog-max-len\n7');
+  assert.match(started.err, /^warning: dir \S+ does not exist/m);
 
   const second = await place.sh('torc start daemon.conf', port);
   assert.equal(second.code, 1);
@@ -105,6 +107,29 @@ test('a password in a flag is required, and disappears from the process list', a
   if (process.platform === 'linux')
     assert.equal(readFileSync(`/proc/${node.child.pid}/cmdline`, 'latin1').replaceAll('\0', ''), 'torc start');
   assert.doesNotMatch(node.output, /sesame/);
+});
+
+test('a disabled command is unknown to every user, in transactions and scripts, and on every port', async () => {
+  const httpPort = await freePortRange(2);
+  writeFileSync(at('disabled.conf'), 'bind 127.0.0.1\nrename-command FLUSHALL ""\nrename-command ROLE ""\n');
+  const port = await place.node('disabled.conf', '--http-port', `${httpPort}`, '--sentinel-port', `${httpPort + 1}`);
+  using client = await RawRespClient.connect(port);
+  for (const [line, reply] of [
+    ['SET kept yes', /OK/],
+    ['ACL SETUSER default +@all +flushall', /OK/],
+    ['flushAll', /ERR unknown command 'flushAll'/],
+    ["EVAL redis.call('flushall') 0", /Unknown Redis command/],
+    ['COMMAND INFO flushall', /^\[null\]$/],
+    ['MULTI', /OK/],
+    ['FLUSHALL', /ERR unknown command/],
+    ['EXEC', /EXECABORT/],
+  ] as const) {
+    assert.match(JSON.stringify(await client.command(...line.split(' '))), reply);
+  }
+  assert.match(await redisCliOutput(httpPort + 1, 'role'), /^ERR unknown command/);
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '["FLUSHALL"]' };
+  assert.match(await (await fetch(`http://127.0.0.1:${httpPort}/`, request)).text(), /unknown command/);
+  assert.equal(await redisCliOutput(port, 'get', 'kept'), 'yes');
 });
 
 test('removing the last user line deletes that user', async () => {

@@ -144,8 +144,11 @@ describe('an error names the place, and never shows a password', () => {
     ['tls-ciphers NOTHING', /expected ciphers of this TLS version/],
     ['tls-ciphersuites TLS_NOTHING', /expected ciphers of this TLS version/],
     ['replicaof db1 6379', /replicaof is not supported: .*--join.*torc import --follow/],
-    ['rename-command CONFIG ""', /rename-command is not supported: .*ACL rule/],
-    ['rename-command CONFIG secret', /rename-command is not supported/],
+    ['rename-command CONFIG secret', /rename-command is not supported with a new name: .*ACL rule/],
+    ['rename-command FLUSHAL ""', /line 1: cannot disable FLUSHAL: there is no such command/],
+    ['rename-command config|set ""', /there is no such command/],
+    ['save 900', /invalid arguments for save/],
+    ['replicaof a 1 requirepass secret\nreplicaof no one', /line 1: .*two lines were joined/],
     ['loadmodule rejson.so', /loadmodule is not supported/],
     ['cluster-enabled yes', /cannot be part of a Redis Cluster/],
     ['databases 17', /Torc has 16 databases/],
@@ -169,6 +172,51 @@ describe('an error names the place, and never shows a password', () => {
       /Type=exec/,
     );
   });
+});
+
+describe('a line that is joined to the next one is refused', () => {
+  for (const line of [
+    'save 900 1',
+    'save "900 1 300 10"',
+    'save ""',
+    'bind 127.0.0.1',
+    'bind 127.0.0.1 -::1',
+    'client-output-buffer-limit pubsub 32MB 8mb 60',
+    'latency-tracking-info-percentiles 50 99.9',
+    'oom-score-adj-values 0 -200 800',
+    'rdma-bind 127.0.0.1',
+    'rename-command KEYS ""',
+    'replicaof no one',
+    'slaveof no one',
+    'shutdown-on-sigint nosave now',
+    'shutdown-on-sigterm default',
+    'user app on >a ~*',
+  ]) {
+    test(line, () => {
+      assert.equal(optionsOf(`${line}\nrequirepass secret`).requirepass, 'secret');
+      for (const gap of [' ', '']) {
+        const problems = problemsOf(() => fromFile(`protected-mode no\n${line}${gap}requirepass secret`));
+        assert.match(problems, /^redis\.conf, line 2: /);
+        assert.doesNotMatch(problems, /secret/);
+      }
+    });
+  }
+});
+
+test('rename-command with an empty name disables commands, including those that only Redis has', () => {
+  const options = optionsOf(`rename-command FLUSHALL ""\nrename-command psync ''`, '--rename-command', 'Keys', '');
+  assert.deepEqual(options.disabledCommands, ['flushall', 'psync', 'keys']);
+});
+
+test('a missing dir causes a warning, as do directives that keep the data of Redis off the disk', () => {
+  const warningsOf = (text: string, ...flags: string[]): string =>
+    fromFile(`bind 127.0.0.1\n${text}`, ...flags).warnings.join();
+  assert.match(warningsOf(`dir ${root}/typo`), /typo does not exist, .* WITHOUT DATA/);
+  assert.match(warningsOf('', '--dir', `${root}/typo`), /typo does not exist/);
+  assert.match(warningsOf('save ""'), /does not keep data off the disk/);
+  assert.match(warningsOf('save 60 1', '--save', '--appendonly', 'no'), /does not keep data off the disk/);
+  for (const text of [`dir ${root}`, 'save ""\nsave 60 1', 'save ""\nappendonly yes'])
+    assert.equal(warningsOf(text), '');
 });
 
 describe('flags', () => {

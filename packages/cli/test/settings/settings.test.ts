@@ -74,6 +74,7 @@ function other(name: string, defaultValue: string | undefined): string {
     'latency-budget': '100ms',
     'notify-keyspace-events': 'Ex',
     'protected-mode': 'no',
+    'disable-commands': 'flushall',
     daemonize: 'yes',
     'tls-protocols': 'TLSv1.3',
     'tls-ciphers': 'HIGH',

@@ -21,6 +21,11 @@ export class CommandTable {
     }
   }
 
+  /** Returns a table without the commands that have these lower-case names. */
+  without(names: readonly string[]): CommandTable {
+    return names.length === 0 ? this : new CommandTable(this.rows.filter(({ name }) => !names.includes(name)));
+  }
+
   find(bytes: Uint8Array, start: number, end: number): Command | undefined {
     if (this.#last !== undefined && isName(this.#last.name, bytes, start, end)) return this.#last;
     let hash = 0;

@@ -29,3 +29,10 @@ export const SENTINEL_PORT_COMMANDS: CommandTable = new CommandTable(
 
 /** The command catalog against which ACL rules are evaluated. */
 export const ACL_COMMAND_CATALOG: CommandCatalog = commandCatalogOf(COMMANDS);
+
+/** Whether Torc or Redis has a command with this name. Subcommands do not count. */
+export function isKnownCommand(name: string): boolean {
+  return (
+    COMMANDS.findByName(name) !== undefined || (!name.includes('|') && ACL_COMMAND_CATALOG.lacks(name.toLowerCase()))
+  );
+}

@@ -5,6 +5,7 @@
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
 import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import type { Call } from '@torc/commands/call';
+import type { CommandTable } from '@torc/commands/table/command-table';
 import type { ContainerCommandRow, CommandTableRow, Subcommand } from '@torc/commands/table/row';
 import type { Users } from '../acl/users.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
@@ -21,6 +22,7 @@ export type ServerSubcommand = Subcommand<ServerInfo>;
 /** The counters of `AdminCommandServices` are writable here. */
 export interface ServerInfo extends AdminCommandServices {
   ringHost: ServerRingAccess | undefined;
+  readonly sentinelPortTable: CommandTable;
   readonly access: ClientAuthenticator<Users>;
   readonly saves: CheckpointSaver;
   readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: CollectionsBeingRestored };

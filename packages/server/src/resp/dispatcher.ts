@@ -15,7 +15,6 @@ import type { RouterApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
-import { SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
 import type { ServerCommandCall, ServerInfo } from '../admin/server-info.ts';
 import { keysOfBufferedCommands } from './connection/pipeline-prefetch.ts';
 import type { CrossNodeCommandPipeline } from './ring/cross-node-command-pipeline.ts';
@@ -84,7 +83,7 @@ export class Dispatcher {
    * reply, such as an error.
    */
   find(): Command | undefined {
-    const table = this.#call.session.isOnSentinelPort ? SENTINEL_PORT_COMMANDS : this.#server.table;
+    const table = this.#call.session.isOnSentinelPort ? this.#server.sentinelPortTable : this.#server.table;
     const command = dispatch(this.#call, table, this.begun);
     if (command === undefined) this.#forgetWait();
     return command;

@@ -61,6 +61,8 @@ export interface RespServerOptions extends ClientPortOptions, RedisEmulationOpti
   readonly libraries?: Libraries;
   /** Default: all commands of Torc. */
   readonly table?: CommandTable | undefined;
+  /** The lower-case names of the commands that are unknown to clients and scripts. */
+  readonly disabledCommands?: readonly string[] | undefined;
   /** Present on a member of a ring. */
   readonly ringHost?: ServerRingAccess;
 }

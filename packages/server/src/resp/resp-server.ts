@@ -25,7 +25,7 @@ import { processInfo } from '../process/process-info.ts';
 import { type MonitorOutput, Monitors } from '@torc/commands/admin/monitor/monitors';
 import type { ServerRingAccess } from '../admin/server-ring-access.ts';
 import { SentinelEventPublisher } from '@torc/commands/admin/sentinel/sentinel-event-publisher';
-import { ACL_COMMAND_CATALOG, COMMANDS } from '../admin/server-commands.ts';
+import { ACL_COMMAND_CATALOG, COMMANDS, SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
 import { initialServerCounters, type ServerInfo } from '../admin/server-info.ts';
 import { diskUsageBytes } from '../directory/disk-usage.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
@@ -181,7 +181,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
       ...processInfo(),
       node,
       clock,
-      table: options.table ?? COMMANDS,
+      ...tablesOf(options),
       ringHost: undefined,
       ...observers(() => this.info),
       ...modesOf(options, () => this.info),
@@ -252,7 +252,8 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
 
   /** Runs the commands that other nodes forward to this one. */
   get runner(): CommandRunner {
-    this.#runner ??= new ForwardedCommandRunner(this.info, this.info.table);
+    // Disabled commands are included: a hint may have been acknowledged before its command was disabled.
+    this.#runner ??= new ForwardedCommandRunner(this.info, this.#options.table ?? COMMANDS);
     return this.#runner;
   }
 
@@ -532,6 +533,11 @@ function observers(info: () => ServerInfo): Pick<ServerInfo, 'onQueued' | 'onScr
     },
     onDenied: (...denial) => info().access.denied(...denial),
   };
+}
+
+function tablesOf(options: RespServerOptions): Pick<ServerInfo, 'table' | 'sentinelPortTable'> {
+  const { table = COMMANDS, disabledCommands: names = [] } = options;
+  return { table: table.without(names), sentinelPortTable: SENTINEL_PORT_COMMANDS.without(names) };
 }
 
 function modesOf(
