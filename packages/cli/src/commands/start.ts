@@ -10,18 +10,25 @@ import { setExitCode } from '../exit.ts';
 import { checkRedisDataFiles, persistenceWarnings, type RedisDataFiles } from '../redis-conf/data-files.ts';
 import { sourceOf, withRedisDefaults } from '../redis-conf/defaults.ts';
 import { commonRedisOptions, splitRedisFlags, type SplitFlags } from '../redis-conf/flags.ts';
+import {
+  imageDirectives,
+  imagePasswordVariable,
+  rejectUnsupportedImageVariables,
+  withImagePassword,
+} from '../redis-conf/image-variables.ts';
 import { expandIncludes, readRedisConf } from '../redis-conf/reader.ts';
 import { type RedisConfig, translateDirectives } from '../redis-conf/translate.ts';
-import { withImagePassword, withRedisUsers } from '../redis-conf/users.ts';
+import { withRedisUsers } from '../redis-conf/users.ts';
 import { checkStartConfig } from '../settings/config-check.ts';
 import { readConfigFile } from '../settings/config-file.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
-import { formatEffectiveConfig, formatIgnoredDirectives } from '../settings/effective-config.ts';
-import { trimAndUnquote, type Setting } from '../settings/setting.ts';
+import { formatEffectiveConfig, formatIgnoredDirectives, isHidden } from '../settings/effective-config.ts';
+import { type Setting } from '../settings/setting.ts';
 import { resolveSettings } from '../settings/resolve-settings.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import { planStart, type StartPlan } from '../settings/start-plan.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../settings/start-settings.ts';
+import { requireHiddenSecrets } from '../settings/user-settings.ts';
 import { addExamples } from '../command-help.ts';
 import { packageVersion } from '../version.ts';
 import { startNode } from './start-node.ts';
@@ -102,6 +109,8 @@ async function runStart(command: StartCommand, redisConf: string | undefined, fl
   if (isDryRun) for (const warning of warnings) printWarning(warning);
   if (flags.printConfig) {
     process.stdout.write(formatEffectiveConfig(START_SETTINGS, plan.resolved) + formatIgnoredDirectives(redis.ignored));
+    for (const { setting } of plan.resolved.filter(isHidden))
+      printWarning(`${setting.name} is hidden: a node does not start from this output until you provide its value`);
     if (!flags.configCheck) return;
   }
   const redisDirectory = redis.values.get('dir') ?? (redisConf === undefined ? undefined : '.');
@@ -162,14 +171,10 @@ export function readStartConfig(
   redisConf: string | undefined,
   environment: NodeJS.ProcessEnv,
 ): StartConfig {
-  // An empty TORC_CONFIG means that there is no file.
-  const path = trimAndUnquote(command.opts<ConfigFlags>().config ?? '');
-  const toml = path === '' ? [] : readConfigFile(path, ALL_SETTINGS);
+  const toml = readConfigFile(command.opts<ConfigFlags>().config, ALL_SETTINGS);
   const { directives, secrets } = command.redisFlags;
-  const redis = translateDirectives(
-    { file: redisConf === undefined ? [] : readRedisConf(redisConf), flags: expandIncludes(directives) },
-    environment,
-  );
+  const lines = [...imageDirectives(environment), ...(redisConf === undefined ? [] : readRedisConf(redisConf))];
+  const redis = translateDirectives({ file: lines, flags: expandIncludes(directives) }, environment);
   const warnings = [...redis.warnings];
   for (const flag of new Set(secrets))
     warnings.push(
@@ -191,7 +196,11 @@ export function readStartConfig(
     options.requirepass !== given.options.requirepass &&
     sourceOf(given, 'bind') === 'default'
   )
-    warn("REDIS_PASSWORD sets only the password: for Redis's port and addresses, run the command redis-server");
+    warn(
+      `${imagePasswordVariable(environment)?.name} sets only the password: for Redis's port and addresses, run the command redis-server`,
+    );
+  requireHiddenSecrets(toml, options);
+  rejectUnsupportedImageVariables(environment, options);
   const scaled = options.policyFile === undefined ? {} : { autoscale: readPolicyFile(options.policyFile) };
   const plan = planStart(resolved, { ...options, ...scaled }, packageVersion());
   return { plan, redis, warnings: [...warnings, ...plan.warnings, ...persistenceWarnings(plan, redis.values)] };

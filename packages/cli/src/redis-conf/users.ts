@@ -1,12 +1,10 @@
 /** Redis's rules for passwords and users, where they differ from those of Torc's own settings. */
 import { acceptsPassword } from '@torc/server/acl/passwords';
 import { configuredDefaultUser } from '@torc/server/open-users';
-import { InvalidArgumentError } from 'commander';
 import type { ResolvedSetting, ResolvedSettings } from '../settings/resolve-settings.ts';
 import type { StartOptions } from '../settings/setting.ts';
-import { SettingsError } from '../settings/settings-error.ts';
 import { validateAclFile } from '../settings/user-settings.ts';
-import { sourceOf, withDefault } from './defaults.ts';
+import { sourceOf } from './defaults.ts';
 import type { RedisConfig } from './translate.ts';
 
 type Warn = (warning: string) => void;
@@ -33,30 +31,8 @@ export function withRedisUsers(given: ResolvedSettings, { file }: RedisConfig, w
   };
 }
 
-/**
- * Reads the password from `REDIS_PASSWORD` or `REDIS_PASSWORD_FILE`, but only if the container's entry point has set
- * `TORC_USE_REDIS_PASSWORD`. These variables may be meant for another program, so they never override a setting.
- */
-export function withImagePassword(
-  given: ResolvedSettings,
-  environment: NodeJS.ProcessEnv,
-  warn: Warn,
-): ResolvedSettings {
-  const variable = ['REDIS_PASSWORD_FILE', 'REDIS_PASSWORD'].find((name) => (environment[name] ?? '') !== '');
-  if (environment['TORC_USE_REDIS_PASSWORD'] !== '1' || variable === undefined) return given;
-  if (given.options.requirepass !== undefined || !isDefaultUserOpen(given.options)) return given;
-  const name = variable === 'REDIS_PASSWORD' ? 'requirepass' : 'requirepass-file';
-  try {
-    const settings = withDefault(given, name, environment[variable] ?? '', variable);
-    if (settings.options.requirepass === undefined) warn(`${variable} is ignored, because requirepass is set to ""`);
-    return settings;
-  } catch (error) {
-    throw error instanceof InvalidArgumentError ? new SettingsError([`${variable}: ${error.message}`]) : error;
-  }
-}
-
 /** Whether the ACL file or the `user` lines leave `default` enabled and without a password. */
-function isDefaultUserOpen(options: StartOptions): boolean {
+export function isDefaultUserOpen(options: StartOptions): boolean {
   validateAclFile(options);
   const user = configuredDefaultUser(options);
   return user.isOn && user.isNopass;

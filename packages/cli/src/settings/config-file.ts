@@ -6,17 +6,30 @@ import { parse, TomlError, type TomlValue } from 'smol-toml';
 import { suggestLineFix, guessSettingName } from './config-suggestions.ts';
 import { readConfigText, REPLACEMENT_CHARACTER } from './config-text.ts';
 import { SettingsError } from './settings-error.ts';
-import type { Setting } from './setting.ts';
+import { type Setting, trimAndUnquote } from './setting.ts';
 
 /** One setting from a file, converted to the text form that its flag accepts. */
 export interface ConfigEntry {
   readonly text: string;
   /** The location for error messages, such as `torc.toml, line 3`. */
   readonly where: string;
+  /** The file has `SECRET_PLACEHOLDER` instead of a value, so another source must provide one. */
+  readonly isPlaceholder?: boolean;
 }
 
-export function readConfigFile(path: string, settings: readonly Setting[]): ReadonlyMap<string, ConfigEntry> {
-  return parseConfigEntries(readConfigText(path), path, settings);
+/**
+ * `--print-config` prints this in place of a secret. If it omitted the line, the file would describe a more open
+ * server. The placeholder is not a string, so that no release can mistake it for a password.
+ */
+export const SECRET_PLACEHOLDER = '{ hidden = true }';
+
+/** `typed` is the value of `--config` or `TORC_CONFIG`. An empty value means that there is no file. */
+export function readConfigFile(
+  typed: string | undefined,
+  settings: readonly Setting[],
+): ReadonlyMap<string, ConfigEntry> {
+  const path = trimAndUnquote(typed ?? '');
+  return path === '' ? new Map() : parseConfigEntries(readConfigText(path), path, settings);
 }
 
 /** Throws a `SettingsError` that lists every problem in the text. */
@@ -35,7 +48,9 @@ export function parseConfigEntries(
       continue;
     }
     const given = asFlagText(setting, value);
-    if (given === undefined) problems.push(`${where}: ${name} must be ${kindsOf(setting)}`);
+    if (setting.isSecret === true && typeof value === 'object' && 'hidden' in value)
+      entries.set(name, { text: '', where, isPlaceholder: true });
+    else if (given === undefined) problems.push(`${where}: ${name} must be ${kindsOf(setting)}`);
     else if (given.includes(REPLACEMENT_CHARACTER))
       problems.push(`${where}: ${name} contains invalid UTF-8: save the file as UTF-8`);
     else entries.set(name, { text: given, where });

@@ -1,5 +1,6 @@
 /** Formats the effective settings as a valid `--config` file, with the source of each value as a comment. */
 import { wrapText } from '../command-help.ts';
+import { SECRET_PLACEHOLDER } from './config-file.ts';
 import type { SettingGroup } from './start-settings.ts';
 import type { ResolvedSetting } from './resolve-settings.ts';
 import { tomlLine } from './toml-line.ts';
@@ -22,6 +23,10 @@ export function formatIgnoredDirectives(reasons: ReadonlyMap<string, string>): s
   return groups.join('');
 }
 
+export function isHidden({ setting, text = '' }: ResolvedSetting): boolean {
+  return setting.isSecret === true && text !== '';
+}
+
 /** Lines longer than this are ignored when aligning the comments. */
 const WIDEST = 48;
 
@@ -29,6 +34,6 @@ function lineOf(one: ResolvedSetting | undefined): readonly [value: string, wher
   if (one === undefined) return ['', ''];
   const { setting, text, where } = one;
   if (text === undefined) return [`# ${setting.name} = …`, 'not set'];
-  if (setting.isSecret === true) return [`# ${setting.name} = …`, `secret, not shown; set by ${where}`];
+  if (isHidden(one)) return [`${setting.name} = ${SECRET_PLACEHOLDER}`, `secret, not shown; set by ${where}`];
   return [tomlLine(setting, text), where];
 }

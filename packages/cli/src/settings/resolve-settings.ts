@@ -68,7 +68,8 @@ function find(
   const variable = setting.normalize(environment[environmentVariableOf(name)] ?? '');
   if (variable !== '') return { setting, text: variable, source: 'environment', where: environmentVariableOf(name) };
   const entry = file.get(name);
-  if (entry !== undefined) return { setting, source: 'file', text: setting.normalize(entry.text), where: entry.where };
+  if (entry !== undefined && entry.isPlaceholder !== true)
+    return { setting, source: 'file', text: setting.normalize(entry.text), where: entry.where };
   const text = typeof defaultValue === 'object' ? defaultValue.from(before) : defaultValue;
   return { setting, text, source: 'default', where: 'default' };
 }

@@ -5,7 +5,9 @@ import { isKnownCommand } from '@torc/server/admin/server-commands';
 import { loadUsersReadOnly } from '@torc/server/open-users';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 import { InvalidArgumentError } from 'commander';
+import type { ConfigEntry } from './config-file.ts';
 import {
+  environmentVariableOf,
   listSetting,
   mapSettingToServerOption,
   secretSetting,
@@ -58,6 +60,20 @@ export function validateAclFile({ aclFile, userLines, dataDirectory = '' }: Star
     if (!(error instanceof UsersError)) throw error;
     throw new SettingsError([error.message]);
   }
+}
+
+/** Throws a `SettingsError` if `file` has the placeholder of a secret that no other source provides. */
+export function requireHiddenSecrets(file: ReadonlyMap<string, ConfigEntry>, options: StartOptions): void {
+  const secrets = [
+    { name: 'requirepass', alternative: 'requirepass-file', value: options.requirepass },
+    { name: 'users', alternative: 'aclfile', value: options.aclFile ?? options.userLines },
+  ];
+  const problems = secrets.flatMap(({ name, alternative, value = '' }) => {
+    const entry = file.get(name);
+    if (entry?.isPlaceholder !== true || value !== '') return [];
+    return `${entry.where}: --print-config has hidden the value of ${name}: write it there in quotes, or set ${alternative} or ${environmentVariableOf(name)}`;
+  });
+  if (problems.length > 0) throw new SettingsError(problems);
 }
 
 function disabledCommands(list: string): StartOptions {

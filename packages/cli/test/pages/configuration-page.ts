@@ -31,7 +31,8 @@ torc start --config torc.toml --print-config    # the effective settings, with t
 \`--config-check\` also verifies that the data directory belongs to this node, and reads its manifest, tables and log. It
 reports damage with the same message as a real start. You can run it before a restart while the node is still up: it
 binds no ports, and skips the data of a directory that is in use. The output of \`--print-config\` is a valid
-configuration file.
+configuration file. It shows \`requirepass\` and \`users\` as \`{ hidden = true }\`, and a node does not start from it until
+you fill them in or set them in another way.
 
 In Kubernetes, a service named \`torc\` sets \`TORC_PORT=tcp://10.96.0.12:7379\` in every pod of its namespace, and one
 named \`torc-metrics\` sets \`TORC_METRICS_PORT\`. Torc ignores values of this form, because a node may listen on a

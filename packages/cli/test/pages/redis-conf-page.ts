@@ -11,7 +11,7 @@ The tables are generated from the code.
 torc start /etc/redis/redis.conf --config-check     # lists the problems, with file and line
 torc start /etc/redis/redis.conf --daemonize no     # flags override the file
 torc start --dir /var/lib/torc --maxclients 500 --save 60 1
-torc start redis.conf --print-config > torc.toml    # converts the file, except for passwords and users
+torc start redis.conf --print-config > torc.toml    # converts the file; you must fill in passwords and users
 \`\`\`
 
 ## Syntax and precedence

@@ -9,8 +9,9 @@ import { MAX_CONFIGURABLE_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { readStartConfig, type StartConfig, startCommand } from '../../src/commands/start.ts';
 import { checkRedisDataFiles } from '../../src/redis-conf/data-files.ts';
 import { DIRECTIVE_ROWS, DIRECTIVES, namesOf } from '../../src/redis-conf/directives.ts';
+import { formatEffectiveConfig } from '../../src/settings/effective-config.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
-import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
+import { ALL_SETTINGS, START_SETTINGS } from '../../src/settings/start-settings.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'torc-conf-'));
 after(() => rmSync(root, { recursive: true }));
@@ -362,6 +363,74 @@ describe('the password of the default user', () => {
     assert.equal(configOf([write('redis.conf', '')], image).plan.start.options.bind?.[0], '0.0.0.0');
   });
 });
+
+describe('the output of --print-config', () => {
+  function printed(lines: string): readonly string[] {
+    const { resolved } = fromFile(`bind 0.0.0.0\nprotected-mode no\n${lines}`).plan;
+    const text = formatEffectiveConfig(START_SETTINGS, resolved);
+    assert.doesNotMatch(text, /sesame|[\da-f]{64}/);
+    return ['--config', write('printed.toml', text)];
+  }
+
+  test('starts no node until the hidden password is provided', () => {
+    const args = printed('requirepass sesame');
+    for (const more of [[], ['--insecure'], ['--requirepass', ''], ['--user', 'app', 'on', '>a']])
+      assert.match(
+        problemsOf(() => configOf([...args, ...more])),
+        /^printed\.toml, line \d+: .* hidden the value of requirepass/,
+      );
+    for (const environment of [
+      { TORC_REQUIREPASS: 'sesame' },
+      { TORC_REQUIREPASS_FILE: write('password', 'sesame') },
+      { TORC_USE_REDIS_PASSWORD: '1', REDIS_PASSWORD: 'sesame' },
+    ]) {
+      assert.equal(configOf(args, environment).plan.start.options.requirepass, 'sesame');
+    }
+  });
+
+  test('starts no node until the hidden users are provided', () => {
+    const users = 'user default on >sesame +@read';
+    const args = printed(users);
+    for (const more of [[], ['--requirepass', 'sesame'], [write('empty.conf', '')]])
+      assert.match(
+        problemsOf(() => configOf([...args, ...more])),
+        /hidden the value of users/,
+      );
+    assert.equal(configOf(args, { TORC_USERS: users }).plan.start.options.userLines, users);
+    assert.deepEqual(configOf([...args, '--aclfile', write('users.acl', users)]).warnings, []);
+  });
+
+  test('keeps the other restrictions', () => {
+    const file = write('users.acl', 'user default off');
+    const args = printed(`aclfile ${file}\nrename-command KEYS ""\nport 0\nunixsocket s\nunixsocketperm 600`);
+    const { aclFile, disabledCommands, isPortClosed, unixSocketMode } = configOf(args).plan.start.options;
+    assert.deepEqual([aclFile, disabledCommands, isPortClosed, unixSocketMode], [file, ['keys'], true, 0o600]);
+  });
+});
+
+for (const prefix of ['REDIS', 'VALKEY']) {
+  test(`in the image, the ${prefix}_ variables that restrict access are applied or refused`, () => {
+    const optionsWith = (suffix: string, value: string): ReturnType<typeof optionsOf> => {
+      const environment = { TORC_USE_REDIS_PASSWORD: '1', [`${prefix}_${suffix}`]: value };
+      return configOf([write('redis.conf', 'protected-mode no')], environment).plan.start.options;
+    };
+    const file = write('users.acl', 'user default off');
+    assert.equal(optionsWith('PASSWORD', 'sesame').requirepass, 'sesame');
+    assert.equal(optionsWith('PASSWORD_FILE', write('password', 'sesame')).requirepass, 'sesame');
+    assert.equal(optionsWith('ACLFILE', file).aclFile, file);
+    assert.deepEqual(optionsWith('DISABLE_COMMANDS', '"FLUSHDB, KEYS"\r').disabledCommands, ['flushdb', 'keys']);
+    assert.deepEqual(optionsWith('ALLOW_REMOTE_CONNECTIONS', 'no').bind, ['127.0.0.1']);
+    assert.equal(optionsWith('TLS_ENABLED', 'no').tlsPort, undefined);
+    assert.match(
+      problemsOf(() => optionsWith('TLS_ENABLED', 'yes')),
+      /does not turn on TLS/,
+    );
+    assert.match(
+      problemsOf(() => optionsWith('REPLICATION_MODE', 'slave')),
+      /cannot be a replica/,
+    );
+  });
+}
 
 describe("Redis's data files", () => {
   function check(directory: string, ...flags: readonly string[]): string | undefined {

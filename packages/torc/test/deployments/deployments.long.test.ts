@@ -119,6 +119,7 @@ describe('the container image', {
       [{ environment, args: ['redis-server'] }, 6379, '/data'],
       [{ environment: { REDIS_PASSWORD_FILE: '/run/secrets/password', TORC_BIND: '0.0.0.0' } }, 7379, '/data'],
       [{ environment, args: ['sh', '-c', 'exec redis-server --appendonly yes --save ""'] }, 6379, '/data'],
+      [{ environment: { VALKEY_EXTRA_FLAGS: '--requirepass sesame' }, args: ['valkey-server'] }, 6379, '/data'],
       [{ environment: {}, args: ['redis-server', '/run/secrets/redis.conf'] }, 6379, '/data/sub'],
     ] as const) {
       const node = (image as Image).start(network, host, { ...container, secrets, volume: '/data' });
