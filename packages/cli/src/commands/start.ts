@@ -4,11 +4,12 @@
  */
 import process from 'node:process';
 import { NodeLog } from '@torc/server/log/node-log';
-import { Command, Option, type ParseOptionsResult } from 'commander';
+import { memoryLimitBytes } from '@torc/server/process/memory-limit';
+import { Command, type ParseOptionsResult } from 'commander';
 import { requireWritableLogFile, startInBackground, writePidFile } from '../daemon.ts';
 import { setExitCode } from '../exit.ts';
 import { checkRedisDataFiles, persistenceWarnings, type RedisDataFiles } from '../redis-conf/data-files.ts';
-import { sourceOf, withRedisDefaults } from '../redis-conf/defaults.ts';
+import { withRedisDefaults } from '../redis-conf/defaults.ts';
 import { commonRedisOptions, splitRedisFlags, type SplitFlags } from '../redis-conf/flags.ts';
 import {
   imageDirectives,
@@ -23,8 +24,9 @@ import { checkStartConfig } from '../settings/config-check.ts';
 import { readConfigFile } from '../settings/config-file.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { formatEffectiveConfig, formatIgnoredDirectives, isHidden } from '../settings/effective-config.ts';
-import { type Setting } from '../settings/setting.ts';
-import { resolveSettings } from '../settings/resolve-settings.ts';
+import { memoryLimitWarnings, resolveWithinMemoryLimit } from '../settings/memory-budget.ts';
+import { configFileOption, givenFlags, optionsOf } from '../settings/setting-flags.ts';
+import { sourceOf } from '../settings/resolve-settings.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import { planStart, type StartPlan } from '../settings/start-plan.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../settings/start-settings.ts';
@@ -73,7 +75,7 @@ export function startCommand(): StartCommand {
   for (const option of commonRedisOptions()) command.addOption(option.helpGroup(REDIS_FLAGS_GROUP));
   command
     .optionsGroup('Configuration:')
-    .addOption(new Option('--config <file>', 'read settings from a TOML file').env('TORC_CONFIG'))
+    .addOption(configFileOption())
     .option(
       '--config-check',
       'check the settings and data directory without starting; the exit code is 0 if the node would start, and 2 otherwise',
@@ -180,12 +182,11 @@ export function readStartConfig(
     warnings.push(
       `other users can see ${flag} in ps while the node starts: put passwords into a file or the environment`,
     );
-  const given = resolveSettings(ALL_SETTINGS, {
-    flags: new Map(ALL_SETTINGS.flatMap((setting) => flagGiven(command, setting))),
-    redisFlags: redis.flags,
-    environment,
-    file: new Map([...toml, ...redis.file]),
-  });
+  const file = new Map([...toml, ...redis.file]);
+  const sources = { flags: givenFlags(command, ALL_SETTINGS), redisFlags: redis.flags, environment, file };
+  const limitBytes = memoryLimitBytes();
+  const given = resolveWithinMemoryLimit(ALL_SETTINGS, sources, limitBytes);
+  warnings.push(...memoryLimitWarnings(given.options, limitBytes));
   const warn = (warning: string): void => void warnings.push(warning);
   const { resolved, options } =
     redisConf === undefined
@@ -204,27 +205,4 @@ export function readStartConfig(
   const scaled = options.policyFile === undefined ? {} : { autoscale: readPolicyFile(options.policyFile) };
   const plan = planStart(resolved, { ...options, ...scaled }, packageVersion());
   return { plan, redis, warnings: [...warnings, ...plan.warnings, ...persistenceWarnings(plan, redis.values)] };
-}
-
-/**
- * Builds the command-line options for a setting. The default value given here is only displayed in `--help`; the
- * effective value is resolved later from flags, environment and file.
- */
-function optionsOf({ name, valueName, about, defaultValue, choices, normalize, read }: Setting): readonly Option[] {
-  if (valueName === undefined) return [new Option(`--${name}`, about), new Option(`--no-${name}`).hideHelp()];
-  const says = typeof defaultValue === 'object' ? defaultValue.description : defaultValue;
-  const option = new Option(`--${name} <${valueName}>`, about).default(says, says);
-  if (choices !== undefined) option.choices(choices);
-  return [
-    option.argParser((text) => {
-      read(normalize(text));
-      return text;
-    }),
-  ];
-}
-
-function flagGiven(command: Command, { name }: Setting): readonly (readonly [string, string])[] {
-  const attribute = new Option(`--${name}`).attributeName();
-  if (command.getOptionValueSource(attribute) !== 'cli') return [];
-  return [[name, String(command.getOptionValue(attribute))]];
 }

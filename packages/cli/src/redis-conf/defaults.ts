@@ -1,7 +1,7 @@
 /** Applies Redis's default port and bind addresses. They replace Torc's defaults whenever a redis.conf is given. */
 import { DamageError } from '@torc/base/errors';
 import { loadUsersReadOnly } from '@torc/server/open-users';
-import type { ResolvedSettings, SettingSource } from '../settings/resolve-settings.ts';
+import { type ResolvedSettings, sourceOf } from '../settings/resolve-settings.ts';
 import { mergeStartOptions, type StartOptions } from '../settings/setting.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import { validateAclFile } from '../settings/user-settings.ts';
@@ -23,10 +23,6 @@ export function withRedisDefaults(given: ResolvedSettings, warn: (warning: strin
   if (options.allowsOpenClients === true || isPasswordSet(options)) return withDefault(settings, 'bind', ALL_ADDRESSES);
   warn('no password is set, so the node listens on loopback only: set requirepass, or protected-mode no');
   return settings;
-}
-
-export function sourceOf({ resolved }: ResolvedSettings, name: string): SettingSource | undefined {
-  return resolved.find(({ setting }) => setting.name === name)?.source;
 }
 
 /**

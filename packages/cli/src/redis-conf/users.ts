@@ -1,10 +1,9 @@
 /** Redis's rules for passwords and users, where they differ from those of Torc's own settings. */
 import { acceptsPassword } from '@torc/server/acl/passwords';
 import { configuredDefaultUser } from '@torc/server/open-users';
-import type { ResolvedSetting, ResolvedSettings } from '../settings/resolve-settings.ts';
+import { type ResolvedSetting, type ResolvedSettings, sourceOf } from '../settings/resolve-settings.ts';
 import type { StartOptions } from '../settings/setting.ts';
 import { validateAclFile } from '../settings/user-settings.ts';
-import { sourceOf } from './defaults.ts';
 import type { RedisConfig } from './translate.ts';
 
 type Warn = (warning: string) => void;

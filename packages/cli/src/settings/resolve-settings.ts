@@ -51,6 +51,10 @@ export function resolveSettings(settings: readonly Setting[], given: RawSettings
   return { resolved, options };
 }
 
+export function sourceOf({ resolved }: ResolvedSettings, name: string): SettingSource | undefined {
+  return resolved.find(({ setting }) => setting.name === name)?.source;
+}
+
 /**
  * Returns a setting's value from the first source that has one: flag, environment, file, default. An empty environment
  * variable counts as unset.

@@ -9,6 +9,7 @@ import { appendToLogFile, LogOutput } from '@torc/server/log/log-output';
 import { nodeLogger } from '@torc/server/log/logger';
 import { NodeCredentials } from '@torc/server/node-credentials';
 import { CredentialError } from '@torc/server/process/credential-files';
+import { MEMTABLES } from '@torc/server/process/memory-limit';
 import { requireSecureBind, UnsafeBindError } from '@torc/server/secure-bind';
 import type { ServeOptions } from '@torc/server/server';
 import { sizeText } from '../flags/flag-values.ts';
@@ -19,9 +20,6 @@ import type { ResolvedSetting } from './resolve-settings.ts';
 import { clusterDisabledFlagConflicts } from './mode-settings.ts';
 import { tlsProblems } from './tls-settings.ts';
 import { validateAclFile } from './user-settings.ts';
-
-/** The number of memtables that must fit in the memory budget: the active one, and two that are being flushed. */
-const MEMTABLES = 3;
 
 export interface StartPlan {
   /**

@@ -5,6 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
+import { defaultMemtableBytes } from '@torc/server/process/memory-limit';
 import { parseAdvertisedAddress } from '@torc/server/settings/node-address';
 import {
   DEFAULT_HINT_POLICY,
@@ -62,9 +63,6 @@ const GIB = 1024 * MIB;
 const HOUR_MS = 3_600_000;
 const RATE = [0, 64 * GIB] as const;
 const CODECS = ['none', 'lz4', 'deflate'] as const;
-
-/** The default memtable size is at most this fraction of the memory budget. */
-const MEMTABLE_SHARE = 1 / 8;
 
 export const START_SETTINGS: readonly SettingGroup[] = [
   {
@@ -355,7 +353,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
     settings: [
       sizeSetting(
         'memory',
-        'memory budget for memtables, indexes and caches',
+        "memory budget for memtables, indexes and caches; the default is lowered to fit a container's memory limit",
         USUAL.memoryBytes,
         [MIB, 1024 * GIB],
         mapSettingToStorageEngineOption('memoryBytes'),
@@ -456,8 +454,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
 export const ALL_SETTINGS: readonly Setting[] = START_SETTINGS.flatMap(({ settings }) => settings);
 
 function usualMemtable({ engine }: StartOptions): string {
-  const memoryBytes = engine?.memoryBytes ?? USUAL.memoryBytes;
-  return sizeText(Math.min(USUAL.memtableBytes, Math.floor(memoryBytes * MEMTABLE_SHARE)));
+  return sizeText(defaultMemtableBytes(engine?.memoryBytes ?? USUAL.memoryBytes));
 }
 
 function codecNumber(name: (typeof CODECS)[number]): 0 | 1 | 2 {

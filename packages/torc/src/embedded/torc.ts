@@ -9,6 +9,7 @@ import type { Bucket } from '@torc/node/bucket';
 import { MembershipError } from '@torc/node/membership/enrol';
 import { requireNonMemberDirectory } from '@torc/server/directory/directory-check';
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/node/eviction/budget';
+import { defaultMemtableBytes, loweredMemoryBudget, memoryLimitBytes } from '@torc/server/process/memory-limit';
 import { NodeRuntime, type NodeRuntimeOptions } from '@torc/server/runtime';
 import { createEmbeddedCommandChannel, EmbeddedNode } from './embedded-node.ts';
 import { toTorcError } from './failures.ts';
@@ -26,9 +27,9 @@ export interface OpenOptions {
   readonly bucket?: string;
   /** Timeout of a call in ms. Default: 5,000. */
   readonly timeoutMs?: number;
-  /** Memory budget for memtables and caches, in bytes. Default: 512 MiB. */
+  /** Memory budget for memtables and caches, in bytes. Default: 512 MiB, or less to fit a container's limit. */
   readonly memoryBytes?: number;
-  /** The size at which a memtable is flushed to disk, in bytes. Default: 64 MiB. */
+  /** The size at which a memtable is flushed to disk, in bytes. Default: 64 MiB, or less in a small container. */
   readonly memtableBytes?: number;
   /**
    * Limit on the live data on disk, in bytes, or 0 for none. It is stored in the directory together with
@@ -152,7 +153,9 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions)
   readonly salvage: boolean;
   readonly engine: { readonly memoryBytes?: number; readonly memtableBytes?: number };
 } {
+  const lowered = memoryBytes === undefined ? loweredMemoryBudget(memoryLimitBytes(), memtableBytes) : undefined;
   const engine = {
+    ...(lowered === undefined ? {} : { memoryBytes: lowered, memtableBytes: defaultMemtableBytes(lowered) }),
     ...(memoryBytes === undefined ? {} : { memoryBytes }),
     ...(memtableBytes === undefined ? {} : { memtableBytes }),
   };

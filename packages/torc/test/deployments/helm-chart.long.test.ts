@@ -129,6 +129,17 @@ describe('the Helm chart', { skip: helmMissing }, () => {
     }
   });
 
+  test('warns of a memory budget that does not fit the limit, in the manifest and in the notes', async () => {
+    for (const [memory, count] of [
+      ['312mb', 0],
+      ['313mb', 2],
+    ] as const) {
+      const values = { ...IMAGE, memory, resources: { requests: { memory: '512Mi' }, limits: { memory: '512Mi' } } };
+      const text = await helmOffline(['install', 'torc', CHART, '--dry-run=client'], values);
+      assert.equal([...text.matchAll(/WARNING: memory \(\w+\) does not fit .*512Mi/g)].length, count);
+    }
+  });
+
   test('rejects mistakes with a message that names the value', async () => {
     for (const [values, message] of MISTAKES) {
       await assert.rejects(render(values), { stderr: message }, JSON.stringify(values));

@@ -12,6 +12,15 @@
 {{ int64 $bytes }}
 {{- end -}}
 
+{{/* A warning if the memory limit leaves less than the 200 MiB that a busy node needs besides its budget. */}}
+{{- define "torc.memoryWarning" -}}
+{{- with dig "limits" "memory" "" .Values.resources -}}
+  {{- if lt (sub (include "torc.bytes" .) (include "torc.bytes" $.Values.memory)) (mul 200 1024 1024) -}}
+    WARNING: memory ({{ $.Values.memory }}) does not fit resources.limits.memory ({{ . }}), so the pods may be killed under load: a node needs at least 200Mi more than its budget. Raise the limit, or lower memory.
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "torc.checkValues" -}}
 {{- $name := include "torc.name" . -}}
 {{- $auth := .Values.auth -}}

@@ -151,6 +151,9 @@ spec:
                       await new Promise((resolve) => setTimeout(resolve, 2000));
                     }
           # TORC_MEMORY, plus headroom for the Node.js runtime, client buffers and scripts.
+          {{- with include "torc.memoryWarning" . }}
+          # {{ . }}
+          {{- end }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:

@@ -1,0 +1,42 @@
+/** The command-line flags of settings, for `torc start` and `torc dev`. */
+import { type Command, Option } from 'commander';
+import type { Setting } from './setting.ts';
+
+/**
+ * Builds the command-line options for a setting. The default value given here is only displayed in `--help`; the
+ * effective value is resolved later from flags, environment and file.
+ */
+export function optionsOf({
+  name,
+  valueName,
+  about,
+  defaultValue,
+  choices,
+  normalize,
+  read,
+}: Setting): readonly Option[] {
+  if (valueName === undefined) return [new Option(`--${name}`, about), new Option(`--no-${name}`).hideHelp()];
+  const says = typeof defaultValue === 'object' ? defaultValue.description : defaultValue;
+  const option = new Option(`--${name} <${valueName}>`, about).default(says, says);
+  if (choices !== undefined) option.choices(choices);
+  return [
+    option.argParser((text) => {
+      read(normalize(text));
+      return text;
+    }),
+  ];
+}
+
+export function configFileOption(): Option {
+  return new Option('--config <file>', 'read settings from a TOML file').env('TORC_CONFIG');
+}
+
+/** Returns the values that were given on the command line, by the name of the setting. */
+export function givenFlags(command: Command, settings: readonly Setting[]): ReadonlyMap<string, string> {
+  const flags = new Map<string, string>();
+  for (const { name } of settings) {
+    const attribute = new Option(`--${name}`).attributeName();
+    if (command.getOptionValueSource(attribute) === 'cli') flags.set(name, String(command.getOptionValue(attribute)));
+  }
+  return flags;
+}
