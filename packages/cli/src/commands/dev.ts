@@ -11,9 +11,11 @@ import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/nam
 import { Command, Option } from 'commander';
 import { DevCluster, type DevFlags } from '../dev/dev-cluster.ts';
 import { DEV_HTTP_PORT } from '../dev/dev-http.ts';
+import { addSettingOptions, readDevNodeSettings, UNSUPPORTED_SETTINGS } from '../dev/dev-settings.ts';
 import { setExitCode } from '../exit.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { integerParser } from '../flags/flag-values.ts';
+import { reportSettingsErrors } from '../settings/setting-flags.ts';
 import { addExamples } from '../command-help.ts';
 
 const MAX_NODES = 16;
@@ -27,6 +29,7 @@ export function devCommand(main: string): Command {
     'Run a ring of nodes on this machine. They accept clients on consecutive ports, starting at --port. Prints "torc cluster ready" when all nodes are connected.',
   );
   addOptions(command);
+  addSettingOptions(command);
   addExamples(command, {
     examples: [
       ['torc dev', 'run three nodes on ports 7379 to 7381'],
@@ -34,18 +37,25 @@ export function devCommand(main: string): Command {
       ['torc dev --nodes 6 --shards 2', 'simulate three hosts of two nodes each'],
     ],
     notes: [
-      'In another terminal, try torc put greeting hello, torc status or torc ring. Ctrl-C stops the nodes cleanly and keeps their data. Running the command again starts only the nodes that are not running, such as one that was killed. The nodes read the settings of torc start from the environment: TORC_MEMORY=128mb torc dev.',
+      'In another terminal, try torc put greeting hello, torc status or torc ring. Ctrl-C stops the nodes cleanly and keeps their data. Running the command again starts only the nodes that are not running, such as one that was killed.',
+      `The other settings of torc start also work, as flags, in the environment or in the --config file. The nodes get consecutive ports for TLS, metrics and Sentinel, and only the first opens the Unix socket. These settings do not apply: ${UNSUPPORTED_SETTINGS.join(', ')}.`,
     ],
   });
-  return command.action((flags: DevFlags) => {
-    const { nodes, shards, data } = flags;
-    if (nodes % shards !== 0)
-      return command.error(`error: --nodes (${nodes}) must be a multiple of --shards (${shards})`);
-    const problem = directoryProblem(data);
-    if (problem === undefined) return new DevCluster(main, flags).run();
+  return command.action((flags: DevFlags) => reportSettingsErrors(command, () => runDev(command, main, flags)));
+}
+
+async function runDev(command: Command, main: string, flags: DevFlags): Promise<void> {
+  const { nodes, shards, data } = flags;
+  if (nodes % shards !== 0) command.error(`error: --nodes (${nodes}) must be a multiple of --shards (${shards})`);
+  const settings = readDevNodeSettings(command, process.env);
+  const problem = directoryProblem(data);
+  if (problem !== undefined) {
     process.stderr.write(`torc: ${problem}\n`);
     return setExitCode(1);
-  });
+  }
+  // Setting the title overwrites the arguments that `ps` shows.
+  if (Object.keys(settings.secrets).length > 0) process.title = 'torc dev';
+  await new DevCluster(main, flags, settings).run();
 }
 
 function addOptions(command: Command): void {

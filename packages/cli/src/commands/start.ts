@@ -25,9 +25,8 @@ import { readConfigFile } from '../settings/config-file.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { formatEffectiveConfig, formatIgnoredDirectives, isHidden } from '../settings/effective-config.ts';
 import { memoryLimitWarnings, resolveWithinMemoryLimit } from '../settings/memory-budget.ts';
-import { configFileOption, givenFlags, optionsOf } from '../settings/setting-flags.ts';
+import { configFileOption, givenFlags, optionsOf, reportSettingsErrors } from '../settings/setting-flags.ts';
 import { sourceOf } from '../settings/resolve-settings.ts';
-import { SettingsError } from '../settings/settings-error.ts';
 import { planStart, type StartPlan } from '../settings/start-plan.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../settings/start-settings.ts';
 import { requireHiddenSecrets } from '../settings/user-settings.ts';
@@ -94,14 +93,9 @@ export function startCommand(): StartCommand {
       'Every setting can be given as a flag (--max-connections 500), an environment variable (TORC_MAX_CONNECTIONS=500), or a line in the --config file (max-connections = 500). Flags override the environment, which overrides a redis.conf, which overrides the --config file. To turn a switch off, use its --no- form, such as --no-salvage.',
     ],
   });
-  return command.action(async (redisConf: string | undefined, flags: ConfigFlags) => {
-    try {
-      await runStart(command, redisConf, flags);
-    } catch (error) {
-      if (!(error instanceof SettingsError)) throw error;
-      command.error(error.problems.map((problem) => `error: ${problem}`).join('\n'));
-    }
-  });
+  return command.action((redisConf: string | undefined, flags: ConfigFlags) =>
+    reportSettingsErrors(command, () => runStart(command, redisConf, flags)),
+  );
 }
 
 async function runStart(command: StartCommand, redisConf: string | undefined, flags: ConfigFlags): Promise<void> {

@@ -18,6 +18,7 @@ import { setExitCode } from '../exit.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 import { httpPortArgsForNode, type HttpFlags } from './dev-http.ts';
 import { shardingArgsForNode, type ShardingFlags } from './dev-layouts.ts';
+import type { DevNodeSettings } from './dev-settings.ts';
 
 export interface DevFlags extends HttpFlags, ShardingFlags {
   readonly nodes: number;
@@ -48,13 +49,15 @@ export class DevCluster {
   /** The path of the CLI's entry script, which is used to spawn the nodes. */
   readonly #main: string;
   readonly #flags: DevFlags;
+  readonly #settings: DevNodeSettings;
   readonly #nodes: DevNode[] = [];
   #isShown = false;
   #isStopping = false;
 
-  constructor(main: string, flags: DevFlags) {
+  constructor(main: string, flags: DevFlags, settings: DevNodeSettings) {
     this.#main = main;
     this.#flags = flags;
+    this.#settings = settings;
   }
 
   async run(): Promise<void> {
@@ -77,7 +80,8 @@ export class DevCluster {
     for (const [i, name] of names.entries()) {
       if (wasRemoved(join(data, name)))
         process.stderr.write(`torc: ${name} was removed from the ring, and is not started\n`);
-      else if (!running.has(name)) this.#start(name, port + i, [...founding, ...(http[i] ?? [])]);
+      else if (!running.has(name))
+        this.#start(name, port + i, [...founding, ...(http[i] ?? []), ...(this.#settings.args[i] ?? [])]);
     }
     const late = setTimeout(() => this.#onConnectTimeout(), CONNECT_TIMEOUT_MS);
     await Promise.all(this.#nodes.map(({ ended }) => ended));
@@ -101,7 +105,11 @@ export class DevCluster {
       ],
       // Spawn the node in its own process group, so that Ctrl-C reaches only the `torc dev` process, which then stops
       // the nodes.
-      { stdio: ['ignore', 'pipe', 'inherit', 'ipc'], detached: true },
+      {
+        stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+        detached: true,
+        env: { ...process.env, ...this.#settings.secrets },
+      },
     );
     const ended = new Promise<void>((resolve) => {
       child.once('exit', (code, signal) => {

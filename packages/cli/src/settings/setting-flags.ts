@@ -1,6 +1,7 @@
 /** The command-line flags of settings, for `torc start` and `torc dev`. */
 import { type Command, Option } from 'commander';
 import type { Setting } from './setting.ts';
+import { SettingsError } from './settings-error.ts';
 
 /**
  * Builds the command-line options for a setting. The default value given here is only displayed in `--help`; the
@@ -39,4 +40,14 @@ export function givenFlags(command: Command, settings: readonly Setting[]): Read
     if (command.getOptionValueSource(attribute) === 'cli') flags.set(name, String(command.getOptionValue(attribute)));
   }
   return flags;
+}
+
+/** Runs `action`, and reports a `SettingsError` as a usage error of `command`. */
+export async function reportSettingsErrors(command: Command, action: () => Promise<void>): Promise<void> {
+  try {
+    await action();
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    command.error(error.problems.map((problem) => `error: ${problem}`).join('\n'));
+  }
 }

@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { logSegmentFileName } from '@torc/storage/commit-log/names';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { torcArgs } from '@torc/testkit/processes/torc-command';
 
 const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
@@ -209,4 +210,15 @@ test('torc dev exits with 2 if --nodes is not a multiple of --shards', () => {
   const { code, err } = torc('dev', '--nodes', '5', '--shards', '2', '--data', '/nowhere/at/all');
   assert.equal(code, 2);
   assert.match(err, /--nodes \(5\) must be a multiple of --shards \(2\)/);
+});
+
+test('the nodes take the settings of torc start from flags and from a file', async (context) => {
+  const place = new TorcShellSandbox();
+  context.after(() => place.remove());
+  writeFileSync(join(place.folder, 'torc.toml'), 'timeout = 300\n');
+  const port = await place.ring('--cluster-enabled', 'no', '--requirepass', 'sesame', '--config', 'torc.toml');
+  assert.match(await ask(port + 1, 'PING'), /^-NOAUTH/);
+  const cli = `REDISCLI_AUTH=sesame redis-cli -p ${port + 2}`;
+  const { text } = await place.sh(`${cli} cluster slots; ${cli} config get timeout`);
+  assert.match(text, /cluster support disabled\s+timeout\n300\n$/);
 });
