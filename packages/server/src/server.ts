@@ -21,6 +21,7 @@ import { requireFreePort } from './net/listen.ts';
 import { freeSocketPath } from './net/unix-socket.ts';
 import { HttpPortError } from './http/http-port-error.ts';
 import type { HttpServer } from './http/http-server.ts';
+import { clusterModeAdvisor } from './log/cluster-mode-advisor.ts';
 import type { LogOutput } from './log/log-output.ts';
 import { NodeLog } from './log/node-log.ts';
 import { LogThrottle } from './log/log-throttle.ts';
@@ -458,6 +459,7 @@ export function toRespServerOptions(
     shutdown: runtime.requestShutdown,
     mayReply: runtime.holdsDirectory,
     memoryBytes: runtime.options.engine.memoryBytes,
+    onClientNamed: options.clusterEnabled === undefined ? clusterModeAdvisor(runtime.log) : undefined,
     onEviction: (cut) => throttle.emit((untold) => runtime.log.emit('client-cut', { ...cut, untold })),
   };
 }

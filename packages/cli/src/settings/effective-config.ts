@@ -2,7 +2,7 @@
 import { wrapText } from '../command-help.ts';
 import { SECRET_PLACEHOLDER } from './config-file.ts';
 import type { SettingGroup } from './start-settings.ts';
-import type { ResolvedSetting } from './resolve-settings.ts';
+import { isImplicitDefault, type ResolvedSetting } from './resolve-settings.ts';
 import { tomlLine } from './toml-line.ts';
 
 export function formatEffectiveConfig(groups: readonly SettingGroup[], resolved: readonly ResolvedSetting[]): string {
@@ -35,5 +35,5 @@ function lineOf(one: ResolvedSetting | undefined): readonly [value: string, wher
   const { setting, text, where } = one;
   if (text === undefined) return [`# ${setting.name} = …`, 'not set'];
   if (isHidden(one)) return [`${setting.name} = ${SECRET_PLACEHOLDER}`, `secret, not shown; set by ${where}`];
-  return [tomlLine(setting, text), where];
+  return [`${isImplicitDefault(one) ? '# ' : ''}${tomlLine(setting, text)}`, where];
 }

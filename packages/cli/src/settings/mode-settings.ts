@@ -8,15 +8,18 @@ import {
   type StartOptions,
   textSetting,
   integerSetting,
+  withImplicitDefault,
 } from './setting.ts';
 
 export const REDIS_MODE_SETTINGS: readonly Setting[] = [
-  choiceSetting(
-    'cluster-enabled',
-    'with "no", INFO, HELLO and CLUSTER answer as a single Redis server does, for clients that would otherwise switch to cluster mode',
-    'yes',
-    ['yes', 'no'],
-    (chosen) => ({ clusterEnabled: chosen === 'yes' }),
+  withImplicitDefault(
+    choiceSetting(
+      'cluster-enabled',
+      'with "no", INFO, HELLO and CLUSTER answer as a single Redis server does, for clients that would otherwise switch to cluster mode; a standalone node answers CLUSTER INFO only with an explicit "yes"',
+      'yes',
+      ['yes', 'no'],
+      (chosen) => ({ clusterEnabled: chosen === 'yes' }),
+    ),
   ),
   textSetting(
     'sentinel-name',

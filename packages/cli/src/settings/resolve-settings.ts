@@ -37,7 +37,7 @@ export function resolveSettings(settings: readonly Setting[], given: RawSettings
   for (const setting of settings) {
     const found = find(setting, given, options);
     resolved.push(found);
-    if (found.text === undefined) continue;
+    if (found.text === undefined || isImplicitDefault(found)) continue;
     try {
       options = mergeStartOptions(options, setting.read(found.text));
     } catch (error) {
@@ -49,6 +49,10 @@ export function resolveSettings(settings: readonly Setting[], given: RawSettings
   }
   if (problems.length > 0) throw new SettingsError(problems);
   return { resolved, options };
+}
+
+export function isImplicitDefault({ setting, source }: ResolvedSetting): boolean {
+  return source === 'default' && setting.hasImplicitDefault === true;
 }
 
 export function sourceOf({ resolved }: ResolvedSettings, name: string): SettingSource | undefined {

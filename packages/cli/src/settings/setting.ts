@@ -64,6 +64,11 @@ export interface Setting {
   readonly choices?: readonly string[];
   /** Marks a secret, such as a password. It is never printed. `read` must not throw, because errors quote the value. */
   readonly isSecret?: boolean;
+  /**
+   * Marks a setting for which giving the default differs from omitting it. If it is omitted, its options stay unset,
+   * and `--print-config` shows it as a comment.
+   */
+  readonly hasImplicitDefault?: boolean;
   /** Normalizes the user's input to the form that `read` accepts. */
   readonly normalize: (typed: string) => string;
   /** Parses the value. Throws an `InvalidArgumentError` that describes the valid values. */
@@ -217,6 +222,10 @@ export function secretSetting(name: string, about: string, into: Into<string>): 
 /** A comma-separated list. A file may also give it as an array. */
 export function listSetting(name: string, about: string, into: Into<string>): Setting {
   return { ...textSetting(name, 'list', about, undefined, into), tomlType: 'list' };
+}
+
+export function withImplicitDefault(setting: Setting): Setting {
+  return { ...setting, hasImplicitDefault: true };
 }
 
 const SWITCHES: Readonly<Record<string, string>> = {

@@ -71,7 +71,7 @@ describe('a node with ACL users, a plain-text port and a TLS port', () => {
     ];
     const { text, err } = await place.sh(lines.join('; '));
     assert.match(err, /other users can see --requirepass in ps.*torc start redis\.conf.*bad.acl, line 1: rule 2 of a/s);
-    assert.match(text, /requirepass = … +# secret, not shown; set by TORC_REQUIREPASS/);
+    assert.match(text, /requirepass = \{ hidden = true \} +# secret, not shown; set by TORC_REQUIREPASS/);
     assert.doesNotMatch(text + err, /a-secret/);
   });
 });

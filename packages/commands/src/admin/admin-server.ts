@@ -44,6 +44,8 @@ export interface AdminCommandServices
   certificateDays(): CertificateDaysLeft | undefined;
   /** Disk space used by the data directory. */
   diskBytes(): number;
+  /** Called with the name that a client gives to its library or its connection. */
+  onClientNamed(name: string): void;
   /** Requests a clean shutdown, like a termination signal. */
   shutdown(): void;
 }
@@ -75,6 +77,8 @@ interface ServerSettings {
   readonly debugAllowed: boolean;
   /** False with `--cluster-enabled no`: the node presents itself as a single Redis server. */
   readonly clusterEnabled: boolean;
+  /** True only with an explicit `--cluster-enabled yes`. */
+  readonly expectsClusterClients: boolean;
   /** The name of the master in Sentinel's commands and events. */
   readonly sentinelName: string;
 }

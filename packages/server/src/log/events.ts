@@ -135,6 +135,11 @@ export const EVENTS = {
     text: 'a setting needs attention',
     fields: { warning: 'the setting, and what to do' },
   },
+  'client-detects-cluster': {
+    level: 'warn',
+    text: 'a client library switches to cluster mode, in which it refuses multi-slot commands and other databases: start all nodes with --cluster-enabled no, or with --cluster-enabled yes if that mode is intended',
+    fields: { library: 'name of the library' },
+  },
   'redis-files-ignored': {
     level: 'warn',
     text: 'found data files of Redis, which the node does not load: import them once, then move them away',

@@ -15,7 +15,10 @@ import type { Certificates } from '../tls/certificates.ts';
 
 /** The settings that decide which kinds of Redis server a node imitates. */
 export interface RedisEmulationOptions {
-  /** With false, INFO, HELLO and CLUSTER answer as a Redis server without cluster support does. Default: true. */
+  /**
+   * With false, INFO, HELLO and CLUSTER answer as a Redis server without cluster support does. Omitting it is like
+   * true, except that a standalone node rejects CLUSTER INFO.
+   */
   readonly clusterEnabled?: boolean | undefined;
   /** The master name that Sentinel clients ask for. Default: `mymaster`. */
   readonly sentinelName?: string | undefined;
@@ -48,6 +51,8 @@ export interface RespServerOptions extends ClientPortOptions, RedisEmulationOpti
   readonly memoryBytes: number;
   /** Called when a connection is closed because of its memory use. */
   readonly onEviction?: (onEviction: ClientEviction) => void;
+  /** Called with the name that a client gives to its library or its connection. */
+  readonly onClientNamed?: ((name: string, isMember: boolean) => void) | undefined;
   readonly advertise?: AdvertisedAddress | undefined;
   /** The node's TLS certificates, used for clients, peers or both. */
   readonly certificates?: Certificates | undefined;

@@ -185,6 +185,8 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
       ringHost: undefined,
       ...observers(() => this.info),
       ...modesOf(options, () => this.info),
+      expectsClusterClients: options.clusterEnabled === true,
+      onClientNamed: (name) => options.onClientNamed?.(name, this.ringHost !== undefined),
       scripts: options.scripts ?? scriptsOf(node, clock, options),
       diskBytes: () => diskUsageBytes(options.directory),
       startedWallMs: node.wallMs(),

@@ -80,7 +80,7 @@ function differences(): string {
     ],
     [
       '`CLUSTER`',
-      'a standalone node replies as a one-node cluster, except to `CLUSTER INFO`; Redis without cluster support rejects `CLUSTER`, `READONLY` and `READWRITE`',
+      'a standalone node replies as a one-node cluster, but to `CLUSTER INFO` only with `--cluster-enabled yes`; Redis without cluster support rejects `CLUSTER`, `READONLY` and `READWRITE`',
     ],
     [
       '`FLUSHALL SAVE`, `DEBUG SLEEP` inside `MULTI`; in a sharded database also `SCAN KEYS RANDOMKEY FLUSHDB`',

@@ -133,6 +133,7 @@ export const client: AdminContainerCommand = {
         }
         if (isName) call.session.libraryName = value;
         else call.session.libraryVersion = value;
+        if (isName) call.server.onClientNamed(value);
         reply.ok();
       },
     },
@@ -145,6 +146,7 @@ export const client: AdminContainerCommand = {
         const name = call.text(2, MAX_NAME_BYTES + 1);
         if (!isClientName(name)) return call.reply.error(INVALID_NAME_ERROR);
         call.session.name = name;
+        call.server.onClientNamed(name);
         call.reply.ok();
       },
     },

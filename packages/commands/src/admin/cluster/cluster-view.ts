@@ -124,8 +124,23 @@ function masterOf(ranges: readonly SlotRange[], actor: number): number | undefin
   return [...slots].toSorted(([, a], [, b]) => b - a)[0]?.[0];
 }
 
+type ClusterInfoFields = Readonly<Record<string, string | number>>;
+
+export const STANDALONE_CLUSTER_INFO: ClusterInfoFields = {
+  cluster_enabled: 1,
+  cluster_state: 'ok',
+  cluster_slots_assigned: SLOTS,
+  cluster_slots_ok: SLOTS,
+  cluster_slots_pfail: 0,
+  cluster_slots_fail: 0,
+  cluster_known_nodes: 1,
+  cluster_size: 1,
+  cluster_current_epoch: 1,
+  cluster_my_epoch: 1,
+};
+
 /** The cluster fields of CLUSTER INFO and INFO. */
-export function clusterInfoFields(host: AdminRingAccess, db: number): Readonly<Record<string, string | number>> {
+export function clusterInfoFields(host: AdminRingAccess, db: number): ClusterInfoFields {
   const { ring } = host;
   const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
   const assigned = ring.slots(db).reduce((sum, { from, to }) => sum + to - from + 1, 0);
@@ -150,8 +165,8 @@ export function clusterInfoFields(host: AdminRingAccess, db: number): Readonly<R
   };
 }
 
-export function clusterInfoText(host: AdminRingAccess, db: number): string {
-  return Object.entries(clusterInfoFields(host, db))
+export function clusterInfoText(fields: ClusterInfoFields): string {
+  return Object.entries(fields)
     .map(([name, value]) => `${name}:${value}\r\n`)
     .join('');
 }

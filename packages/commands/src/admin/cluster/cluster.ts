@@ -4,7 +4,15 @@ import { renderError } from '../../render.ts';
 import { redisNodeId } from '../admin-ring.ts';
 import type { AdminContainerCommand, AdminCommandRow, AdminSubcommand } from '../admin-server.ts';
 import { advertisedStandaloneAddress, standaloneTlsPort, withTlsPortsIfClientUsesTls } from './client-addresses.ts';
-import { clusterInfoText, clusterNodesText, shardNodeReply, shardsReply, slotsReply } from './cluster-view.ts';
+import {
+  clusterInfoFields,
+  clusterInfoText,
+  clusterNodesText,
+  shardNodeReply,
+  shardsReply,
+  slotsReply,
+  STANDALONE_CLUSTER_INFO,
+} from './cluster-view.ts';
 import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
 
 const DISABLED = 'ERR This instance has cluster support disabled';
@@ -31,18 +39,17 @@ export const cluster: AdminContainerCommand = {
   subcommands: unlessDisabled({
     countkeysinslot: clusterCountkeysinslot,
     getkeysinslot: clusterGetkeysinslot,
-    /** A standalone node returns the same error as Redis without cluster support. */
     info: {
       tips: ['nondeterministic_output'],
       summary: 'Returns the state of the cluster.',
       run(call): void {
-        // On a standalone node, return an error. Tools that get a successful CLUSTER INFO reply assume that the node is
-        // in a cluster, and look for other members. Cluster clients are unaffected by the error, because they use
-        // CLUSTER SLOTS.
-        call.reply.error(DISABLED);
+        // Some tools take a successful reply as proof of a cluster, and look for other members. But the cluster client
+        // of ioredis does not connect without one, so the operator chooses.
+        if (call.server.expectsClusterClients) call.reply.verbatim(clusterInfoText(STANDALONE_CLUSTER_INFO));
+        else call.reply.error(DISABLED);
       },
       onRing(call, _ring, host) {
-        const lines = clusterInfoText(host, call.db);
+        const lines = clusterInfoText(clusterInfoFields(host, call.db));
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
