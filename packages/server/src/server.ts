@@ -38,6 +38,7 @@ import { RespServer } from './resp/resp-server.ts';
 import type { RedisEmulationOptions, RespServerOptions } from './resp/resp-server-options.ts';
 import { savedCheckpoints, requireNoCheckpointInSubdirectory } from './directory/saved-checkpoints.ts';
 import { requireNonMemberDirectory } from './directory/directory-check.ts';
+import { requireUsableStateFiles } from './directory/state-files.ts';
 import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
 import { writeMembers } from './directory/members-file.ts';
@@ -194,6 +195,7 @@ export class TorcServer {
       credentials.watch(log);
       const { ports } = runtime;
       requireNoCheckpointInSubdirectory(ports);
+      requireUsableStateFiles({ ports, salvage: options.salvage === true, hasMemberList: peering !== undefined });
       const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireNonMemberDirectory(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;

@@ -1,9 +1,9 @@
 /** `torc fsck`: verifies every file in a data directory, without modifying it. */
 import process from 'node:process';
-import type { DamageError } from '@torc/base/errors';
+import { UnknownFormatError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { describeHolder, type LockHolder } from '@torc/server/directory/lock-holder';
-import { damagedMemberFiles, remedyForDamagedMemberFile } from '@torc/server/directory/member-files';
+import { type DamagedStateFile, damagedStateFiles } from '@torc/server/directory/state-files';
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckCounts, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';
@@ -64,9 +64,10 @@ function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Loc
   );
   // Damaged files would only be reported a second time, as missing pages.
   const { findings, ...counts } = data.errors.length === 0 ? checkCollectionsOnDisk(disk) : NO_COLLECTION_FSCK_FINDINGS;
-  const found = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
+  const all = [...findings, ...damagedStateFiles(disk).map(stateFileFinding)];
+  const found = (severity: Finding['severity']): Finding[] => all.filter((one) => one.severity === severity);
   const report: Report = {
-    errors: [...data.errors, ...found('error'), ...damagedMemberFiles(disk).map(memberFinding)],
+    errors: [...data.errors, ...found('error')],
     warnings: [...data.warnings, ...found('warning')],
     notes: [...data.notes, ...found('note')],
     checked: { ...data.checked, ...counts },
@@ -77,14 +78,15 @@ function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Loc
   return report.errors.length === 0 ? EXIT_NO_DAMAGE : EXIT_DAMAGED;
 }
 
-function memberFinding({ path, offset, message }: DamageError): Finding {
+function stateFileFinding({ file, damage }: DamagedStateFile): Finding {
+  const isNeeded = file.preventsStart !== undefined;
   return {
-    severity: 'error',
-    path,
-    offset,
-    detail: message.replace(/^.*? at byte \d+: /, ''),
-    means: 'The file holds ring membership state, and the node will not start while it is damaged',
-    next: `${remedyForDamagedMemberFile(path)}.`,
+    severity: isNeeded ? 'error' : 'warning',
+    path: damage.path,
+    offset: damage.offset,
+    detail: damage.message.replace(/^.*? at byte \d+: /, ''),
+    means: `The file holds ${file.holds}, and the node ${isNeeded ? 'will not start' : 'ignores it'} while it is damaged`,
+    next: damage instanceof UnknownFormatError ? 'Use the release that wrote it.' : `${file.remedy}.`,
   };
 }
 

@@ -6,12 +6,13 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { readUsersFile } from '@torc/server/acl/users-file';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { findLockHolder } from '@torc/server/directory/directory-lock';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
 import { requireStartableDataDirectory } from '@torc/server/directory/directory-check';
-import { damagedMemberFiles } from '@torc/server/directory/member-files';
+import { requireNoCheckpointInSubdirectory } from '@torc/server/directory/saved-checkpoints';
+import { requireUsableStateFiles } from '@torc/server/directory/state-files';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { MembershipError, requireNotRemovedFromRing } from '@torc/server/join/peer-network';
@@ -31,15 +32,12 @@ export async function checkStartConfig({ start }: StartPlan): Promise<string> {
   const isInUse = !isNew && (await findLockHolder(dataDirectory)) !== undefined;
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
+    const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom(), probe: NO_OP_PROBE };
+    requireNoCheckpointInSubdirectory(ports);
+    requireUsableStateFiles({ ports, salvage, hasMemberList: peering !== undefined });
     if (start.forming === undefined) await requireStartableDataDirectory(disk, peering);
     else requireNotRemovedFromRing(disk);
-    readUsersFile(disk);
-    const [damaged] = (peering ?? start.forming) === undefined || salvage ? [] : damagedMemberFiles(disk);
-    if (damaged !== undefined) throw damaged;
-    if (!isNew && !isInUse) {
-      const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
-      requireRecoverableDirectory(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });
-    }
+    if (!isNew && !isInUse) requireRecoverableDirectory(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });
   } catch (error) {
     const isKnown = [DiskError, MembershipError, PeerListError, DamageError].some((kind) => error instanceof kind);
     if (!isKnown) throw error;

@@ -12,7 +12,7 @@ import { UnsafeBindError } from '@torc/server/secure-bind';
 import { HttpPortError } from '@torc/server/http/http-port-error';
 import { UnixSocketError } from '@torc/server/net/unix-socket';
 import { JoinRefusal } from '@torc/server/join/join-answer';
-import { remedyForDamagedMemberFile } from '@torc/server/directory/member-files';
+import { STATE_FILES } from '@torc/server/directory/state-files';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peer-network';
@@ -41,7 +41,7 @@ function problemOf(error: unknown, directory: string, port: number | string): st
   if (error instanceof JoinRefusal) return `this node cannot join: ${error.message}`;
   if (error instanceof MembershipError || error instanceof UnknownFormatError) return `${directory}: ${error.message}`;
   if (error instanceof DamageError) {
-    const remedy = remedyForDamagedMemberFile(error.path);
+    const remedy = STATE_FILES.find(({ path }) => path === error.path)?.remedy;
     if (remedy !== undefined) return `${directory}: ${error.message}. ${remedy}`;
     return `${error.message}. Acknowledged data may be lost. Back up ${directory}, then start with --salvage to open the intact data and report the lost key ranges.`;
   }

@@ -10,7 +10,7 @@
  *    database that was exempt.
  */
 import { equalBytes, latin1Text } from '@torc/base/bytes';
-import { CodecError, DamageError } from '@torc/base/errors';
+import { CodecError, DamageError, UnknownFormatError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { stampFromWallMs } from '@torc/base/record/dot';
@@ -60,14 +60,11 @@ export class EvictionSettings implements SharedDocumentReplica {
     this.#file = new AtomicFile(disk, EVICTION_FILE);
     const stored = this.#file.read() ?? this.#bytes;
     try {
-      this.#add(decodeSettingEntries(stored));
+      this.#add(decodeEvictionFile(stored));
       this.#savedEntries = this.#entries;
       this.#saved = Promise.resolve();
     } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      const text = latin1Text(stored).replaceAll(/[^ -~\n]/g, '?');
-      requireKnownFileFormatVersion(EVICTION_FILE, text, EVICTION_FORMAT_VERSION);
-      if (!salvage) throw new DamageError(EVICTION_FILE, 0, error.message);
+      if (!salvage || !(error instanceof DamageError) || error instanceof UnknownFormatError) throw error;
       this.#file.remove();
     }
   }
@@ -220,4 +217,16 @@ export class EvictionSettings implements SharedDocumentReplica {
 function horizonIn(entries: readonly SettingEntry[], db: number): number {
   const entry = entries.find(({ name }) => name === `horizon.${db}`);
   return entry === undefined ? 0 : stampFromWallMs(entry.atMs);
+}
+
+/** Throws a `DamageError`, which is an `UnknownFormatError` if a later release wrote the file. */
+export function decodeEvictionFile(bytes: Uint8Array): readonly SettingEntry[] {
+  try {
+    return decodeSettingEntries(bytes);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    const text = latin1Text(bytes).replaceAll(/[^ -~\n]/g, '?');
+    requireKnownFileFormatVersion(EVICTION_FILE, text, EVICTION_FORMAT_VERSION);
+    throw new DamageError(EVICTION_FILE, 0, error.message);
+  }
 }

@@ -32,7 +32,7 @@ export const PEER_BOOT_IDS_FILE = 'cluster/heard';
  * A file that marks the data directory as restored from a backup. Its content is ignored, so that an operator can
  * create it by hand in a disk snapshot.
  */
-const RESTORED_FILE = 'cluster/restored';
+export const RESTORED_FILE = 'cluster/restored';
 /** The single byte written to a marker file, which is a file that signals a condition just by existing. */
 export const MARKER_FILE_PLACEHOLDER_CONTENT: Uint8Array = Uint8Array.of(1);
 

@@ -89,12 +89,23 @@ export function requireNotRemovedFromRing(disk: Disk): void {
  * Reads the data directory's identity file. Returns `undefined` if the directory belongs to no cluster. Throws if the
  * file is missing although a cluster member has used the directory.
  */
-function identityOf(disk: Disk): DirectoryIdentity | undefined {
+export function identityOf(disk: Disk): DirectoryIdentity | undefined {
   const found = readIdentity(disk);
   if (found === undefined && readSmallFile(disk, OWN_BOOT_HISTORY_FILE, 1) !== undefined) {
     throw new DamageError(IDENTITY_FILE, 0, 'the file is missing, although a cluster member has used this directory');
   }
   return found;
+}
+
+/** Reads the topology of a directory that has an identity. Throws a `DamageError` if it is invalid or missing. */
+export function readMemberTopology(disk: Disk): Topology {
+  const topology = readTopology(disk);
+  if (topology !== undefined) return topology;
+  throw new DamageError(
+    TOPOLOGY_FILE,
+    0,
+    'the topology file is missing, although the identity file shows that this node is a member',
+  );
 }
 
 /** Throws if the directory belongs to a cluster. Used when starting a standalone node. */
@@ -151,13 +162,7 @@ async function enrolReturning(
   if (found.node !== node) {
     throw new MembershipError(`the directory belongs to node ${found.node}, not to ${node}: check --node and --data`);
   }
-  const topology = readTopology(disk);
-  if (topology === undefined)
-    throw new DamageError(
-      TOPOLOGY_FILE,
-      0,
-      'the topology file is missing, although the identity file shows that this node is a member',
-    );
+  const topology = readMemberTopology(disk);
   requireNotRemovedFromRing(disk);
   const known = topology.members.find(({ actor }) => actor === found.actor);
   if (topology.clusterId !== found.clusterId || known?.id !== node) {

@@ -3,10 +3,7 @@
  * checkpoint replaces the previous one, which is removed once the new one is complete.
  */
 import type { SaveCommandCheckpointer } from '@torc/commands/admin/admin-server';
-import { USERS_FILE } from '../acl/users-file.ts';
-import { MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
-import { EVICTION_FILE } from '@torc/node/eviction/eviction-settings';
-import { FUNCTIONS_FILE } from '../scripts/functions-file.ts';
+import { CHECKPOINT_STATE_FILES } from './state-files.ts';
 
 export interface CheckpointStorage {
   /**
@@ -79,7 +76,7 @@ export class CheckpointSaver implements SaveCommandCheckpointer {
     const name = `save-${Math.max(wallMs, newest + 1)}`;
     const writes = ports.writes();
     try {
-      await ports.checkpoint(name, [USERS_FILE, FUNCTIONS_FILE, MULTI_SLOT_USAGE_FILE, EVICTION_FILE]);
+      await ports.checkpoint(name, CHECKPOINT_STATE_FILES);
     } catch (error) {
       // Remove the partial checkpoint. Its hard links would otherwise keep obsolete tables on disk until a later SAVE
       // succeeds.

@@ -6,18 +6,17 @@
 import { setMaxListeners } from 'node:events';
 import { pid } from 'node:process';
 import type { MemberAddress } from '@torc/base/address';
-import { asciiBytes } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Topology } from '@torc/node/admin/ring-api';
-import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import { readAddressChangesFile, writeAddressChangesFile } from '../directory/addresses-file.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestMemberAddresses } from './member-requests.ts';
-import { MemberAddresses, type AddressChange } from './member-addresses.ts';
-import { addressText, parseAddress } from '../settings/node-address.ts';
-import { type PeerListEntry, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
+import { MemberAddresses } from './member-addresses.ts';
+import { addressText } from '../settings/node-address.ts';
+import type { PeerListEntry } from '../settings/peer-list.ts';
 import { type AddressExchangeReply, encodeAddressExchangeReply, type PeerRequest } from './peer-requests.ts';
 import { membersWithAddresses } from './topology-members.ts';
 
@@ -26,9 +25,6 @@ import { membersWithAddresses } from './topology-members.ts';
  * by `ClockSkewMonitor` instead.
  */
 const RETRY_INTERVAL_MS = 1000;
-
-const ADDRESSES_FILE = 'cluster/addresses';
-const MAX_BYTES = MAX_MEMBERS * 1024;
 
 export interface MemberAddressExchangeDeps {
   readonly node: string;
@@ -222,35 +218,4 @@ export class MemberAddressExchange {
     this.#retrying.add(name);
     void query().finally(() => this.#retrying.delete(name));
   }
-}
-
-/**
- * Reads the stored addresses of members whose address has changed (`docs/internals/formats/addresses.md`). Returns
- * `undefined` if the file is damaged. The node can still start in that case, because the members announce their
- * addresses again.
- */
-export function readAddressChangesFile(disk: Disk): readonly AddressChange[] | undefined {
-  const text = readSmallText(disk, ADDRESSES_FILE, MAX_BYTES);
-  if (text === undefined) return [];
-  try {
-    const moves = [...text.matchAll(/^moved (\S+) (\S+) (\S+)$/gm)].map(([, node = '', listed = '', now = '']) => ({
-      node,
-      listed: parseAddress(listed),
-      now: parseAddress(now),
-    }));
-    return textOf(moves) === text ? moves : undefined;
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    return undefined;
-  }
-}
-
-/** Resolves when the file is durable. */
-export function writeAddressChangesFile(disk: Disk, moves: readonly AddressChange[]): Promise<void> {
-  return replaceSmallFile(disk, ADDRESSES_FILE, asciiBytes(textOf(moves)));
-}
-
-function textOf(moves: readonly AddressChange[]): string {
-  const lines = moves.map(({ node, listed, now }) => `moved ${node} ${addressText(listed)} ${addressText(now)}\n`);
-  return withChecksum(`torc addresses 1\n${lines.join('')}`);
 }

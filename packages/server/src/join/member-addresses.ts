@@ -8,17 +8,12 @@
  *    list still has that address. If an operator edits the list, the edit therefore takes precedence.
  */
 import type { MemberAddress } from '@torc/base/address';
+import type { AddressChange } from '../directory/addresses-file.ts';
 import { addressText } from '../settings/node-address.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
 
 export const MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS = 15_000;
 const MAX_HINTS = 3;
-
-export interface AddressChange {
-  readonly node: string;
-  readonly listed: MemberAddress;
-  readonly now: MemberAddress;
-}
 
 interface Entry {
   readonly listed: MemberAddress;

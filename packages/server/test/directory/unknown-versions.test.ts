@@ -1,4 +1,4 @@
-/** Tests that membership files from a later release are rejected for their version, and not reported as damaged. */
+/** Tests that state files from a later release are rejected for their version, and not reported as damaged. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes, writeU32 } from '@torc/base/bytes';
@@ -9,7 +9,7 @@ import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import { damagedMemberFiles } from '../../src/directory/member-files.ts';
+import { damagedStateFiles } from '../../src/directory/state-files.ts';
 
 function laterStarts(): Uint8Array {
   const bytes = encodeNodeBootList({ wasAccepted: true, starts: [] });
@@ -22,12 +22,13 @@ async function problemWith(name: string, bytes: Uint8Array): Promise<string> {
   const scheduler = new Scheduler();
   const disk = new SimDisk({ clock: new SimClock(scheduler), random: new SimRandom(1) });
   await scheduler.settle(replaceSmallFile(disk, name, bytes));
-  return damagedMemberFiles(disk)[0]?.message ?? '';
+  return damagedStateFiles(disk).find(({ file }) => file.path === name)?.damage.message ?? '';
 }
 
 for (const [name, bytes] of [
   ['identity', asciiBytes(withChecksum('torc identity 7\nanything else\n'))],
   ['cluster/members', asciiBytes(withChecksum('torc members 7\nanything else\n'))],
+  ['eviction', asciiBytes(withChecksum('torc eviction 7\nanything else\n'))],
   ['cluster/starts', laterStarts()],
 ] as const) {
   test(`${name} in a newer format is reported as unsupported, or as damaged if its checksum is wrong`, async () => {

@@ -9,7 +9,7 @@ import { addressText, parseAddress, parseAdvertisedAddress } from '../../src/set
 import { hostToAdvertise, ownAddress } from '../../src/settings/own-address.ts';
 import { memberText, parseMember, parsePeerList } from '../../src/settings/peer-list.ts';
 import { parseAddressExchangeReply, parsePeerRequest } from '../../src/join/peer-requests.ts';
-import { readAddressChangesFile, writeAddressChangesFile } from '../../src/join/address-exchange.ts';
+import { readAddressChangesFile, writeAddressChangesFile } from '../../src/directory/addresses-file.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 
 const MEMBERS = parsePeerList('n1=db1:17379,n2=db2:17379,n3=[2001:db8::3]:17379');

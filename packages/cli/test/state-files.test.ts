@@ -9,7 +9,7 @@ import { startErrorMessage } from '../src/settings/start-error-message.ts';
 import { runTorc } from './data-directory.ts';
 
 test('fsck reports each damaged membership file that would prevent a start', async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), 'torc-member-files-'));
+  const folder = mkdtempSync(join(tmpdir(), 'torc-state-files-'));
   context.after(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, 'cluster'));
   const names = ['identity', 'cluster/members', 'cluster/topology', 'cluster/starts', 'cluster/heard'];
@@ -18,6 +18,13 @@ test('fsck reports each damaged membership file that would prevent a start', asy
   assert.equal(code, 1);
   for (const name of names) assert.match(stdout, new RegExp(`^error +${name} at byte 0$`, 'm'));
   assert.match(stdout, /Next: If this directory is a copy, copy it again; otherwise /);
+});
+
+test("fsck reports a member's missing topology", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), 'torc-state-files-'));
+  context.after(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'identity'), 'torc ');
+  assert.match((await runTorc('fsck', folder)).stdout, /the topology file is missing/);
 });
 
 test('the startup error for a damaged membership file does not suggest --salvage', () => {

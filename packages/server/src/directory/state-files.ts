@@ -1,0 +1,188 @@
+/**
+ * The table of the small files that a node keeps beside those of the storage engine. The start, `--config-check`,
+ * `torc fsck` and checkpoints all use it, so a new file needs a row here. Marker files, whose content is ignored, have
+ * none.
+ */
+import { CodecError, DamageError, UnknownFormatError } from '@torc/base/errors';
+import type { Disk } from '@torc/base/ports/disk';
+import { MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
+import { decodeMultiSlotUsageEntries } from '@torc/node/databases/usage-document';
+import { decodeEvictionFile, EVICTION_FILE } from '@torc/node/eviction/eviction-settings';
+import { decodeNodeBootList } from '@torc/node/membership/boot-list';
+import {
+  decodeVoteFile,
+  OWN_BOOT_HISTORY_FILE,
+  PEER_BOOT_IDS_FILE,
+  RESTORED_FILE,
+  VOTE_FILE,
+} from '@torc/node/membership/cluster-files';
+import { identityOf, readMemberTopology } from '@torc/node/membership/enrol';
+import { IDENTITY_FILE } from '@torc/node/membership/identity-file';
+import { readSmallFile } from '@torc/node/membership/small-file';
+import { readTopology, TOPOLOGY_FILE } from '@torc/node/membership/topology-file';
+import type { LogFilePorts } from '@torc/storage/commit-log/log-file';
+import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import { readUsersFile, USERS_FILE } from '../acl/users-file.ts';
+import { FUNCTIONS_FILE, readFunctionsFile } from '../scripts/functions-file.ts';
+import { ADDRESSES_FILE, readAddressChangesFile } from './addresses-file.ts';
+import { MEMBERS_FILE, readMembers } from './members-file.ts';
+
+export interface StateFile {
+  readonly path: string;
+  /** Completes the sentence "The file holds …". */
+  readonly holds: string;
+  /** Set for the files that belong to the data, rather than to one member of a ring. */
+  readonly isInCheckpoint?: true;
+  /** Throws a `DamageError` or a `CodecError` if the file is damaged, or is missing although it must exist. */
+  readonly read: (disk: Disk, path: string) => unknown;
+  /** Whether `damage` prevents this start. Omitted if a node always starts without the file. */
+  readonly preventsStart?: (start: NodeStart, damage: DamageError) => boolean;
+  readonly remedy: string;
+}
+
+export interface NodeStart {
+  readonly ports: LogFilePorts;
+  readonly salvage: boolean;
+  /** Whether the node knows the members of its ring without reading them from the directory. */
+  readonly hasMemberList: boolean;
+}
+
+export interface DamagedStateFile {
+  readonly file: StateFile;
+  readonly damage: DamageError;
+}
+
+const MEMBERSHIP = 'ring membership state';
+const COPY_AGAIN = 'If this directory is a copy, copy it again; otherwise';
+const REBUILD = `${COPY_AGAIN} move it away and start the member on an empty directory with the flags of its first start (--bootstrap or --join), so that it is rebuilt from the other members`;
+const SALVAGE = `${COPY_AGAIN} use --salvage to discard the file and rebuild from the other members`;
+
+/** The rows are checked in this order, so `preventsStart` may read the files of earlier rows. */
+export const STATE_FILES: readonly StateFile[] = [
+  { path: IDENTITY_FILE, holds: MEMBERSHIP, read: identityOf, preventsStart: () => true, remedy: REBUILD },
+  {
+    path: TOPOLOGY_FILE,
+    holds: MEMBERSHIP,
+    read: (disk) => (isMember(disk) ? readMemberTopology(disk) : readTopology(disk)),
+    preventsStart: ({ ports }) => isMember(ports.disk),
+    remedy: REBUILD,
+  },
+  {
+    path: MEMBERS_FILE,
+    holds: MEMBERSHIP,
+    read: readMembers,
+    preventsStart: ({ ports, hasMemberList }) => !hasMemberList && !hasAddressesInTopology(ports.disk),
+    remedy: `${COPY_AGAIN} start the node with --node and --peers`,
+  },
+  {
+    path: VOTE_FILE,
+    holds: MEMBERSHIP,
+    read: decoding(decodeVoteFile),
+    preventsStart: isMemberWithoutSalvage,
+    remedy: SALVAGE,
+  },
+  {
+    path: OWN_BOOT_HISTORY_FILE,
+    holds: MEMBERSHIP,
+    read: decoding(decodeNodeBootList),
+    preventsStart: isMemberWithoutSalvage,
+    remedy: SALVAGE,
+  },
+  {
+    path: PEER_BOOT_IDS_FILE,
+    holds: MEMBERSHIP,
+    read: decoding(decodeNodeBootList),
+    // A restored member discards this file.
+    preventsStart: (start) => isMemberWithoutSalvage(start) && !isRestored(start.ports),
+    remedy: SALVAGE,
+  },
+  {
+    path: ADDRESSES_FILE,
+    holds: 'the new addresses of members that have moved',
+    read(disk) {
+      if (readAddressChangesFile(disk) === undefined) throw new CodecError('the list of addresses is invalid');
+    },
+    remedy: 'Start the node; the members announce their addresses again',
+  },
+  {
+    path: USERS_FILE,
+    holds: 'the users',
+    isInCheckpoint: true,
+    read: readUsersFile,
+    preventsStart: () => true,
+    remedy:
+      'Move the file away and start with --aclfile or --requirepass-file; a ring member also recovers the users from its peers',
+  },
+  {
+    path: FUNCTIONS_FILE,
+    holds: 'the function libraries',
+    isInCheckpoint: true,
+    read: readFunctionsFile,
+    preventsStart: () => true,
+    remedy: 'Move the file away and load the libraries again; a ring member recovers them from its peers',
+  },
+  {
+    path: MULTI_SLOT_USAGE_FILE,
+    holds: 'the record of commands that sharding would affect',
+    isInCheckpoint: true,
+    read: decoding(decodeMultiSlotUsageEntries),
+    remedy: 'Start the node; torc db then reports the effect of sharding as unknown',
+  },
+  {
+    path: EVICTION_FILE,
+    holds: 'the budgets and eviction policies',
+    isInCheckpoint: true,
+    read: decoding(decodeEvictionFile),
+    preventsStart: ({ salvage }, damage) => !salvage || damage instanceof UnknownFormatError,
+    remedy:
+      'Use --salvage to discard the file, and set the budgets again with torc db cache and CONFIG SET; a ring member recovers them from its peers',
+  },
+];
+
+export const CHECKPOINT_STATE_FILES: readonly string[] = STATE_FILES.filter((file) => file.isInCheckpoint).map(
+  ({ path }) => path,
+);
+
+/** Throws the `DamageError` of the first file that prevents this start. Writes nothing. */
+export function requireUsableStateFiles(start: NodeStart): void {
+  for (const { file, damage } of damagedStateFiles(start.ports.disk)) {
+    if (file.preventsStart?.(start, damage) === true) throw damage;
+  }
+}
+
+export function damagedStateFiles(disk: Disk): readonly DamagedStateFile[] {
+  return STATE_FILES.flatMap((file) => {
+    try {
+      file.read(disk, file.path);
+      return [];
+    } catch (error) {
+      const damage = error instanceof CodecError ? new DamageError(file.path, 0, error.message) : error;
+      if (!(damage instanceof DamageError)) throw error;
+      return [{ file, damage }];
+    }
+  });
+}
+
+function decoding(decode: (bytes: Uint8Array, path: string) => unknown): StateFile['read'] {
+  return (disk, path) => {
+    const bytes = readSmallFile(disk, path, PEER_LIMITS.messageBytes);
+    return bytes && decode(bytes, path);
+  };
+}
+
+function isMemberWithoutSalvage({ ports, salvage }: NodeStart): boolean {
+  return !salvage && isMember(ports.disk);
+}
+
+function isMember(disk: Disk): boolean {
+  return readSmallFile(disk, IDENTITY_FILE, 1) !== undefined;
+}
+
+function hasAddressesInTopology(disk: Disk): boolean {
+  return isMember(disk) && readMemberTopology(disk).members.every(({ address }) => address !== undefined);
+}
+
+function isRestored(ports: LogFilePorts): boolean {
+  return readSmallFile(ports.disk, RESTORED_FILE, 1) !== undefined || isCheckpoint(ports);
+}
