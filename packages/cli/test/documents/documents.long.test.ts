@@ -48,12 +48,12 @@ const TUTORIAL = 'docs/start/tutorial.md';
 
 const blocks = documentedCodeBlocks();
 const isInTutorial = ({ at }: CodeBlock): boolean => at.startsWith(`${TUTORIAL}:`);
+const isInReadme = ({ at }: CodeBlock): boolean => at.startsWith('README.md:');
+const isRun = ({ command }: DocumentedCommand): boolean => !NOT_RUN.some(([one]) => one.test(command));
 
 describe('the README and the manual', { timeout: 900_000 }, () => {
   const place = new TorcShellSandbox();
   let ring = 0;
-  /** Counts the code blocks run so far, so that the nodes that npm starts get a separate directory for each block. */
-  let started = 0;
   /** The first HTTP port of each ring, by its first client port. */
   const httpPorts = new Map<number, number>();
 
@@ -78,11 +78,24 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
 
   test(`the commands of ${TUTORIAL} succeed`, () => runCommands(blocks.filter(isInTutorial).flatMap(commandsOf)));
 
-  for (const block of blocks.filter((one) => !isInTutorial(one))) {
-    const commands = commandsOf(block).filter(({ command }) => !NOT_RUN.some(([one]) => one.test(command)));
+  test("the README's quick start works when it is typed in order", async () => {
+    await using redis = await RedisProcess.start('--repl-diskless-sync-delay', '0');
+    await place.sh(`redis-cli -p ${redis.port} set moved yes`);
+    const steps = blocks
+      .filter(isInReadme)
+      .flatMap((block) => (block.language === 'js' ? programCommand(block) : commandsOf(block)));
+    await runCommands([
+      ...steps.filter(isRun).map((step) => ({ ...step, command: withRedisAt(redis.port, step.command) })),
+      { command: 'redis-cli -p 7381 mget greeting moved', prints: 'hello\nyes' },
+    ]);
+  });
+
+  for (const block of blocks.filter((one) => !isInTutorial(one) && !isInReadme(one))) {
+    const commands = commandsOf(block).filter(isRun);
     const run = commands.some(({ command }) => command.includes(IMPORTS_REDIS)) ? runImports : runCommands;
     if (commands.length > 0) test(`the commands at ${block.at} succeed`, () => run(commands));
-    if (block.language === 'js') test(`the program at ${block.at} prints its output`, () => runProgram(block));
+    if (block.language === 'js')
+      test(`the program at ${block.at} prints its output`, () => runCommands([programCommand(block)]));
     if (block.language === 'redis') test(`the replies at ${block.at} are as shown`, () => runExchange(block));
   }
 
@@ -101,17 +114,11 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
     const port = await place.node();
     await place.sh(`redis-cli -p ${redis.port} set moved yes`);
     for (const { command } of commands) {
-      const line = here(command, port).replace('localhost:6379', `127.0.0.1:${redis.port}`);
+      const line = withRedisAt(redis.port, here(command, port));
       const { code, text, err } = await place.sh(line, port);
       assert.equal(code, 0, `${line}\n${text}${err}`);
       assert.match(text, /^(imported|would import) 1 key /m);
     }
-  }
-
-  async function runProgram(block: CodeBlock): Promise<void> {
-    writeFileSync(join(place.folder, 'program.mjs'), here(block.lines.join('\n'), ring));
-    const { code, text, err } = await place.sh(`'${process.execPath}' --conditions=torc-src program.mjs`);
-    assert.deepEqual([code, text.trim().split('\n')], [0, expectedOutputOf(block)], err);
   }
 
   /**
@@ -121,7 +128,6 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
   async function runCommands(commands: readonly DocumentedCommand[]): Promise<void> {
     const own = commands.some(({ command }) => SERVES.test(command)) ? await freePortRange(6) : ring;
     if (own !== ring) httpPorts.set(own, await freePortRange(3));
-    started += 1;
     const servers: ServerCommand[] = [];
     let variables = '';
     /** Replaces `PID` in a command: the process ID that an earlier command printed. */
@@ -159,13 +165,25 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
       .replaceAll('./data', join(place.folder, `data-${port}`))
       .replaceAll(/\/etc\/torc\.toml/g, join(place.folder, 'torc.toml'));
     if (!moved.startsWith('npm ')) return moved;
-    const own = ` --port ${port} --data ${join(place.folder, `npm-${started}`)}`;
+    const own = ` --port ${port} --data ${join(place.folder, `data-${port}`)}`;
     const whole = moved.startsWith('npm start')
       ? `npm start --${own} --http-port ${httpPort}`
       : moved.replace(/ -- dev\b.*/, (dev) => dev + own);
     return `cd '${root}' && ${whole}`;
   }
 });
+
+function programCommand(block: CodeBlock): DocumentedCommand {
+  const node = `'${process.execPath}' --conditions=torc-src`;
+  return {
+    command: [`cat > program.mjs <<'END' && ${node} program.mjs`, ...block.lines, 'END'].join('\n'),
+    prints: expectedOutputOf(block).join('\n'),
+  };
+}
+
+function withRedisAt(port: number, command: string): string {
+  return command.replace('localhost:6379', `127.0.0.1:${port}`);
+}
 
 function askedForHelp(line: string): string {
   return `${line}${line.includes(' -- ') ? '' : ' --'} --help`;
