@@ -46,7 +46,7 @@ function damagedCopy(original: string, paths: readonly string[]): string {
   cpSync(original, copy, { recursive: true });
   for (const path of paths.map((one) => join(copy, one))) {
     const bytes = existsSync(path) ? readFileSync(path) : Buffer.from('torc ');
-    writeFileSync(path, bytes.with(-2, (bytes.at(-2) ?? 0) ^ 1));
+    writeFileSync(path, bytes.with(bytes.length - 2, (bytes.at(-2) ?? 0) ^ 1));
   }
   return copy;
 }

@@ -137,8 +137,8 @@ class Translation implements RedisConfig {
 }
 
 /**
- * Checks the name and the form of the arguments. Ignored directives are checked too: if `requirepass` were joined to such
- * a line by mistake, it would otherwise be dropped silently.
+ * Checks the name and the form of the arguments. Ignored directives are checked too: if `requirepass` were joined to
+ * such a line by mistake, it would otherwise be dropped silently.
  */
 function requireWellFormed({ name, args }: Directive): DirectiveRow {
   const row = DIRECTIVES.get(name);

@@ -10,9 +10,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { findLockHolder } from '@torc/server/directory/directory-lock';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
-import { requireStartableDataDirectory } from '@torc/server/directory/directory-check';
-import { requireNoCheckpointInSubdirectory } from '@torc/server/directory/saved-checkpoints';
-import { requireUsableStateFiles } from '@torc/server/directory/state-files';
+import { requireIntactDirectory, requireStartableDataDirectory } from '@torc/server/directory/directory-check';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { MembershipError, requireNotRemovedFromRing } from '@torc/server/join/peer-network';
@@ -33,8 +31,7 @@ export async function checkStartConfig({ start }: StartPlan): Promise<string> {
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
     const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom(), probe: NO_OP_PROBE };
-    requireNoCheckpointInSubdirectory(ports);
-    requireUsableStateFiles({ ports, salvage, hasMemberList: peering !== undefined });
+    requireIntactDirectory({ ports, salvage, hasMemberList: peering !== undefined });
     if (start.forming === undefined) await requireStartableDataDirectory(disk, peering);
     else requireNotRemovedFromRing(disk);
     if (!isNew && !isInUse) requireRecoverableDirectory(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });

@@ -6,6 +6,8 @@ import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { enrolDataDirectory, requireStandaloneDirectory } from '@torc/node/membership/enrol';
 import { requireNoMembersFile } from './members-file.ts';
+import { requireNoCheckpointInSubdirectory } from './saved-checkpoints.ts';
+import { damagedStateFiles, type NodeStart } from './state-files.ts';
 import { membershipFromPeerList, type PeerListEntry } from '../settings/peer-list.ts';
 
 interface MemberSettings {
@@ -16,6 +18,14 @@ interface MemberSettings {
 
 /** Thrown by the read-only disk. Reaching a write means that the directory passed the checks. */
 export class ReadOnlyDiskError extends DiskError {}
+
+/** Throws if a misplaced backup or a damaged state file prevents this start. The engine checks its own files later. */
+export function requireIntactDirectory(start: NodeStart): void {
+  requireNoCheckpointInSubdirectory(start.ports);
+  for (const { file, damage } of damagedStateFiles(start.ports.disk)) {
+    if (file.preventsStart?.(start, damage) === true) throw damage;
+  }
+}
 
 /**
  * Throws if the directory belongs to a ring member, or to a node that has stored a member list but has not started as a

@@ -144,13 +144,6 @@ export const CHECKPOINT_STATE_FILES: readonly string[] = STATE_FILES.filter((fil
   ({ path }) => path,
 );
 
-/** Throws the `DamageError` of the first file that prevents this start. Writes nothing. */
-export function requireUsableStateFiles(start: NodeStart): void {
-  for (const { file, damage } of damagedStateFiles(start.ports.disk)) {
-    if (file.preventsStart?.(start, damage) === true) throw damage;
-  }
-}
-
 export function damagedStateFiles(disk: Disk): readonly DamagedStateFile[] {
   return STATE_FILES.flatMap((file) => {
     try {

@@ -183,10 +183,9 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
       clock,
       ...tablesOf(options),
       ringHost: undefined,
-      ...observers(() => this.info),
+      ...observers(options, () => this.info),
       ...modesOf(options, () => this.info),
       expectsClusterClients: options.clusterEnabled === true,
-      onClientNamed: (name) => options.onClientNamed?.(name, this.ringHost !== undefined),
       scripts: options.scripts ?? scriptsOf(node, clock, options),
       diskBytes: () => diskUsageBytes(options.directory),
       startedWallMs: node.wallMs(),
@@ -525,7 +524,10 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   }
 }
 
-function observers(info: () => ServerInfo): Pick<ServerInfo, 'onQueued' | 'onScriptCommand' | 'onDenied'> {
+function observers(
+  { onClientNamed }: RespServerOptions,
+  info: () => ServerInfo,
+): Pick<ServerInfo, 'onQueued' | 'onScriptCommand' | 'onDenied' | 'onClientNamed'> {
   const show: ServerInfo['onQueued'] = (command, call) => info().monitors.any && info().monitors.feed(call, command);
   return {
     onQueued: show,
@@ -534,6 +536,7 @@ function observers(info: () => ServerInfo): Pick<ServerInfo, 'onQueued' | 'onScr
       show(command, call);
     },
     onDenied: (...denial) => info().access.denied(...denial),
+    onClientNamed: (name) => onClientNamed?.(name, info().ringHost !== undefined),
   };
 }
 
