@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { until } from '@torc/testkit/until';
 import { Context, latest, open, TorcError, unionOfSets, type Torc } from 'torc';
 
@@ -37,6 +38,15 @@ describe('open', () => {
     assert.deepEqual(await torc.get(''), Buffer.alloc(0));
     assert.equal(await torc.get('none'), undefined);
     await assert.rejects(torc.put('\ud800', 'x'), has('invalid'));
+  });
+
+  it("fits the default memory budget to the container's limit", async (context) => {
+    context.mock.method(process, 'constrainedMemory', () => 512 * 2 ** 20);
+    const small = await open(join(folder, 'small'));
+    context.after(() => small.close());
+    using client = await RawRespClient.connect((await small.listen()).port);
+    const info = (await client.command('INFO', 'all')) as Buffer;
+    assert.equal(Number(/torc_memory_budget_bytes:(\d+)/.exec(info.toString())?.[1]), 208 * 2 ** 20);
   });
 
   it('delete removes a key, and returns whether it existed', async () => {
