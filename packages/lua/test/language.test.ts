@@ -102,7 +102,6 @@ const ERRORS: readonly (readonly [source: string, message: string])[] = [
   ['local function f() error("no", 2) end\nf()', 'user_script:2: no'],
   ['local t local function f() return t[1] end f()', "user_script:1: attempt to index upvalue 't' (a nil value)"],
   ['return 1 +', "user_script:1: unexpected symbol near '<eof>'"],
-  ['coroutine.wrap(type)', 'user_script:1: coroutines are not supported'],
 ];
 
 describe('a script returns the expected values', () => {

@@ -30,7 +30,7 @@ const spublish: CommandTableRow = {
 
 function send(call: Call, kind: Message['kind']): void {
   const { node, reply, session } = call;
-  // Otherwise the outbox holds only messages that have been checked already, by a leader or by `forwardExec`.
+  // On a ring, a queued PUBLISH runs after the commit, and must not fail then. `forwardExec` has checked the total.
   const isNested = call.transaction !== undefined || session.isScript;
   requirePublishable(call, isNested ? session.outbox.messageBytes : 0);
   const message = { kind, channel: call.copy(1), payload: call.copy(2) };

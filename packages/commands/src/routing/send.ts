@@ -20,14 +20,21 @@ export interface HashRangeRequest {
 /** Calls `ended` with all outcomes, in the order of the requests. */
 export function sendCallToLeaders(
   call: Call,
-  { leaders, ring }: RingAccess,
+  ringHost: RingAccess,
   requests: readonly HashRangeRequest[],
   asked: Pick<Command, 'optionsAt' | 'writes'>,
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
+  sendRequestsToLeaders(ringHost.leaders, requestSettingsOf(call, ringHost, asked), requests, ended);
+}
+
+export function requestSettingsOf(
+  call: Call,
+  { ring }: RingAccess,
+  asked: Pick<Command, 'optionsAt' | 'writes'>,
+): ForwardedRequestSettings {
   const deadlineMs = call.origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
-  const terms = { session: call.session, writes: asked.writes, level: consistencyLevelOf(call, asked), deadlineMs };
-  sendRequestsToLeaders(leaders, terms, requests, ended);
+  return { session: call.session, writes: asked.writes, level: consistencyLevelOf(call, asked), deadlineMs };
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */

@@ -12,7 +12,7 @@ import type { AclUserWithRights, PermissionDenial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { memberNeedsUpgradeError, TorcLimitError } from '../errors.ts';
+import { memberNeedsUpgradeError, TorcLimitError, isUnsupportedRedisCommand } from '../errors.ts';
 import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-keys.ts';
 import { requireWithinPublishLimit } from '../pubsub/publish.ts';
 import { RESTART_ON_LOCKED_KEY_SIGNAL } from '../restart.ts';
@@ -32,6 +32,9 @@ const DENIALS: Readonly<Record<PermissionDenial['reason'], string>> = {
   channel: "can't publish to the channel mentioned in the command",
   database: "can't access this database",
 };
+
+const UNKNOWN_COMMAND = 'Unknown Redis command called from script';
+const NOT_ALLOWED = 'This Redis command is not allowed from script';
 
 const NO_WORDS: readonly string[] = [];
 
@@ -95,7 +98,10 @@ export class ScriptCommandRunner {
       this.#check(command);
       return undefined;
     }
-    const refusal = command === undefined ? 'Unknown Redis command called from script' : this.#refusal(command);
+    if (command === undefined && isUnsupportedRedisCommand(call.text(0).toLowerCase())) {
+      throw scriptLimitExceededError(UNKNOWN_COMMAND);
+    }
+    const refusal = command === undefined ? UNKNOWN_COMMAND : this.#refusal(command);
     if (command === undefined || refusal !== undefined) {
       reply.error(`ERR ${refusal}`);
       return undefined;
@@ -110,6 +116,7 @@ export class ScriptCommandRunner {
     const { changeBytes } = call.node.limits;
     const writtenBytes = command.writes ? call.keyspace.pendingBytes - this.#earlierBytes : 0;
     if (writtenBytes > changeBytes) throw scriptLimitExceededError(`the script wrote more than ${changeBytes} bytes`);
+    // The difference is negative if the script shrinks a collection that its transaction has already changed.
     if (writtenBytes !== 0) call.session.allowsOom = true;
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
     call.server.onScriptCommand(command, call);
@@ -147,7 +154,10 @@ export class ScriptCommandRunner {
   #refusal(command: Command): string | undefined {
     const { call } = this;
     if (!arityFits(command, call.args.count)) return 'Wrong number of args calling Redis command from script';
-    if (!command.runsInScripts) return 'This Redis command is not allowed from script';
+    if (!command.runsInScripts) {
+      if (command.flags.includes('noscript')) return NOT_ALLOWED;
+      throw scriptLimitExceededError(NOT_ALLOWED);
+    }
     const denial = call.session.account && checkAndLogDenial(call, call.session.account, command, call.db);
     if (denial !== undefined) return `The user executing the script ${DENIALS[denial.reason]}`;
     const hasEffects = command.writes || command.publishes === true;

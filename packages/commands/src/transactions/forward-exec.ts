@@ -5,7 +5,8 @@
  *    atomically on their leader.
  * 2. Otherwise, if no key is watched and every command can run independently (`isSeparable`), each partition runs its
  *    own commands in order. Client libraries send bulk calls this way. It is not atomic, and the ring can be configured
- *    to reject it.
+ *    to reject it. Partitions that only delete or expire keys go last, and are skipped if a partition that adds data
+ *    has exceeded a limit, so that a value that moves between two keys is not lost.
  * 3. Commands without keys run on this node, after the leaders have replied. PUBLISH therefore sends its message
  *    after the commit. It is skipped unless every leader has confirmed its part.
  * 4. The commands of rules 2 and 3 cannot roll back the others, so their limits are checked before anything is sent.
@@ -44,7 +45,7 @@ import {
   replyFromLeaderResult,
 } from '../routing/reply-from-leader-result.ts';
 import { elementsOf, isArray, isError, firstLineOf } from '../routing/reply-parsing.ts';
-import { sendCallToLeaders } from '../routing/send.ts';
+import { type ForwardedRequestSettings, requestSettingsOf, sendRequestsToLeaders } from '../routing/send.ts';
 import { joinReplies, type PerLeaderCommandPart, splitByPartition } from '../routing/split.ts';
 import { scriptContextOfTransaction } from '../scripting/forward-script.ts';
 import { type QueuedTransactionCall, queuedTransactionCalls } from '../table/keys.ts';
@@ -71,7 +72,12 @@ interface LeaderResult {
   readonly messages: ReadonlyMap<number, readonly PublishedMessage[]>;
   /** Whether the leader is known to have run and committed the commands. */
   readonly isCommitted: boolean;
+  /** The error reply, if the leader has discarded the commands because of a limit or a fault. */
+  readonly discardCause?: Uint8Array | undefined;
 }
+
+/** A hash range, and the commands for its leader. */
+type Group = readonly [number, readonly TransactionCommand[]];
 
 /** Maps a hash range to the result of its leader. */
 type Replies = ReadonlyMap<number, LeaderResult>;
@@ -88,6 +94,7 @@ class ForwardedExec {
   readonly #watched: readonly WatchedKey[];
   readonly #queue: readonly (Step | QueuedTransactionCall)[];
   readonly #steps: readonly Step[];
+  readonly #settings: ForwardedRequestSettings;
   /** A ring position in the transaction's slot. */
   #position = 0;
 
@@ -100,6 +107,7 @@ class ForwardedExec {
       runsAtLeader(one) ? { ...one, parts: [], indexes: [] } : one,
     );
     this.#steps = this.#queue.filter((one) => 'parts' in one);
+    this.#settings = requestSettingsOf(call, ringHost, { writes: this.#steps.some(({ command }) => command.writes) });
     call.session.transaction = undefined;
     if (call.node.probe.planted('message-leaves-before-commit')) this.#publishEarly();
   }
@@ -119,7 +127,7 @@ class ForwardedExec {
     if (problem !== undefined) return this.#sendSeparately(problem);
     if (rangeId === undefined) return this.#answerLater(new Map());
     for (const step of steps) step.parts = [{ rangeId, picks: undefined }];
-    this.#send(new Map([[rangeId, groupsOf(steps).get(rangeId) ?? []]]), ([outcome]) => {
+    this.#send([[rangeId, groupsOf(steps).get(rangeId) ?? []]], ([outcome]) => {
       const reply = wholeReply(steps, outcome as RequestOutcome);
       if (isArray(reply) && steps.length < this.#queue.length) {
         return this.#answerLater(new Map([[rangeId, leaderResultOf(reply, outcome as RequestOutcome, steps.length)]]));
@@ -148,28 +156,48 @@ class ForwardedExec {
       if (typeof parts === 'string') return this.#settle(refused);
       step.parts = parts;
     }
-    const groups = groupsOf(this.#steps);
+    const adding = rangeIdsOf(this.#steps.filter(({ command }) => command.needsRoom));
+    const writing = rangeIdsOf(this.#steps.filter(({ command }) => command.writes));
+    const goesLast = ([rangeId]: Group): boolean => adding.size > 0 && writing.has(rangeId) && !adding.has(rangeId);
+    const groups = [...groupsOf(this.#steps)];
+    const last = groups.filter(goesLast);
+    const results = new Map<number, LeaderResult>();
+    this.#collect(
+      groups.filter((group) => !goesLast(group)),
+      results,
+      () => {
+        const error = [...adding].map((rangeId) => results.get(rangeId)?.discardCause).find((one) => one !== undefined);
+        if (error === undefined) return this.#collect(last, results, () => this.#answerLater(results));
+        for (const [rangeId, group] of last) {
+          results.set(rangeId, { replies: group.map(() => error), messages: new Map(), isCommitted: false });
+        }
+        this.#answerLater(results);
+      },
+    );
+  }
+
+  /** Sends the groups, and adds the results of their leaders to `results`. */
+  #collect(groups: readonly Group[], results: Map<number, LeaderResult>, ended: () => void): void {
     this.#send(groups, (outcomes) => {
-      const replies = [...groups].map(([rangeId, { length }], i) => {
+      for (const [i, [rangeId, { length }]] of groups.entries()) {
         const outcome = outcomes[i] as RequestOutcome;
-        return [rangeId, leaderResultOf(replyFromLeaderResult(outcome), outcome, length)] as const;
-      });
-      this.#answerLater(new Map(replies));
+        results.set(rangeId, leaderResultOf(replyFromLeaderResult(outcome), outcome, length));
+      }
+      ended();
     });
   }
 
-  #send(groups: ReadonlyMap<number, TransactionCommand[]>, ended: (outcomes: readonly RequestOutcome[]) => void): void {
+  #send(groups: readonly Group[], ended: (outcomes: readonly RequestOutcome[]) => void): void {
     const { protocol } = this.#call.reply;
     const context = scriptContextOfTransaction(
       this.#queue.filter((one) => 'parts' in one || one.command.loadsScript === true),
       this.#position,
     );
-    const requests = [...groups].map(([rangeId, group]) => ({
+    const requests = groups.map(([rangeId, group]) => ({
       rangeId,
       body: encodeTransaction(this.#watched, group, protocol, context),
     }));
-    const writes = this.#steps.some(({ command }) => command.writes);
-    sendCallToLeaders(this.#call, this.#ringHost, requests, { writes }, ended);
+    sendRequestsToLeaders(this.#ringHost.leaders, this.#settings, requests, ended);
   }
 
   #answerLater(replies: Replies): void {
@@ -255,6 +283,10 @@ function lacksLeader({ call, command }: QueuedTransactionCall): boolean {
   );
 }
 
+function rangeIdsOf(steps: readonly Step[]): Set<number> {
+  return new Set(steps.flatMap(({ parts }) => parts.map(({ rangeId }) => rangeId)));
+}
+
 /** Groups the commands by hash range, keeping the order of the queue. */
 function groupsOf(steps: readonly Step[]): Map<number, TransactionCommand[]> {
   const groups = new Map<number, TransactionCommand[]>();
@@ -284,6 +316,12 @@ function wholeReply(steps: readonly Step[], outcome: RequestOutcome): Uint8Array
 function leaderResultOf(reply: Uint8Array, outcome: RequestOutcome, count: number): LeaderResult {
   const messages = groupBy(messagesPublishedOnLeader(outcome), ({ step }) => step);
   if (isArray(reply)) return { replies: elementsOf(reply), messages, isCommitted: true };
-  const error = encodeErrorReply(firstLineOf(reply).replace(EXEC_ABORT, ''));
-  return { replies: Array.from({ length: count }, () => error), messages, isCommitted: outcome.outcome === 'done' };
+  const text = firstLineOf(reply);
+  const error = encodeErrorReply(text.replace(EXEC_ABORT, ''));
+  return {
+    replies: Array.from({ length: count }, () => error),
+    messages,
+    isCommitted: outcome.outcome === 'done',
+    discardCause: text.startsWith(EXEC_ABORT) ? error : undefined,
+  };
 }

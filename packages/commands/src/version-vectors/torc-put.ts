@@ -98,7 +98,8 @@ function readOption(call: Call, arg: number): Option {
   }
   if (call.isWord(arg, 'level')) {
     const level = parseAchievableConsistencyLevelArg(call, arg + 1);
-    return typeof level === 'object' ? level : { level };
+    if (typeof level === 'object') throw new TorcLimitError(level.problem);
+    return { level };
   }
   const expiry = expiryOption(call, arg);
   if (expiry === undefined) return { problem: SYNTAX_ERROR };

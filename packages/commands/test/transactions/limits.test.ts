@@ -77,6 +77,14 @@ const CASES: Readonly<Record<string, Case>> = {
   'operator chain': lua(/syntax levels/, `return ${'KEYS or '.repeat(1000)}1`),
   'script memory': lua(/bytes of memory/, "return #string.rep('x', 1e8)"),
   'script result': lua(/levels of nested/, 'local t = {} t[1] = t return t'),
+  coroutines: lua(/coroutines are not supported/, 'pcall(coroutine.wrap, type)'),
+  'MIGRATE in a script': lua(/Unknown Redis command/, "redis.pcall('MIGRATE')"),
+  'SLOWLOG in a script': lua(/not allowed from script/, "redis.pcall('SLOWLOG', 'LEN')"),
+  'impossible level': {
+    ...command(/LEVEL/, 'TORC.PUT', '{t}new', 'v', 'LEVEL', 'three'),
+    isTopLevel: true,
+    layouts: ['standalone'],
+  },
   'FLUSHALL in a script': lua(/cannot run 'flushall'/, "redis.pcall('FLUSHALL')"),
   'another slot in a script': { ...lua(/CROSSSLOT/, "redis.pcall('SET', 'other', 1)"), layouts: ['sharded'] },
   'another database in a script': {
@@ -129,6 +137,8 @@ for (const layout of LAYOUTS) {
           await assertDiscarded(client, multi(scriptOf([BEFORE]), AFTER), /OOM/);
           await assertDiscarded(client, multi(AFTER, scriptOf([BEFORE])), /OOM/);
         }
+        const errors = await clients[0].ask(['CONFIG', 'RESETSTAT'], ...multi(BEFORE), ['INFO', 'errorstats']);
+        assert.match(errors, /errorstat_OOM:count=1/);
         const allowed = script("#!lua flags=allow-oom\nreturn redis.call('INCR', KEYS[1])");
         assert.equal(await clients[0].ask(...multi(allowed, scriptOf([AFTER, BEFORE]))), '*[:"1" *[:"1" +"OK"]]');
       });
@@ -196,6 +206,24 @@ test('a transaction across slots sends nothing if one of its values is too long'
       await assertDiscarded(client, multi(BEFORE, [...write, value], AFTER), /value too long/);
     }
   }
+});
+
+test('a transaction across slots that moves a value keeps its source if the target is rejected', async () => {
+  const [client] = await startWithData('sharded');
+  const targets = ['a', 'b', 'c', 'd'];
+  const assertRejected = async (write: Words, error: RegExp): Promise<void> => {
+    const { parts } = await client.reply(...multi(AFTER, write));
+    assert.deepEqual(
+      parts.map(({ text = '' }) => error.test(text)),
+      [true, true],
+    );
+    assert.equal(await client.ask(['GET', '{t}source']), '$"job"');
+  };
+  for (const key of targets) await assertRejected(['SET', key, 'job', 'PXAT', FAR_FUTURE], /invalid expire time/);
+  await client.reply(['CONFIG', 'SET', 'maxmemory', '1kb']);
+  for (const key of targets) await assertRejected(['SET', key, 'job'], /^OOM/);
+  await client.reply(['CONFIG', 'SET', 'maxmemory', '0']);
+  assert.equal(await client.ask(...multi(AFTER, ['SET', 'b', 'job'])), '*[:"1" +"OK"]');
 });
 
 test('a FLUSHDB that deletes too many keys discards its transaction', async () => {

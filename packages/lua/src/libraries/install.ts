@@ -1,4 +1,5 @@
 /** Fills the globals with the libraries that Redis offers, apart from `redis` itself, and makes them read-only. */
+import { ResourceLimitError } from '../runtime/errors.ts';
 import { createLibrary, type HostFunctionBody } from '../runtime/host-function.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { baseLibrary } from './base.ts';
@@ -32,8 +33,8 @@ export function installLibraries(runtime: Runtime, generator: Rand48): void {
   globals.metatable = createLibrary(runtime, { __index: refuseUnknownGlobal });
 }
 
-const refuseCoroutine: HostFunctionBody = (_, runtime) => {
-  throw runtime.error('coroutines are not supported');
+const refuseCoroutine: HostFunctionBody = () => {
+  throw new ResourceLimitError('coroutines', 'coroutines are not supported');
 };
 
 const refuseUnknownGlobal: HostFunctionBody = (args, runtime) => {

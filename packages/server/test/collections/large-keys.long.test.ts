@@ -75,15 +75,15 @@ describe('large collections', () => {
     assert.deepEqual([(await before).includes('new'), await added, after.includes('new')], [false, '1', true]);
   });
 
-  test('a command that fails in a transaction leaves no part of its changes', async () => {
+  test('a long transaction with an oversized element leaves no part of its changes', async () => {
     await using node = await StandaloneNode.start();
     using client = await RawRespClient.connect(node.port);
     await sendCommandLine(client, 'MULTI');
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(0, 100));
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(0, 100), 'x'.repeat(16 * 1024 * 1024 + 1));
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(100));
-    assert.match(await sendCommandLine(client, 'EXEC'), /^100 -ERR value too long.* 10000$/);
-    await assertWhole(client, 'list');
+    assert.match(await sendCommandLine(client, 'EXEC'), /^-EXECABORT .* value too long/);
+    assert.equal(await sendCommandLine(client, 'EXISTS list'), '0');
   });
 
   test('on a ring, COPY of a large list is complete, and SCAN TYPE finds the copies', async () => {

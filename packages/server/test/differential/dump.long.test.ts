@@ -175,7 +175,12 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
       assert.match(await errorOf(...words), message);
       await sendCommandOrFail(torc, 'MULTI');
       await sendCommandOrFail(torc, ...words);
-      assert.match(((await sendCommandOrFail(torc, 'EXEC')) as ErrorReply[])[0]?.message ?? '', message);
+      // Redis would accept the other payloads, so they discard the transaction.
+      const isMalformed = message.source === 'Bad data format';
+      const error = isMalformed
+        ? ((await sendCommandOrFail(torc, 'EXEC')) as ErrorReply[])[0]?.message
+        : await errorOf('EXEC');
+      assert.match(error ?? '', message);
       assert.deepEqual(await sendCommandOrFail(torc, 'GET', 'k'), Buffer.from('old'));
     }
   });

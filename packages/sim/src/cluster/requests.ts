@@ -9,7 +9,7 @@ import { decodeHex, encodeHex } from '@torc/base/hex';
 import { levelText, type Level } from '@torc/base/consistency-level';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ErrorReply, type Reply, causeOfError } from '@torc/wire/resp/reply';
 import { SIBLING_VALUES_DB, bytesToText, type DbAndKey } from './buckets.ts';
 
 export interface SimRequest extends DbAndKey {
@@ -129,7 +129,7 @@ export function interpretReply(
   reply: Reply,
 ): RequestResult | undefined {
   if (!(reply instanceof ErrorReply) || takesErrors === true) return parse(reply);
-  if (!EXPECTED_ERROR.test(reply.text)) return undefined;
+  if (!EXPECTED_ERROR.test(causeOfError(reply).text)) return undefined;
   const code = reply.text.includes('stopped leading') ? ABANDONED : reply.code;
   return { outcome: reply.code === 'UNKNOWN' ? 'unknown' : 'rejected', values: [], code };
 }

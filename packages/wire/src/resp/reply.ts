@@ -18,6 +18,12 @@ export class ErrorReply {
   }
 }
 
+/** Returns the error for which EXEC has discarded a transaction. Any other error is its own cause. */
+export function causeOfError(error: ErrorReply): ErrorReply {
+  const cause = /^EXECABORT [^:]*: ([A-Z]+ .*)/.exec(error.text)?.[1];
+  return cause === undefined ? error : new ErrorReply(cause);
+}
+
 /** A RESP3 map, with its pairs in the order received. RESP2 sends maps as flat arrays. */
 export class MapReply {
   readonly pairs: readonly (readonly [Reply, Reply])[];

@@ -1,6 +1,6 @@
 /** Classifies the target's errors, and waits before retries. `docs/using/errors-and-retries.md` explains the codes. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ErrorReply, type Reply, causeOfError } from '@torc/wire/resp/reply';
 import { Backoff, RETRY_POLICIES } from '../../retry.ts';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
 
@@ -29,13 +29,7 @@ const NOTE_AFTER_MS = 5000;
 export function errorRepliesIn(replies: readonly Reply[], from: number, to: number): ErrorReply[] {
   const last = replies[to - 1];
   const all = [...replies.slice(from, to), ...(to - from > 1 && Array.isArray(last) ? (last as Reply[]) : [])];
-  return all.filter((reply) => reply instanceof ErrorReply).map(causeOf);
-}
-
-/** Returns the error for which EXEC has discarded a transaction, if its reply names one. */
-function causeOf(error: ErrorReply): ErrorReply {
-  const cause = /^EXECABORT [^:]*: ([A-Z]+ .*)/.exec(error.text)?.[1];
-  return cause === undefined ? error : new ErrorReply(cause);
+  return all.filter((reply) => reply instanceof ErrorReply).map(causeOfError);
 }
 
 /** Returns `undefined` if these errors concern the request itself. Throws if they would affect all later requests. */

@@ -5,14 +5,18 @@
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
+import { causeOfError, ErrorReply } from '@torc/wire/resp/reply';
 import type { Call, CommandStatsObserver } from '../../call.ts';
 import type { CallArgsAndSession, Command } from '../../command.ts';
+import { firstLineOf } from '../../routing/reply-parsing.ts';
 import { CommandHeatSampler, type FinishCommandSampleCallback } from '../heat/command-heat-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
 /** Maximum number of distinct error codes counted. Torc itself uses only a few, but scripts can return any. */
 const MAX_ERROR_CODES = 128;
+
+const NODE_FAULTS: readonly string[] = ['DAMAGED', 'IOERR', 'DISKFULL', 'OOM'];
 
 /**
  * Maximum number of consecutive calls of one fast command that share a single time measurement. Sharing saves clock
@@ -260,6 +264,14 @@ export class CommandStats implements CommandStatsObserver {
     for (let at = begin + 1; at < reply.length && (reply[at] as number) > SPACE; at += 1) {
       code += String.fromCharCode(reply[at] as number);
     }
+    this.#countCode(command, code);
+    if (code !== 'EXECABORT') return;
+    // Alerts must see a fault of the node even if it only appears as the cause of a discarded transaction.
+    const cause = causeOfError(new ErrorReply(firstLineOf(reply.subarray(begin)))).code;
+    if (NODE_FAULTS.includes(cause)) this.#countCode(command, cause);
+  }
+
+  #countCode(command: Command | undefined, code: string): void {
     const count = this.#errors.get(code);
     if (count === undefined && this.#errors.size >= MAX_ERROR_CODES) return;
     this.#errors.set(code, (count ?? 0) + 1);

@@ -51,7 +51,7 @@ const SETUP_ITEMS = 2000;
 const GIB: number = 1024 * 1024 * 1024;
 
 /** The errors with which a call may end if it is larger than by default. */
-const OVER_LIMIT = /^ERR .*(exceed|at most|more than|too (large|long|many))/;
+const OVER_LIMIT = /^(ERR|EXECABORT) .*(exceed|at most|more than|too (large|long|many))/;
 
 type Words = readonly string[];
 

@@ -1,6 +1,6 @@
 /** Sends commands on collections alone, in MULTI or from a script, and interprets the replies. */
 import type { Level } from '@torc/base/consistency-level';
-import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ErrorReply, type Reply, causeOfError } from '@torc/wire/resp/reply';
 import type { OperationOutcome } from '../../checkers/job-queue.ts';
 import { bytesToText } from '../buckets.ts';
 import { type RequestResult, interpretReply, isArrayReply, type RespCommand } from '../requests.ts';
@@ -84,7 +84,7 @@ function stepsOf({ form, keys, commands }: CommandBatch, parse: RespCommand['par
 function failureOf(reply: ErrorReply): RequestResult | undefined {
   // A client that waits in XREADGROUP gets this error when the stream is deleted.
   if (reply.code === 'UNBLOCKED') return { outcome: 'rejected', values: [], code: reply.code };
-  return BROKEN.test(reply.text) ? undefined : interpretReply({ parse: () => undefined }, reply);
+  return BROKEN.test(causeOfError(reply).text) ? undefined : interpretReply({ parse: () => undefined }, reply);
 }
 
 function resultOf(reply: Reply): ModelReply {
