@@ -56,6 +56,7 @@ import { GossipedNodeStatusSource } from './gossiped-node-status-source.ts';
 import { CrossNodePubSubRelay } from './pubsub/cross-node-pubsub-relay.ts';
 import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
+import { SentinelMaster } from './sentinel/sentinel-master.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { StaleDiskCheck } from './membership/stale-disk-check.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
@@ -124,6 +125,7 @@ export interface RingMember {
   readonly relocation: CollectionPageRelocator;
   readonly heat: HeatBalancer;
   readonly reports: PeerDashboardReports;
+  readonly sentinelMaster: SentinelMaster;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
   begin(runner: CommandRunner): void;
   /** Hands over leadership and closes peer connections. This is the first step of `TorcNode.close`. */
@@ -179,7 +181,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relayDeps = { ...shared, ...core, stamps, broker: parts.broker, bootId: start.bootId };
   const relays = [new CrossNodePubSubRelay(relayDeps), new RingKeyChangeRelay(relayDeps)];
-  const waitRelay = new BlockingWaitRelay(relayDeps);
+  const [waitRelay, sentinelMaster] = [new BlockingWaitRelay(relayDeps), new SentinelMaster(relayDeps)];
   new PartitionSplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
   new CollectionSupportUpgrade({ ...shared, changes }).guard(recordStore.gate);
   warnPeersOfStalls(parts, peers);
@@ -200,7 +202,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   };
   const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
   const isRestored = files.restored !== undefined;
-  return { ...core, ...services, node, peerBoots: files.peerBoots, isRestored, begin, leave };
+  return { ...core, ...services, sentinelMaster, node, peerBoots: files.peerBoots, isRestored, begin, leave };
 }
 
 function warnPeersOfStalls({ engine, recordStore }: NodeParts, { stallWarnings }: Peers): void {

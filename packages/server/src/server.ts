@@ -453,6 +453,7 @@ export function toRespServerOptions(
     disabledCommands: options.disabledCommands,
     clusterEnabled: options.clusterEnabled,
     sentinelName: options.sentinelName,
+    sentinelMinority: options.sentinelMinority,
     scriptWorkers: new ScriptThreads(),
     saves: savedCheckpoints(dataDirectory),
     random: () => randomInt(2 ** 47) / 2 ** 47,

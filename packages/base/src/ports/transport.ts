@@ -158,6 +158,9 @@ export const FEATURE_PIPELINED_FORWARDING = 'pipelines';
 /** Feature: as a leader, the node streams changed keys to the members that send `subscribe-keys`. */
 export const FEATURE_TRACKING = 'tracking';
 
+/** Feature: the node takes part in electing the master for Sentinel clients, and answers `report-master`. */
+export const FEATURE_SENTINEL = 'sentinel';
+
 /** Feature: the node evicts as a leader, answers `merge-eviction`, and accepts `sizes`. */
 export const FEATURE_EVICTION = 'eviction';
 
@@ -196,6 +199,7 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_SHARDING_LAYOUT_CHANGES,
   FEATURE_PIPELINED_FORWARDING,
   FEATURE_TRACKING,
+  FEATURE_SENTINEL,
   FEATURE_EVICTION,
 ];
 

@@ -39,6 +39,13 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
     [1, 65_535],
     mapSettingToServerOption('sentinelPort'),
   ),
+  choiceSetting(
+    'sentinel-minority',
+    'what a node without a majority tells Sentinel clients: that the master is "down", or a node on its own side that will "serve" them, possibly with old data',
+    'down',
+    ['down', 'serve'],
+    (sentinelMinority) => ({ sentinelMinority }),
+  ),
 ];
 
 export function clusterDisabledFlagConflicts({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {

@@ -71,6 +71,7 @@ function other(name: string, defaultValue: string | undefined): string {
     'key-scope': 'node',
     'cluster-enabled': 'no',
     'sentinel-name': 'cache',
+    'sentinel-minority': 'serve',
     'latency-budget': '100ms',
     'notify-keyspace-events': 'Ex',
     'protected-mode': 'no',

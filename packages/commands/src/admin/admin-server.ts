@@ -14,6 +14,7 @@ import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
 import type { ClientPause } from './clients/client-pause.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Monitors } from './monitor/monitors.ts';
+import type { SentinelMinorityPolicy } from './sentinel/ring-snapshot.ts';
 import type { SentinelEventPublisher } from './sentinel/sentinel-event-publisher.ts';
 
 export type AdminCall = Call<AdminCommandServices>;
@@ -81,6 +82,7 @@ interface ServerSettings {
   readonly expectsClusterClients: boolean;
   /** The name of the master in Sentinel's commands and events. */
   readonly sentinelName: string;
+  readonly sentinelMinority: SentinelMinorityPolicy;
 }
 
 /** Kept by the server, and reported by INFO. */

@@ -143,6 +143,10 @@ export class RingApi {
     return this.#member.leaders.antiEntropy.queued;
   }
 
+  get sentinelMaster(): RingMember['sentinelMaster'] {
+    return this.#member.sentinelMaster;
+  }
+
   get reports(): RingMember['reports'] {
     return this.#member.reports;
   }

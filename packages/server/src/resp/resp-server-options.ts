@@ -1,4 +1,5 @@
 /** The settings and dependencies of the RESP server. */
+import type { SentinelMinorityPolicy } from '@torc/commands/admin/sentinel/ring-snapshot';
 import type { AdvertisedAddress } from '@torc/base/address';
 import type { Libraries } from '@torc/commands/scripting/libraries';
 import type { ScriptWorkers } from '@torc/commands/scripting/lua/bridge';
@@ -22,6 +23,8 @@ export interface RedisEmulationOptions {
   readonly clusterEnabled?: boolean | undefined;
   /** The master name that Sentinel clients ask for. Default: `mymaster`. */
   readonly sentinelName?: string | undefined;
+  /** The answer to Sentinel clients while the node reaches no majority. Default: `down`. */
+  readonly sentinelMinority?: SentinelMinorityPolicy | undefined;
 }
 
 export interface RespServerOptions extends ClientPortOptions, RedisEmulationOptions {

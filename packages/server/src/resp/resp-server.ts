@@ -264,6 +264,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.node.broker.keepsEventsLocal = ringHost.keyScope === 'node';
     for (const connection of this.#connections.values()) connection.enterRing();
     notifyClientsWhenDrained(ringHost, this.#connections);
+    ringHost.ring.sentinelMaster.start(() => this.info.masterWatch.publish());
   }
 
   /** Starts listening and resolves with the port. Rejects with the system error, such as `EADDRINUSE`. */
@@ -380,6 +381,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   /** Stops accepting connections and commands. */
   finish(): void {
     this.info.masterWatch.stop();
+    this.ringHost?.ring.sentinelMaster.resign();
     void this.ports.close();
     for (const connection of this.#connections.values()) connection.closer.finish();
   }
@@ -546,10 +548,10 @@ function tablesOf(options: RespServerOptions): Pick<ServerInfo, 'table' | 'senti
 }
 
 function modesOf(
-  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME }: RedisEmulationOptions,
+  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME, sentinelMinority = 'down' }: RedisEmulationOptions,
   info: () => ServerInfo,
-): Pick<ServerInfo, 'clusterEnabled' | 'sentinelName' | 'masterWatch'> {
-  return { clusterEnabled, sentinelName, masterWatch: new SentinelEventPublisher(info) };
+): Pick<ServerInfo, 'clusterEnabled' | 'sentinelName' | 'sentinelMinority' | 'masterWatch'> {
+  return { clusterEnabled, sentinelName, sentinelMinority, masterWatch: new SentinelEventPublisher(info) };
 }
 
 function scriptsOf(

@@ -1,7 +1,7 @@
 /** Sentinel's queries and events on a simulated ring, while nodes fail, are cut off and leave. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MASTER_SWITCH_DELAY_MS } from '@torc/commands/admin/sentinel/master-tracker';
+import { FEATURE_SENTINEL } from '@torc/base/ports/transport';
 import { type Name, type Pipeline, type PlainReply, SimRing } from '../transcripts/sim-ring.ts';
 
 async function masterAt(node: Pipeline): Promise<PlainReply | undefined> {
@@ -15,10 +15,22 @@ async function listAt(node: Pipeline, subcommand: string): Promise<string[]> {
   return (list as string[][]).map((fields) => `${fields[3]} ${fields[9]}`).sort();
 }
 
+/** The host and the flags of the master. */
+async function describeMaster(node: Pipeline): Promise<string> {
+  const [fields] = (await node('SENTINEL master mymaster')) as [string[]];
+  return `${fields[3]} ${fields[9]}`;
+}
+
+async function roleAt(node: Pipeline): Promise<string> {
+  return (await node('ROLE')).flat(2).join(' ');
+}
+
 /** Runs commands that end with a subscription, and collects each later message as its channel and payload. */
 async function listen(ring: SimRing, name: Name, ...commands: readonly string[]): Promise<string[]> {
   const messages: string[] = [];
   await ring.pipeline(name, (push) => messages.push((push as string[]).slice(-2).join(' ')))(...commands);
+  // Drop the confirmations of further channels.
+  messages.length = 0;
   return messages;
 }
 
@@ -27,14 +39,12 @@ async function leaderAt(node: Pipeline): Promise<PlainReply | undefined> {
   return (slots as PlainReply[][][])[0]?.[2]?.[0];
 }
 
-test('every node names the leader, lists the others as replicas, and lists all but itself as Sentinels', async () => {
+test('every node names the same master, lists the others as replicas, and lists all but itself as Sentinels', async () => {
   const ring = await SimRing.start(4);
   await ring.pass(20_000);
   const names = ['n1', 'n2', 'n3', 'n4'] as const;
-  const leader = await leaderAt(ring.pipeline('n1'));
-  for (const name of names) assert.equal(await masterAt(ring.pipeline(name)), leader, name);
-  const replicas = names.filter((name) => name !== leader).map((name) => `${name} slave`);
-  assert.deepEqual(await listAt(ring.pipeline('n2'), 'replicas'), replicas);
+  for (const name of names) assert.equal(await masterAt(ring.pipeline(name)), 'n1', name);
+  assert.deepEqual(await listAt(ring.pipeline('n2'), 'replicas'), ['n2 slave', 'n3 slave', 'n4 slave']);
   assert.deepEqual(await listAt(ring.pipeline('n2'), 'sentinels'), ['n1 sentinel', 'n3 sentinel', 'n4 sentinel']);
 });
 
@@ -43,38 +53,133 @@ test('when the master is killed, each node notifies its own subscribers once, wi
   const heard = [await listen(ring, 'n2', 'SUBSCRIBE +switch-master'), await listen(ring, 'n3', 'PSUBSCRIBE +sw*')];
   ring.killAfter(0, 'n1');
   await ring.pass(1000);
-  for (const messages of heard) assert.match(messages.join('|'), /^\+switch-master mymaster n1 7379 n[23] 7379$/);
+  for (const messages of heard) assert.deepEqual(messages, ['+switch-master mymaster n1 7379 n2 7379']);
   assert.ok((await listAt(ring.pipeline('n3'), 'replicas')).includes('n1 s_down,slave,disconnected'));
-  await ring.pass(MASTER_SWITCH_DELAY_MS + 3000);
-  for (const name of ['n2', 'n3'] as const)
-    assert.equal(await masterAt(ring.pipeline(name)), await leaderAt(ring.pipeline(name)));
 });
 
-test('Sentinel reports the current leader as master, also while a restarted node regains leadership', async () => {
+test('a clean restart of the master causes one switch, although that node becomes the leader again', async () => {
   const ring = await SimRing.start(3);
-  ring.killAfter(0, 'n1');
-  await ring.pass(3000);
+  const heard = await listen(ring, 'n3', 'SUBSCRIBE +switch-master +slave +sdown -sdown');
+  await ring.stopNode('n1');
+  await ring.pass(1000);
   await ring.startNode('n1');
-  const n3 = ring.pipeline('n3');
-  const seen = new Set<string>();
-  for (let step = 0; step < 200; step += 1) {
-    await ring.pass(100);
-    const master = await masterAt(n3);
-    assert.equal(master, await leaderAt(n3));
-    seen.add(master === 'n1' ? 'n1 master' : ((await listAt(n3, 'replicas'))[0] as string));
+  for (let step = 0; step < 30; step += 1) {
+    await ring.pass(1000);
+    for (const name of ['n1', 'n2', 'n3'] as const) assert.equal(await masterAt(ring.pipeline(name)), 'n2', name);
   }
-  assert.ok(seen.has('n1 slave') && seen.has('n1 master'), [...seen].join());
+  assert.equal(await leaderAt(ring.pipeline('n2')), 'n1');
+  assert.deepEqual(heard, [
+    '+switch-master mymaster n1 7379 n2 7379',
+    ...['+slave', '+sdown', '-sdown'].map((channel) => `${channel} slave n1:7379 n1 7379 @ mymaster n2 7379`),
+  ]);
+});
+
+test('a quiesced master is replaced, and is elected again only if no node is in service', async () => {
+  const ring = await SimRing.start(3);
+  const heard = await listen(ring, 'n1', 'SUBSCRIBE +switch-master');
+  for (const name of ['n1', 'n3'] as const) await ring.quiesce(name, 60_000);
+  await ring.pass(1000);
+  assert.deepEqual(heard.splice(0), ['+switch-master mymaster n1 7379 n2 7379']);
+  ring.killAfter(0, 'n2');
+  await ring.pass(1000);
+  assert.deepEqual(heard, ['+switch-master mymaster n2 7379 n1 7379']);
+  assert.equal(await describeMaster(ring.pipeline('n3')), 'n1 master');
+});
+
+test('a node that alone cannot reach the master reports it as down, and does not replace it', async () => {
+  const ring = await SimRing.start(3);
+  const heard = await listen(ring, 'n2', 'SUBSCRIBE +switch-master +sdown -sdown');
+  ring.network.cut(['n1'], ['n2']);
+  await ring.pass(20_000);
+  ring.network.heal();
+  await ring.pass(20_000);
+  assert.deepEqual(heard, ['+sdown master mymaster n1 7379', '-sdown master mymaster n1 7379']);
+});
+
+test('ROLE agrees with SENTINEL, and INFO says that every node accepts writes', async () => {
+  const ring = await SimRing.start(3);
+  const [n1, n2, n3] = [ring.pipeline('n1'), ring.pipeline('n2'), ring.pipeline('n3')];
+  assert.deepEqual([await roleAt(n1), await roleAt(n2)], ['master 0', 'slave n1 7379 connected 0']);
+  ring.killAfter(0, 'n1');
+  await ring.pass(1000);
+  assert.deepEqual([await roleAt(n2), await roleAt(n3)], ['master 0', 'slave n2 7379 connected 0']);
+  assert.match(String(await n3('INFO replication')), /role:master/);
+});
+
+test('a minority reports the last agreed master and all replicas as down', async () => {
+  const ring = await SimRing.start(5);
+  ring.network.isolate(['n4', 'n5']);
+  await ring.pass(2000);
+  const n4 = ring.pipeline('n4');
+  assert.equal(await describeMaster(n4), 'n1 s_down,master,disconnected');
+  assert.equal(await masterAt(n4), 'n1');
+  assert.deepEqual(
+    await listAt(n4, 'replicas'),
+    ['n2', 'n3', 'n4', 'n5'].map((name) => `${name} s_down,slave,disconnected`),
+  );
+});
+
+test('a master that is cut off does not offer itself, and announces its successor when it returns', async () => {
+  const ring = await SimRing.start(3);
+  const heard = await listen(ring, 'n1', 'SUBSCRIBE +switch-master');
+  ring.network.isolate(['n1']);
+  await ring.pass(2000);
+  assert.equal(await describeMaster(ring.pipeline('n1')), 'n1 s_down,master,disconnected');
+  assert.match(String(await ring.pipeline('n1')('SENTINEL get-master-addr-by-name mymaster')), /^-IDONTKNOW/);
+  ring.network.heal();
+  await ring.pass(20_000);
+  assert.deepEqual(heard, ['+switch-master mymaster n1 7379 n2 7379']);
+});
+
+test('a node that starts alone offers no master, and announces the first one that it hears of', async () => {
+  const ring = await SimRing.start(3);
+  await ring.stopNode('n1');
+  ring.network.isolate(['n1']);
+  await ring.startNode('n1');
+  assert.equal(await describeMaster(ring.pipeline('n1')), 'n1 s_down,master,disconnected');
+  assert.match(String(await ring.pipeline('n1')('SENTINEL get-master-addr-by-name mymaster')), /^-IDONTKNOW/);
+  const heard = await listen(ring, 'n1', 'SUBSCRIBE +switch-master');
+  ring.network.heal();
+  await ring.pass(20_000);
+  assert.deepEqual(heard, ['+switch-master mymaster n2 7379 n2 7379']);
+});
+
+test('with the policy "serve", an isolated node offers itself as the master, without announcing that', async () => {
+  const ring = await SimRing.start(3, { sentinelMinority: 'serve' });
+  const heard = await listen(ring, 'n3', 'SUBSCRIBE +switch-master');
+  const n3 = ring.pipeline('n3');
+  ring.network.isolate(['n3']);
+  await ring.pass(2000);
+  assert.deepEqual([await describeMaster(n3), await masterAt(n3), await roleAt(n3)], ['n3 master', 'n3', 'master 0']);
+  ring.network.heal();
+  await ring.pass(20_000);
+  assert.deepEqual([await describeMaster(n3), heard], ['n1 master', []]);
+});
+
+test('while a member runs 0.3, the others name the leader as it does, and answer ROLE with master', async () => {
+  const ring = await SimRing.start(3);
+  const heard = await listen(ring, 'n2', 'SUBSCRIBE +switch-master');
+  const n3 = ring.pipeline('n3');
+  await ring.stopNode('n1');
+  await ring.startNode('n1', [FEATURE_SENTINEL]);
+  await ring.pass(30_000);
+  assert.deepEqual([await leaderAt(n3), await describeMaster(n3), await roleAt(n3)], ['n1', 'n1 master', 'master 0']);
+  await ring.stopNode('n1');
+  await ring.startNode('n1');
+  await ring.pass(30_000);
+  assert.equal(await roleAt(n3), 'slave n2 7379 connected 0');
+  assert.match(heard.at(-1) ?? '', / n2 7379$/);
 });
 
 test('an isolated node publishes no +switch-master, and answers CKQUORUM with NOQUORUM', async () => {
   const ring = await SimRing.start(3);
   const heard = await listen(ring, 'n3', 'SUBSCRIBE +switch-master');
   ring.network.isolate(['n3']);
-  await ring.pass(2 * MASTER_SWITCH_DELAY_MS);
+  await ring.pass(20_000);
   assert.match(String((await ring.pipeline('n3')('SENTINEL ckquorum mymaster'))[0]), /^-NOQUORUM 1 usable/);
   assert.match(String((await ring.pipeline('n2')('SENTINEL ckquorum mymaster'))[0]), /^OK 2 usable/);
   ring.network.heal();
-  await ring.pass(2 * MASTER_SWITCH_DELAY_MS);
+  await ring.pass(20_000);
   assert.deepEqual(heard, []);
 });
 

@@ -1,5 +1,5 @@
 /**
- * Three or four whole nodes with their RESP servers in the simulator, and a transcript of everything that they send.
+ * Three to five whole nodes with their RESP servers in the simulator, and a transcript of everything that they send.
  * The ring has one partition by default, and its network has no jitter, so that the transcript stays short and regular.
  */
 import assert from 'node:assert/strict';
@@ -20,13 +20,14 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { SlotsScannedByThisNode } from '@torc/commands/routing/slots-scanned-by-this-node';
 import { RespServer } from '../../src/resp/resp-server.ts';
+import type { RedisEmulationOptions } from '../../src/resp/resp-server-options.ts';
 import type { ServerRingAccess, RingOptions } from '../../src/admin/server-ring-access.ts';
 import { FakeSocket } from '../simulated-server/fake-socket.ts';
 import { ErrorReply, type Reply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { messageLines, replyText } from './message-text.ts';
 import { tapTransport } from './tapped-transport.ts';
 
-const NAMES = ['n1', 'n2', 'n3', 'n4'] as const;
+const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'] as const;
 const LATENCY = { baseMs: 1, jitterMs: 0, tailShare: 0, tailMs: 0 };
 const BUCKETS = [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }] as const;
 const OPTIONS = {
@@ -55,7 +56,7 @@ export type PlainReply = string | number | null | PlainReply[];
 /** Like `Client`, but sends several commands in one socket write. */
 export type Pipeline = (...commands: readonly string[]) => Promise<PlainReply[]>;
 
-interface SimRingOptions extends Pick<RingOptions, 'keyScope' | 'withoutMajority'> {
+interface SimRingOptions extends Pick<RingOptions, 'keyScope' | 'withoutMajority'>, RedisEmulationOptions {
   readonly partitionBits?: number;
 }
 
@@ -190,7 +191,23 @@ export class SimRing {
     });
   }
 
-  async startNode(name: Name): Promise<void> {
+  /** Shuts a node down in the same order as the server does. */
+  async stopNode(name: Name): Promise<void> {
+    const { node, server } = this.#processes.get(name) as Required<Process>;
+    server.finish();
+    await this.#scheduler.settle(node.close());
+    this.killAfter(0, name);
+    await this.pass(1);
+  }
+
+  async quiesce(name: Name, forMs: number): Promise<void> {
+    const { quiesce } = this.#processes.get(name)?.server?.ringHost?.ring ?? assert.fail(`${name} does not run`);
+    const status = await this.#scheduler.settle(quiesce.set(name, forMs));
+    assert(!('refused' in status), JSON.stringify(status));
+  }
+
+  /** `lacks` lists handshake features that the node does not announce, as if it ran an older release. */
+  async startNode(name: Name, lacks: readonly string[] = []): Promise<void> {
     this.#starts += 1;
     const label = `start ${this.#starts}`;
     const random = this.#random.fork(label);
@@ -220,7 +237,10 @@ export class SimRing {
       actor: NAMES.indexOf(name) + 1,
       topology: this.#topology,
       withoutMajority: this.#options.withoutMajority,
-      transport: (identity) => tapTransport(this.network.open({ host: name, clock, identity }), onSend),
+      transport: (own) => {
+        const identity = { ...own, features: own.features.filter((feature) => !lacks.includes(feature)) };
+        return tapTransport(this.network.open({ host: name, clock, identity }), onSend);
+      },
     });
     process.node = await this.#scheduler.settle(composed);
     process.server = serve(process.node, ports, this.#options);
@@ -263,7 +283,8 @@ function ringOf(names: readonly Name[], partitionBits: number): Topology {
   return { ...planned, classes };
 }
 
-function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimRingOptions): RespServer {
+function serve(node: TorcNode, { clock }: NodePorts, options: SimRingOptions): RespServer {
+  const { keyScope = 'ring', sentinelMinority } = options;
   const { member } = node;
   assert(member !== undefined);
   const ring = new RingApi(member, clock);
@@ -292,6 +313,7 @@ function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimR
     shutdown: () => {},
     memoryBytes: OPTIONS.engine.memoryBytes,
     ringHost,
+    sentinelMinority,
   });
   member.begin(server.runner);
   scanScope?.begin();

@@ -28,6 +28,7 @@ import {
 import { type ReplicaPlacementVersion, DISK_SPACE_LEVELS, type PartitionReplicaStatus } from './move-messages.ts';
 import { TOPIC_KINDS } from './pubsub-messages.ts';
 import { SCRIPT_SUBCOMMANDS } from './script-messages.ts';
+import { MEMBER_FITNESSES } from './sentinel-messages.ts';
 import { type ConfirmedLeadership, STREAM_RESET_REASONS } from './tracking-messages.ts';
 import type { BlockingWaitRefusedByNonLeader, BlockingWaitRequest } from './wait-messages.ts';
 import type { KeyDigestsReply, RangeDigestsReply, MerkleNodesReply, MerkleTreeScope } from './merkle-messages.ts';
@@ -46,6 +47,8 @@ const replicas = list(
   struct<PartitionReplicaReference>({ placementClass: asciiIdentifier, partition: u16, placement: u32 }),
   'replicas',
 );
+const fitness = oneOf(MEMBER_FITNESSES, 'fitness');
+const masterReport = { bootId: u32, sequence: u53, epoch: u53, master: u53, fitness, vote: u53 };
 const limit = boundedCountField(u16, 'pageEntries');
 const ranges = validatedField(
   list(struct<RingPositionRange>({ from: u32, to: u32 }), 'pageEntries'),
@@ -201,6 +204,8 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   'subscribe-keys': [170, struct({ bootId: u32, sentMs: u53 })],
   'changed-keys': [171, struct({ reset: optional(oneOf(STREAM_RESET_REASONS, 'reset reason')), body: payload })],
   leaderships: [172, struct({ sentMs: u53, epoch: u53, led: leaderships })],
+  'report-master': [180, struct({ ...request, ...masterReport })],
+  'master-reported': [181, struct({ ...reply, ...masterReport })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
   surveyed: [71, struct({ ...reply, room: oneOf(DISK_SPACE_LEVELS, 'room'), hasOldCopies: booleanField, served })],
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],

@@ -29,6 +29,7 @@ import type {
 import type { PubSubMessage } from './pubsub-messages.ts';
 import type { DashboardReportRequest, DashboardReportReply } from './report-messages.ts';
 import type { ScriptMessage } from './script-messages.ts';
+import type { SentinelMessage } from './sentinel-messages.ts';
 import type { TrackingMessage } from './tracking-messages.ts';
 import type { SstableSliceTransferRequest, SstableSliceTransferReply } from './transfer-messages.ts';
 import type { MerkleMessage } from './merkle-messages.ts';
@@ -335,6 +336,7 @@ export type PeerMessage =
   | ScriptMessage
   | BlockingWaitMessage
   | TrackingMessage
+  | SentinelMessage
   | WallTimeRequest
   | WallTimeReply
   | DrainStatusRequest

@@ -4,6 +4,7 @@
  */
 import { PEER_REFUSAL_CODES, type PeerMessage } from '@torc/wire/peer/messages';
 import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
+import { MEMBER_FITNESSES } from '../../src/peer/sentinel-messages.ts';
 import { STREAM_RESET_REASONS } from '@torc/wire/peer/tracking-messages';
 import { SCRIPT_SUBCOMMANDS } from '@torc/wire/peer/script-messages';
 import fc from 'fast-check';
@@ -38,6 +39,8 @@ function fields<R, O = unknown>(
 const only = <K extends string>(word: K): fc.Arbitrary<K> => fc.constant(word);
 
 const request = { stamp: u53, id: u32, remainingMs: u32 };
+const fitness = fc.constantFrom(...MEMBER_FITNESSES);
+const masterReport = { bootId: u32, sequence: u53, epoch: u53, master: u53, fitness, vote: u53 };
 const reply = { stamp: u53, id: u32 };
 const start = { boot: u53, bootId: u32 };
 const ranges = fc
@@ -176,6 +179,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     woken: fc.array(u53, { maxLength: 3 }),
     refused: fc.array(fields({ wait: u53, leader: u53 }), { maxLength: 3 }),
   }),
+  'report-master': fields({ kind: only('report-master'), ...request, ...masterReport }),
+  'master-reported': fields({ kind: only('master-reported'), ...reply, ...masterReport }),
   'subscribe-keys': fields({ kind: only('subscribe-keys'), stamp: u53, bootId: u32, sentMs: u53 }),
   'changed-keys': fields(
     { kind: only('changed-keys'), stamp: u53, body: bytes },

@@ -6,6 +6,7 @@ import type { PeerMessage } from '@torc/wire/peer/messages';
 const STAMP = 129525350400000;
 
 const request = { stamp: STAMP, id: 7, remainingMs: 1500 };
+const masterReport = { bootId: 0x1f2e3d4c, sequence: 4, fitness: 'in-service' } as const;
 const reply = { stamp: STAMP + 1, id: 7 };
 /** A placeholder for records and documents. The message codec treats their contents as opaque. */
 const RECORD = asciiBytes('record');
@@ -131,6 +132,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     ended: [6],
   },
   wake: { kind: 'wake', stamp: STAMP, woken: [7], refused: [{ wait: 5, leader: 2 }] },
+  'report-master': { kind: 'report-master', ...request, ...masterReport, epoch: 5, master: 1, vote: 2 },
+  'master-reported': { kind: 'master-reported', ...reply, ...masterReport, epoch: 6, master: 2, vote: 0 },
   'subscribe-keys': { kind: 'subscribe-keys', stamp: STAMP, bootId: 0x1f2e3d4c, sentMs: 5000 },
   'changed-keys': { kind: 'changed-keys', stamp: STAMP, reset: 'leader', body: Uint8Array.of(1, 2, 9, 1, 0x6b) },
   leaderships: { kind: 'leaderships', stamp: STAMP, sentMs: 5000, epoch: 3, led: [{ partition: 7, ageMs: 240 }] },

@@ -1,62 +1,46 @@
-/**
- * The ring as this node sees it at one moment, and the choice of the node that Sentinel clients are sent to.
- *
- * Any node serves any command, so that "master" is only a recommendation. Nodes need not agree on it, and a client that
- * uses another node loses nothing but a forwarding hop.
- */
+/** The members and their master, as this node describes them to Sentinel clients at one moment. */
 import type { MemberAddress } from '@torc/base/address';
-import { assert } from '@torc/base/assert';
 import type { AdminRingAccess } from '../admin-ring.ts';
+
+/**
+ * The answer of a node that reaches no majority:
+ * - `down`: the last agreed master and all replicas are down, so that clients ask another node.
+ * - `serve`: a node on this side is a healthy master.
+ */
+export type SentinelMinorityPolicy = 'down' | 'serve';
 
 export interface NodeSnapshot {
   readonly name: string;
   readonly address: MemberAddress;
   readonly isSelf: boolean;
-  readonly isUp: boolean;
-  /** Whether the node is up, and not quiesced, joining or leaving. */
-  readonly isInService: boolean;
+  readonly isReachable: boolean;
+  /** Whether clients should avoid the node. A replica in maintenance is down, but a master only once it is replaced. */
+  readonly isDown: boolean;
 }
 
 export interface RingSnapshot {
-  /** The members whose addresses are known, the most suitable master first. */
+  /** The members whose addresses are known, the preferred master first. */
   readonly nodes: readonly NodeSnapshot[];
-  /** Whether more than half of the members are up. */
-  readonly hasMajority: boolean;
+  /** Absent if this node has not heard of a master since its start, or if that master is no longer a member. */
+  readonly master: NodeSnapshot | undefined;
+  /** Whether this node has chosen the master by itself, under the policy `serve`. */
+  readonly isMinorityChoice: boolean;
 }
 
-const LAST_POSITION = 2 ** 32 - 1;
-
-export function ringSnapshot(host: AdminRingAccess): RingSnapshot {
+export function ringSnapshot(host: AdminRingAccess, policy: SentinelMinorityPolicy): RingSnapshot {
   const { ring } = host;
-  const preferred = preferredActors(host);
-  const rank = (actor: number): number => (preferred.includes(actor) ? preferred.indexOf(actor) : preferred.length);
-  const members = ring.members.toSorted((a, b) => rank(a.actor) - rank(b.actor));
-  const nodes = members.flatMap(({ id: name, actor, state }): NodeSnapshot[] => {
+  const { sentinelMaster } = ring;
+  const isMinorityChoice = policy === 'serve' && !sentinelMaster.hasMajority;
+  const master = isMinorityChoice ? sentinelMaster.localChoice : sentinelMaster.actor;
+  const nodes = new Map<number, NodeSnapshot>();
+  for (const actor of sentinelMaster.members) {
+    const name = ring.nameOf(actor);
     const address = host.placeOf(name);
-    const isSelf = actor === ring.actor;
-    const isUp = !ring.isDown(actor);
-    const isInService = isUp && state === 'active' && !ring.isQuiesced(actor) && (!isSelf || ring.isReady);
-    return address === undefined ? [] : [{ name, address, isSelf, isUp, isInService }];
-  });
-  return { nodes, hasMajority: 2 * members.filter(({ actor }) => !ring.isDown(actor)).length > members.length };
-}
-
-/** The most suitable master, or `undefined` if this node has been removed and sees no member. */
-export function chooseAdvertisedMaster({ nodes }: RingSnapshot): NodeSnapshot | undefined {
-  const best = nodes.find(({ isInService }) => isInService) ?? nodes.find(({ isUp }) => isUp);
-  assert(best !== undefined || !nodes.some(({ isSelf }) => isSelf), 'a node always sees itself as up');
-  return best;
-}
-
-/**
- * The leader of database 0, and then its replicas. A sharded database has many leaders, which load balancing moves
- * around, so only the replicas of its first partition are used. The same applies on a node without a replica, whose
- * guess of the leader is corrected only when it forwards commands.
- */
-function preferredActors({ leaders, ring }: AdminRingAccess): readonly number[] {
-  const replicas = ring.replicasAt(0, 0).map(({ actor }) => actor);
-  const partition = leaders.partitionAt(0, 0);
-  const isUnsharded = partition !== undefined && partition === leaders.partitionAt(0, LAST_POSITION);
-  const leader = isUnsharded && replicas.includes(ring.actor) ? leaders.leaderOf(partition) : undefined;
-  return leader === undefined ? replicas : [leader, ...replicas];
+    const isReachable = sentinelMaster.isReachable(actor);
+    const fitness = sentinelMaster.fitnessOf(actor);
+    const isFit = fitness !== 'unavailable' && (fitness !== 'maintenance' || actor === master);
+    const isDown = isMinorityChoice ? !isReachable : !isFit;
+    if (address !== undefined) nodes.set(actor, { name, address, isSelf: actor === ring.actor, isReachable, isDown });
+  }
+  return { nodes: [...nodes.values()], master: nodes.get(master), isMinorityChoice };
 }

@@ -1,5 +1,6 @@
 /**
- * Sends Sentinel's events to this node's subscribers. The ring is polled only while there are any.
+ * Sends Sentinel's events to this node's subscribers. A new master is announced at once. For other changes, the ring
+ * is polled while there are subscribers.
  *
  * Events bypass the broker: each node reports its own view, and the ports in an event depend on whether the subscriber
  * uses TLS.
@@ -13,8 +14,8 @@ import type { Session } from '../../session.ts';
 import type { AdminRingAccess } from '../admin-ring.ts';
 import type { AdminCommandServices } from '../admin-server.ts';
 import { memberEndpointForClient } from '../cluster/client-addresses.ts';
-import { EVENT_CHANNELS, MasterTracker, type SentinelEvent } from './master-tracker.ts';
-import { chooseAdvertisedMaster, type RingSnapshot, ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
+import { type RingSnapshot, ringSnapshot } from './ring-snapshot.ts';
+import { EVENT_CHANNELS, eventsBetween, type SentinelEvent } from './sentinel-events.ts';
 
 const POLL_MS = 100;
 
@@ -22,16 +23,12 @@ export class SentinelEventPublisher {
   readonly #server: () => AdminCommandServices;
   /** The connections that have subscribed to an event. Those without any subscription are removed at each poll. */
   readonly #listeners = new Set<Session>();
-  #tracker: MasterTracker | undefined;
+  /** The state that the subscribers know. */
+  #announced: RingSnapshot | undefined;
   #timer: Timer | undefined;
 
   constructor(server: () => AdminCommandServices) {
     this.#server = server;
-  }
-
-  /** The node that clients should use. It agrees with the events that subscribers have received. */
-  masterIn(snapshot: RingSnapshot): NodeSnapshot | undefined {
-    return this.#tracker === undefined ? chooseAdvertisedMaster(snapshot) : this.#tracker.masterIn(snapshot);
   }
 
   /** Called for each new subscription. */
@@ -41,11 +38,24 @@ export class SentinelEventPublisher {
     if (this.#timer === undefined) this.#poll();
   }
 
+  /** Sends the events since the previous call. */
+  publish(): void {
+    const { ringHost, sentinelMinority } = this.#server();
+    if (ringHost === undefined || this.#listeners.size === 0) return;
+    const snapshot = ringSnapshot(ringHost, sentinelMinority);
+    const events = eventsBetween((this.#announced ??= snapshot), snapshot);
+    if (events === undefined) return;
+    this.#announced = snapshot;
+    for (const event of events) {
+      for (const session of this.#listeners) this.#send(event, session, ringHost);
+    }
+  }
+
   /** Stops the events, so that a node that is shutting down does not report its peers as lost. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#tracker = undefined;
+    this.#announced = undefined;
     this.#listeners.clear();
   }
 
@@ -54,14 +64,8 @@ export class SentinelEventPublisher {
       if (session.subscriber?.isSubscribed !== true) this.#listeners.delete(session);
     }
     if (this.#listeners.size === 0) return this.stop();
-    const { clock, ringHost } = this.#server();
-    this.#timer = clock.setTimer(POLL_MS, () => this.#poll());
-    if (ringHost === undefined) return;
-    const snapshot = ringSnapshot(ringHost);
-    this.#tracker ??= new MasterTracker(snapshot);
-    for (const event of this.#tracker.update(snapshot, clock.monotonicMs())) {
-      for (const session of this.#listeners) this.#send(event, session, ringHost);
-    }
+    this.#timer = this.#server().clock.setTimer(POLL_MS, () => this.#poll());
+    this.publish();
   }
 
   #send(event: SentinelEvent, session: Session, host: AdminRingAccess): void {
@@ -93,9 +97,9 @@ function payloadOf(
 ): string {
   const node = memberEndpointForClient({ server, session }, host, event.node.address);
   const master = memberEndpointForClient({ server, session }, host, event.master.address);
-  const words =
-    event.channel === '+switch-master'
-      ? [server.sentinelName, node.host, node.port]
-      : ['slave', endpointText(node), node.host, node.port, '@', server.sentinelName];
-  return [...words, master.host, master.port].join(' ');
+  const { sentinelName } = server;
+  const [nodeWords, masterWords] = [`${node.host} ${node.port}`, `${master.host} ${master.port}`];
+  if (event.channel === '+switch-master') return `${sentinelName} ${nodeWords} ${masterWords}`;
+  if (event.node === event.master) return `master ${sentinelName} ${masterWords}`;
+  return `slave ${endpointText(node)} ${nodeWords} @ ${sentinelName} ${masterWords}`;
 }

@@ -14,6 +14,11 @@ export interface SentinelView {
   readonly name: string;
   readonly ownId: string;
   readonly master: Instance;
+  /**
+   * Whether the master may be named in a reply that has no flags. It may not if it is unknown, or if it is on this side
+   * of a partition without a majority: clients would connect to it, and read old data.
+   */
+  readonly mayNameMaster: boolean;
   /** All members but the master. */
   readonly replicas: readonly Instance[];
   /** All members but this one. */
@@ -28,13 +33,25 @@ type Fields = Readonly<Record<string, string>>;
 export function sentinelView(call: AdminCall): SentinelView {
   const { ringHost: host, server, session } = call;
   const name = server.sentinelName;
-  const snapshot = host && ringSnapshot(host);
-  const master = snapshot && server.masterWatch.masterIn(snapshot);
+  const snapshot = host && ringSnapshot(host, server.sentinelMinority);
+  // Clients expect an entry even if no master is known. It then has the preferred member, marked as down.
+  const master = snapshot?.master ?? snapshot?.nodes[0];
   if (host === undefined || snapshot === undefined || master === undefined) {
     const self = { ...advertisedStandaloneAddress(call), id: server.runId, isDown: false };
-    return { name, ownId: self.id, master: self, replicas: [], sentinels: [], quorum: 1, epoch: 0 };
+    return {
+      name,
+      ownId: self.id,
+      master: self,
+      mayNameMaster: true,
+      replicas: [],
+      sentinels: [],
+      quorum: 1,
+      epoch: 0,
+    };
   }
   const { ring } = host;
+  const isKnown = master === snapshot.master;
+  const isInMinority = master.isReachable && !ring.sentinelMaster.hasMajority;
   const instanceOf = (node: NodeSnapshot, isDown: boolean): Instance => ({
     ...memberEndpointForClient(call, host, node.address),
     id: redisNodeId(ring, node.name),
@@ -43,17 +60,18 @@ export function sentinelView(call: AdminCall): SentinelView {
   // Members do not announce their Sentinel ports. Each is assumed to be as far from the client port as on this node.
   const offset = session.isOnSentinelPort ? server.localEndpointOf(session.id).port - server.port : undefined;
   const sentinelOf = (node: NodeSnapshot): Instance => ({
-    ...instanceOf(node, !node.isUp),
+    ...instanceOf(node, !node.isReachable),
     ...(offset !== undefined && { port: node.address.respPort + offset }),
   });
   return {
     name,
     ownId: redisNodeId(ring, ring.nameOf(ring.actor)),
-    master: instanceOf(master, false),
-    replicas: snapshot.nodes.filter((node) => node !== master).map((node) => instanceOf(node, !node.isInService)),
+    master: instanceOf(master, master.isDown || !isKnown),
+    mayNameMaster: isKnown && (!isInMinority || snapshot.isMinorityChoice),
+    replicas: snapshot.nodes.filter((node) => node !== master).map((node) => instanceOf(node, node.isDown)),
     sentinels: snapshot.nodes.filter(({ isSelf }) => !isSelf).map(sentinelOf),
-    quorum: Math.floor(ring.members.length / 2) + 1,
-    epoch: ring.epoch,
+    quorum: Math.floor(ring.sentinelMaster.voters.length / 2) + 1,
+    epoch: ring.sentinelMaster.epoch,
   };
 }
 
@@ -99,7 +117,7 @@ export function sentinelInfo({ name, master, replicas, sentinels }: SentinelView
   return {
     sentinel_masters: '1',
     sentinel_tilt: '0',
-    master0: `name=${name},status=ok,address=${endpointText(master)},${counts}`,
+    master0: `name=${name},status=${master.isDown ? 'sdown' : 'ok'},address=${endpointText(master)},${counts}`,
   };
 }
 

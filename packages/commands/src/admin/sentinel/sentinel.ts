@@ -6,6 +6,9 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { AdminCall, AdminContainerCommand, AdminSubcommand } from '../admin-server.ts';
 import { masterFields, replicaFields, sentinelFields, type SentinelView, sentinelView } from './sentinel-view.ts';
 
+/** Predis asks its next Sentinel only after this error code. */
+const NO_MASTER = 'IDONTKNOW this node knows no master that reaches a majority: ask another node';
+
 const replicas: AdminSubcommand = {
   since: '5.0.0',
   summary: 'Describes the members other than the master.',
@@ -29,12 +32,13 @@ export const sentinel: AdminContainerCommand = {
       }),
     },
     'get-master-addr-by-name': {
-      summary: 'Returns the host and port of a live node, preferably the leader of database 0.',
+      summary: 'Returns the host and port of the node that the ring has elected as its master.',
       syntax: 'master-name',
       run(call): void {
         if (!namesMaster(call)) return call.reply.nullArray();
-        const { host, port } = sentinelView(call).master;
-        call.reply.value([host, String(port)]);
+        const { master, mayNameMaster } = sentinelView(call);
+        if (mayNameMaster) call.reply.value([master.host, String(master.port)]);
+        else call.reply.error(NO_MASTER);
       },
     },
     master: {

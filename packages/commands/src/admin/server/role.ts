@@ -1,15 +1,25 @@
 /**
- * ROLE: `master`, as in INFO, because every node accepts writes and has no replicas in Redis's sense. Sentinel clients
- * check this after they connect, so it must also hold on a node that another node has named as the master.
+ * ROLE agrees with SENTINEL, because Sentinel clients verify the role of each node that they connect to. INFO and HELLO
+ * say `master` on every node: other clients and load balancers use those to learn whether a node accepts writes.
  */
 import type { AdminCommandRow } from '../admin-server.ts';
+import { memberEndpointForClient } from '../cluster/client-addresses.ts';
+import { ringSnapshot } from '../sentinel/ring-snapshot.ts';
 
 export const role: AdminCommandRow = {
   name: 'role',
   flags: ['noscript', 'loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],
   since: '2.8.12',
-  summary: 'Returns `master`, on every node; on the Sentinel port, `sentinel`.',
-  run: ({ reply, server, session }) =>
-    reply.value(session.isOnSentinelPort ? ['sentinel', [server.sentinelName]] : ['master', 0, []]),
+  summary: 'Returns `master` or `slave`, as SENTINEL describes this node; on the Sentinel port, `sentinel`.',
+  run(call): void {
+    const { reply, ringHost, server, session } = call;
+    if (session.isOnSentinelPort) return reply.value(['sentinel', [server.sentinelName]]);
+    // A member of 0.3 may name any node as the master.
+    if (ringHost === undefined || ringHost.ring.sentinelMaster.usesLegacyRule) return reply.value(['master', 0, []]);
+    const { master } = ringSnapshot(ringHost, server.sentinelMinority);
+    if (master === undefined || master.isSelf) return reply.value(['master', 0, []]);
+    const { host, port } = memberEndpointForClient(call, ringHost, master.address);
+    reply.value(['slave', host, port, master.isDown ? 'connect' : 'connected', 0]);
+  },
 };

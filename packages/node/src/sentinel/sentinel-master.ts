@@ -1,0 +1,162 @@
+/**
+ * Connects the election of Sentinel's master (`@torc/cluster/sentinel/master-election`) to the peers and the topology.
+ *
+ * 1. A report is sent until the peer has confirmed it on the current connection. A stable ring sends nothing.
+ * 2. Members of 0.3 do not vote, and each chooses a master by itself. While an older member is reachable, this node
+ *    uses their rule, so that clients usually get the same answer from all nodes.
+ */
+import { FEATURE_SENTINEL } from '@torc/base/ports/transport';
+import { type Fitness, MasterElection, type MasterReport, NO_ACTOR } from '@torc/cluster/sentinel/master-election';
+import { lastResortLeadersOf, membersInService } from '@torc/cluster/topology/out-of-service';
+import { memberOf } from '@torc/cluster/topology/topology';
+import type { SentinelMessage } from '@torc/wire/peer/sentinel-messages';
+import type { Router } from '../routing/router.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+
+const REPLY_MS = 2000;
+const LAST_POSITION = 2 ** 32 - 1;
+
+interface SentinelMasterDeps extends PickNodeDependencies<'clock' | 'peers' | 'ring'> {
+  readonly router: Pick<Router, 'leaderOf' | 'partitionAt'>;
+  readonly bootId: number;
+}
+
+export class SentinelMaster {
+  readonly #deps: SentinelMasterDeps;
+  readonly #election: MasterElection;
+  /** For each peer, the report that it has confirmed, or that is on its way. */
+  readonly #sent = new Map<number, MasterReport>();
+  #reachable: ReadonlySet<number> = new Set();
+  /** The master by the rule of 0.3, while that rule applies. */
+  #legacyMaster: number | undefined;
+  /** Present while this node accepts clients. */
+  #onChange: (() => void) | undefined;
+
+  constructor(deps: SentinelMasterDeps) {
+    const { handlers } = deps.peers;
+    this.#deps = deps;
+    this.#election = new MasterElection(deps.ring.actor);
+    handlers.onRequest('report-master', (from, request) => {
+      this.#update({ from, message: request });
+      return { kind: 'master-reported', bootId: deps.bootId, ...this.#election.report };
+    });
+    handlers.on('lost', (peer) => {
+      this.#sent.delete(peer);
+      this.#update();
+    });
+    handlers.on('reached', () => this.#update());
+    handlers.onRound(() => this.#update());
+  }
+
+  /** The last agreed master, or `NO_ACTOR` if this node has heard of none since its start. */
+  get actor(): number {
+    return this.#legacyMaster ?? this.#election.report.master;
+  }
+
+  get epoch(): number {
+    return this.#election.report.epoch;
+  }
+
+  /** Whether members of an older release may name another master. */
+  get usesLegacyRule(): boolean {
+    return this.#legacyMaster !== undefined;
+  }
+
+  get hasMajority(): boolean {
+    return this.#election.hasMajority;
+  }
+
+  /** The members among which majorities are counted: all but those of data centres that are out of service. */
+  get voters(): number[] {
+    return membersInService(this.#deps.ring.topology).map(({ actor }) => actor);
+  }
+
+  /** All members, the preferred master first. The replicas of slot 0 come first, because they can lead database 0. */
+  get members(): number[] {
+    return [...new Set([...this.#replicas(), ...this.#deps.ring.topology.members.map(({ actor }) => actor)])];
+  }
+
+  /** The master that this node would choose by itself: the leader of database 0, or the first member in service. */
+  get localChoice(): number {
+    const candidates = [this.#leader(), ...this.members].filter((actor) => this.#reachable.has(actor));
+    return candidates.find((actor) => this.#fitnessInTopology(actor) !== 'maintenance') ?? candidates[0] ?? NO_ACTOR;
+  }
+
+  isReachable(actor: number): boolean {
+    return this.#reachable.has(actor);
+  }
+
+  fitnessOf(actor: number): Fitness {
+    if (!this.hasMajority || !this.#reachable.has(actor)) return 'unavailable';
+    const report = this.usesLegacyRule ? undefined : this.#election.reportOf(actor);
+    return report?.fitness ?? this.#fitnessInTopology(actor);
+  }
+
+  /** Call when the node accepts clients, so that it can be elected. `onChange` is called for each new master. */
+  start(onChange: () => void): void {
+    this.#onChange = onChange;
+    this.#update();
+  }
+
+  /** Call when the node stops accepting clients. If it is the master, it is replaced before its process ends. */
+  resign(): void {
+    this.#onChange = undefined;
+    this.#update();
+  }
+
+  #update(received?: { readonly from: number; readonly message: SentinelMessage }): void {
+    const { clock, peers, ring } = this.#deps;
+    if (peers.isClosed) return;
+    const { actor: previous, members, voters } = this;
+    const election = this.#election;
+    if (received !== undefined) election.receive(received.from, received.message.bootId, received.message);
+    const older = peers.knownFeatures.lacking(FEATURE_SENTINEL);
+    // The failure detector alone is not enough: after a start, it takes all peers to be up.
+    const isKnown = (peer: number): boolean => election.reportOf(peer) !== undefined || older.includes(peer);
+    const isReachable = (actor: number): boolean => actor === ring.actor || (isKnown(actor) && !peers.isDown(actor));
+    const reachable = new Set(ring.self === undefined ? [] : members.filter(isReachable));
+    this.#reachable = reachable;
+    const fitness = this.#onChange === undefined ? 'unavailable' : this.#fitnessInTopology(ring.actor);
+    election.update({ members, voters, reachable, fitness, wallMs: clock.wallMs() });
+    if (this.hasMajority) this.#legacyMaster = older.some(isReachable) ? this.localChoice : undefined;
+    for (const peer of members) this.#sendReport(peer);
+    if (this.actor !== previous) this.#onChange?.();
+  }
+
+  #sendReport(peer: number): void {
+    const { bootId, clock, peers } = this.#deps;
+    const { report } = this.#election;
+    if (this.#sent.get(peer) === report || !peers.hasFeature(peer, FEATURE_SENTINEL)) return;
+    this.#sent.set(peer, report);
+    peers.request(peer, { kind: 'report-master', bootId, ...report }, clock.monotonicMs() + REPLY_MS, (reply) => {
+      if (typeof reply !== 'string' && reply.kind === 'master-reported') this.#update({ from: peer, message: reply });
+      else if (this.#sent.get(peer) === report) this.#sent.delete(peer);
+    });
+  }
+
+  #fitnessInTopology(actor: number): Fitness {
+    const { clock, ring } = this.#deps;
+    const isLastResort = lastResortLeadersOf(ring.topology, clock.wallMs()).has(actor);
+    if (isLastResort || memberOf(ring.topology, actor)?.state !== 'active') return 'maintenance';
+    return this.#onlyPartition() === undefined || this.#replicas().includes(actor) ? 'in-service' : 'forwarding';
+  }
+
+  #replicas(): number[] {
+    return this.#deps.ring.locateAt(0, 0)?.placement.replicas.map(({ actor }) => actor) ?? [];
+  }
+
+  /** The partition of database 0, if that is unsharded. */
+  #onlyPartition(): number | undefined {
+    const { router } = this.#deps;
+    const partition = router.partitionAt(0, 0);
+    return partition === router.partitionAt(0, LAST_POSITION) ? partition : undefined;
+  }
+
+  /** The leader of that partition. A node without a replica may have an outdated guess, and does not use it. */
+  #leader(): number {
+    const { ring, router } = this.#deps;
+    const partition = this.#onlyPartition();
+    if (partition === undefined || !this.#replicas().includes(ring.actor)) return NO_ACTOR;
+    return router.leaderOf(partition) ?? NO_ACTOR;
+  }
+}
