@@ -39,8 +39,6 @@ export interface SessionTracking {
   readFromReplica(): void;
   /** Runs CLIENT CACHING. */
   setCaching(call: Call): void;
-  /** Tells the client to empty its cache. */
-  reset(reason: 'connection'): void;
 }
 
 export class Session {

@@ -7,7 +7,7 @@
  * 2. An invalidation waits only for the last pending command that uses its key.
  * 3. After `MAX_WAIT_MS`, the invalidation is sent anyway, because the client may have cached the key from an earlier
  *    reply. It is sent again after the reply.
- * 4. If a reset is sent while reads are pending, another reset follows their replies.
+ * 4. Keys that a command has read without being tracked are invalidated after its reply.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 
@@ -27,7 +27,8 @@ export interface InvalidationSink {
   /** Whether the invalidations go to another connection. */
   readonly isRedirected: boolean;
   sendKey(key: string): void;
-  sendReset(): void;
+  sendUntracked(keys: readonly string[]): void;
+  sendNull(): void;
 }
 
 export class PendingCommand {
@@ -36,8 +37,13 @@ export class PendingCommand {
   readonly keys: string[] = [];
   /** Whether the client may cache the reply. */
   isCached = false;
-  /** Whether a reset was sent while the command was pending, so that another must follow its reply. */
-  isReset = false;
+  /** The declared keys of its scripts, if it has any script whose reply may be cached. */
+  scriptKeys: string[] | undefined = undefined;
+  /** The keys that it may have read without being tracked, and their memory. */
+  untracked: string[] | undefined = undefined;
+  untrackedBytes = 0;
+  /** Whether a null invalidation must follow the reply. */
+  needsNull = false;
   isAnswered = false;
   /** The keys whose invalidations are held back until the reply. */
   invalidated: Set<string> | undefined = undefined;
@@ -52,6 +58,8 @@ export class PendingCommand {
 }
 
 export class PendingCommands {
+  /** When the last script with a cacheable reply was answered. */
+  scriptAnsweredMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   readonly #progress: ReplyProgress;
   readonly #sink: InvalidationSink;
@@ -134,15 +142,11 @@ export class PendingCommands {
     return true;
   }
 
-  reset(): void {
-    for (const command of this.#all()) command.isReset ||= command.isCached;
-  }
-
   stop(): void {
-    for (const { timer } of this.#all()) timer?.cancel();
+    for (const { timer } of this.all()) timer?.cancel();
   }
 
-  #all(): PendingCommand[] {
+  all(): PendingCommand[] {
     return [...this.#unsent, ...this.#queued, ...(this.#open === undefined ? [] : [this.#open])];
   }
 
@@ -154,15 +158,17 @@ export class PendingCommands {
   }
 
   #finish(commands: readonly PendingCommand[]): void {
-    let isReset = false;
+    let needsNull = false;
     for (const command of commands) {
       command.isAnswered = true;
       command.timer?.cancel();
-      isReset ||= command.isReset;
+      if (command.scriptKeys !== undefined) this.scriptAnsweredMs = this.#clock.monotonicMs();
+      needsNull ||= command.needsNull;
       for (const key of command.keys) if (this.#byKey.get(key) === command) this.#byKey.delete(key);
       if (command.invalidated !== undefined) for (const key of command.invalidated) this.#sink.sendKey(key);
+      if (command.untracked !== undefined) this.#sink.sendUntracked(command.untracked);
     }
-    if (isReset) this.#sink.sendReset();
+    if (needsNull) this.#sink.sendNull();
   }
 }
 

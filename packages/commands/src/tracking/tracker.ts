@@ -7,7 +7,9 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import type { KeyBytes, KeyChangeListener, ResetReason } from '@torc/node/tracking/key-changes';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { Call } from '../call.ts';
 import type { Session, TrackingOptions } from '../session.ts';
+import { type QueuedTransactionCall, queuedTransactionCalls } from '../table/keys.ts';
 import { KeyTable } from './key-table.ts';
 import { PrefixTable } from './prefix-table.ts';
 import { TrackingClient, type TrackingConnection, type TrackingHost } from './tracking-client.ts';
@@ -32,9 +34,12 @@ export class Tracker implements KeyChangeListener, TrackingHost {
   readonly bugs: TrackingHost['bugs'];
   readonly keys: KeyTable<TrackingClient>;
   readonly prefixes: PrefixTable;
+  completeMs: number = Number.POSITIVE_INFINITY;
   readonly #node: TorcNode;
   readonly #maxTableBytes: number;
   readonly #clients = new Map<number, TrackingClient>();
+  /** The commands of each running transaction that contains CLIENT TRACKING. */
+  readonly #transactions = new WeakMap<Session, readonly QueuedTransactionCall[]>();
   #lingerTimer: Timer | undefined;
   #isClosed = false;
 
@@ -42,7 +47,7 @@ export class Tracker implements KeyChangeListener, TrackingHost {
     const { probe } = node;
     this.clock = clock;
     this.connection = connection;
-    this.keys = new KeyTable(clock);
+    this.keys = new KeyTable(clock, (key, client) => client.invalidate(key));
     this.prefixes = new PrefixTable(clock);
     this.bugs = {
       overtakesReads: probe.planted('invalidation-overtakes-read'),
@@ -87,16 +92,24 @@ export class Tracker implements KeyChangeListener, TrackingHost {
     session.tracking = undefined;
     client.pending.stop();
     this.#clients.delete(session.id);
-    this.keys.forget(client);
+    if (this.#clients.size === 0) this.keys.clear();
+    else this.keys.release(client);
     for (const prefix of client.prefixes) this.prefixes.remove(prefix, client);
     this.#linger();
   }
 
-  /** Resets the clients whose invalidations go to this connection. Call it when some of its output was discarded. */
-  outputDiscarded(id: number): void {
-    for (const client of this.#clients.values()) {
-      if ((client.options.redirect || client.session.id) === id) client.reset('connection');
-    }
+  /** Call before EXEC, which discards the queue before it runs the commands. */
+  beginTransaction(call: Call): void {
+    const { session } = call;
+    if (session.transaction?.queue.some(({ command }) => command.name === 'client|tracking') !== true) return;
+    this.#transactions.set(session, queuedTransactionCalls(call));
+  }
+
+  /** Call after CLIENT TRACKING ON has run inside a transaction. */
+  enabledInTransaction(session: Session): void {
+    const [client, queue] = [this.#clients.get(session.id), this.#transactions.get(session)];
+    this.#transactions.delete(session);
+    if (queue !== undefined) client?.invalidateTransaction(queue);
   }
 
   close(): void {
@@ -107,11 +120,13 @@ export class Tracker implements KeyChangeListener, TrackingHost {
 
   changed(db: number, { bytes, start, end }: KeyBytes, writer: number): void {
     const { keys, prefixes } = this;
-    if (keys.entryCount === 0 && prefixes.size === 0) return;
+    if (keys.keyCount === 0 && prefixes.size === 0) return;
     const key = latin1Text(bytes, start, end);
     keys.take(key, (client) => {
       // Keep the entry: the client may already have read the key again after its write, without adding a new one.
       if (client.options.noLoop && client.session.id === writer) return false;
+      // The broadcast reports the change, unless the client has lost the permission to read the key.
+      if (client.options.mode === 'bcast') return !client.session.needsAclCheck;
       client.invalidate(key);
       return true;
     });
@@ -127,8 +142,12 @@ export class Tracker implements KeyChangeListener, TrackingHost {
   }
 
   reset(reason: ResetReason): void {
-    this.keys.clear();
+    if (reason === 'flush') this.keys.clear();
     for (const client of this.#clients.values()) client.reset(reason);
+  }
+
+  completeUntil(timeMs: number): void {
+    this.completeMs = timeMs;
   }
 
   remember(key: string, client: TrackingClient): void {
@@ -136,10 +155,6 @@ export class Tracker implements KeyChangeListener, TrackingHost {
     if (this.keys.bytes <= this.#maxTableBytes) return;
     this.#node.probe.reached('tracking: the table is full');
     this.keys.largest?.reset('full');
-  }
-
-  forget(client: TrackingClient): void {
-    this.keys.forget(client);
   }
 
   #linger(): void {

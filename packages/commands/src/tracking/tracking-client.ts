@@ -6,6 +6,8 @@
  *    are tracked as it reads them.
  * 2. An invalidation never overtakes a reply with the same key (`pending-commands.ts`).
  * 3. A read that was not served by the key's leader may be stale, so it is invalidated right after its reply.
+ * 4. A reset names every key that the client is known to have read, because Lettuce and Redisson ignore a null
+ *    invalidation. A null is added only if the client may have cached other keys. A flush sends only the null.
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
@@ -16,22 +18,23 @@ import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import type { Session, SessionTracking, TrackingOptions } from '../session.ts';
-import { keyArguments, queuedTransactionCalls } from '../table/keys.ts';
+import { keyArguments, type QueuedTransactionCall, queuedTransactionCalls } from '../table/keys.ts';
 import { encodeBrokenRedirect, Invalidation } from './invalidation.ts';
+import { type KeyTable, untrackedKeyBytes } from './key-table.ts';
 import { type InvalidationSink, type PendingCommand, PendingCommands, type ReplyProgress } from './pending-commands.ts';
 import { type BroadcastReceiver, invalidationOf, type KeyChange } from './prefix-table.ts';
 
 /**
- * The maximum number of keys that are tracked for one command. If a command reads more, its client is told to empty its
- * cache. Published in `docs/reference/limits.md`.
+ * The maximum number of keys that are tracked for one command. Further keys are invalidated after the reply, by name
+ * while they fit into `MAX_UNTRACKED_BYTES`. Published in `docs/reference/limits.md`.
  */
 const MAX_COMMAND_KEYS = 65_536;
+const MAX_UNTRACKED_BYTES = 32 * 1024 * 1024;
 
 /**
- * The reasons for telling a client to empty its cache. In addition to those of `ResetReason`:
+ * The reasons for invalidating keys that may not have changed. In addition to those of `ResetReason`:
  * - `full`: the key table is full, or one command has read too many keys.
- * - `connection`: messages to the client may have been discarded, its permissions have changed, or it turned tracking
- *   on inside a transaction.
+ * - `connection`: the client's permissions have changed, or it turned tracking on inside a transaction.
  */
 export type ClientResetReason = ResetReason | 'full' | 'connection';
 
@@ -47,11 +50,13 @@ export interface TrackingConnection {
 export interface TrackingHost {
   readonly clock: Clock;
   readonly scratch: ReplyBuffer;
+  readonly keys: KeyTable<TrackingClient>;
+  /** The time up to which no report of a script's read is missing. */
+  readonly completeMs: number;
   readonly counts: { invalidatedKeys: number; readonly resets: Map<ClientResetReason, number> };
   readonly bugs: { readonly overtakesReads: boolean; readonly keepsLeaderlessReads: boolean };
   connection(id: number): TrackingConnection | undefined;
   remember(key: string, client: TrackingClient): void;
-  forget(client: TrackingClient): void;
 }
 
 export class TrackingClient implements SessionTracking, BroadcastReceiver, InvalidationSink {
@@ -97,6 +102,8 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
     this.#queuedCountAtBegin = this.#connection.output.queuedCount;
     // As in Redis, no CLIENT subcommand counts as the command to which CLIENT CACHING applies.
     this.#keepsCaching = command.name.startsWith('client|');
+    // A retried command must not list its untracked keys again.
+    if (this.pending.openKeys.length >= MAX_COMMAND_KEYS) return;
     let isCached = mode === 'optin' ? this.isCachingSet : mode !== 'optout' || !this.isCachingSet;
     if (command.runsQueue !== true) return this.#addCommand(call, command, isCached);
     for (const queued of queuedTransactionCalls(call)) {
@@ -126,7 +133,7 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
 
   readWithoutLeader(key: string): void {
     if (this.#host.bugs.keepsLeaderlessReads || !this.pending.has(key)) return;
-    if (this.options.mode !== 'bcast' || this.prefixes.some((prefix) => key.startsWith(prefix))) this.invalidate(key);
+    if (this.#covers(key)) this.invalidate(key);
   }
 
   readFromReplica(): void {
@@ -134,6 +141,8 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
   }
 
   invalidate(key: string): void {
+    // The key table's backlog can outlast the client.
+    if (this.session.tracking !== this) return;
     if (this.#host.bugs.overtakesReads || !this.pending.holdInvalidation(key)) this.sendKey(key);
   }
 
@@ -150,25 +159,55 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
   }
 
   reset(reason: ClientResetReason): void {
-    if (!this.#mayHaveCache && reason !== 'flush' && reason !== 'connection') return;
-    const { resets } = this.#host.counts;
-    resets.set(reason, (resets.get(reason) ?? 0) + 1);
+    if (this.#mayHaveCache || reason === 'flush') this.#countReset(reason);
     this.#hasRead = false;
-    this.#host.forget(this);
-    this.pending.reset();
-    this.sendReset();
+    this.#host.keys.release(this);
+    // With a full table, no report of a change or a read has been lost.
+    if (reason === 'full') return;
+    // A client in BCAST mode may fill its cache through other connections.
+    const needsNull = reason === 'flush' || this.options.mode === 'bcast';
+    // The reports of a recent or pending script's reads may have been lost, and it may read undeclared keys.
+    if (needsNull || this.pending.scriptAnsweredMs >= this.#host.completeMs) this.sendNull();
+    for (const command of this.pending.all()) {
+      command.needsNull ||= (needsNull && command.isCached) || command.scriptKeys !== undefined;
+      for (const key of command.scriptKeys?.splice(0) ?? []) this.#addUntracked(command, key);
+    }
   }
 
+  /** Invalidates the reads of the transaction that has turned tracking on, which were not tracked. */
+  invalidateTransaction(queue: readonly QueuedTransactionCall[]): void {
+    const reads = queue.filter(({ command }) => command.isRead || command.script !== undefined);
+    this.#countReset('connection');
+    this.sendUntracked(reads.flatMap(({ call, command }) => keysOf(call, command)));
+    if (reads.some(({ command }) => command.script !== undefined)) this.sendNull();
+  }
+
+  /** As in Redis, each key has its own message. Redisson reads only the first key of a message. */
   sendKey(key: string): void {
     this.#send(new Invalidation([key]));
   }
 
-  sendReset(): void {
+  sendUntracked(keys: readonly string[]): void {
+    if (this.#host.keys.untrackedBytes > MAX_UNTRACKED_BYTES) this.sendNull();
+    else this.#host.keys.releaseUntracked(this, keys);
+  }
+
+  sendNull(): void {
     this.#send(new Invalidation(null));
   }
 
-  #addCommand({ args }: Call, command: Command, isCached: boolean): void {
-    if (command.script !== undefined && isCached) this.#lastScript = this.#openRead();
+  #countReset(reason: ClientResetReason): void {
+    const { resets } = this.#host.counts;
+    resets.set(reason, (resets.get(reason) ?? 0) + 1);
+  }
+
+  #addCommand(call: Call, command: Command, isCached: boolean): void {
+    const { args } = call;
+    if (command.script !== undefined && isCached) {
+      this.#lastScript = this.#openRead();
+      const scriptKeys = (this.#lastScript.scriptKeys ??= []);
+      for (const key of keysOf(call, command)) scriptKeys.push(key);
+    }
     if (command.keySpecs.length === 0) return;
     if (command.isRead && command.script === undefined) {
       if (!isCached) return;
@@ -191,10 +230,23 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
   }
 
   #addRead(read: PendingCommand, key: string): void {
-    if (read.isReset) return;
-    if (read.keys.length >= MAX_COMMAND_KEYS) return this.reset('full');
+    if (read.keys.length >= MAX_COMMAND_KEYS) {
+      if (read.untracked === undefined) this.#countReset('full');
+      return this.#addUntracked(read, key);
+    }
     this.pending.addKey(read, key);
-    if (this.options.mode !== 'bcast') this.#host.remember(key, this);
+    // In BCAST mode, the key is remembered only so that a reset can name it.
+    if (this.#covers(key)) this.#host.remember(key, this);
+  }
+
+  #addUntracked(read: PendingCommand, key: string): void {
+    read.untrackedBytes += untrackedKeyBytes(key);
+    if (read.untrackedBytes > MAX_UNTRACKED_BYTES) read.needsNull = true;
+    else (read.untracked ??= []).push(key);
+  }
+
+  #covers(key: string): boolean {
+    return this.options.mode !== 'bcast' || this.prefixes.some((prefix) => key.startsWith(prefix));
   }
 
   #wants({ db, key, writer }: KeyChange): boolean {
@@ -218,4 +270,8 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
     counts.invalidatedKeys += invalidation.keys?.length ?? 0;
     target.output.push(invalidation.encoded(reply.protocol, scratch));
   }
+}
+
+function keysOf({ args }: Call, command: Command): string[] {
+  return Array.from(keyArguments(command, args), (arg) => argText(args, arg));
 }

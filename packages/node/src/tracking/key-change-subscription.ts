@@ -106,6 +106,7 @@ export class KeyChangeSubscription {
       this.#completeMs = nowMs;
       this.#reset('timeout');
     }
+    this.#listener?.completeUntil(this.#completeMs);
     this.#checkStart();
   };
 

@@ -40,6 +40,8 @@ export interface KeyChangeListener {
    */
   readWithoutLeader(key: KeyBytes, client: number): void;
   reset(reason: ResetReason): void;
+  /** On a ring: all changes and reads before this monotonic time have been reported, or covered by a reset. */
+  completeUntil(timeMs: number): void;
 }
 
 /** The interface to the other members of a ring. */

@@ -17,7 +17,7 @@ export const TRACKING_METRICS: readonly Metric[] = defineMetrics({
     read: ({ info }) => info.tracker.counts.invalidatedKeys,
   },
   torc_tracking_resets_total: {
-    help: 'Times that a connection was told to drop its whole cache. The page on client-side caching explains the reasons.',
+    help: 'Times that the cached keys of a connection were invalidated without a known change. The page on client-side caching explains the reasons.',
     labels: ['reason'],
     read: ({ info }) => RESET_REASONS.map((reason) => [{ reason }, info.tracker.counts.resets.get(reason) ?? 0]),
   },

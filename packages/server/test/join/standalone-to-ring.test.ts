@@ -180,7 +180,7 @@ test('a tracking client is reset once when its node becomes a ring, and then get
   early.length = 0;
   await world.scheduler.settle(world.becomeRing());
   await world.scheduler.runFor(300);
-  assert.deepEqual(early, ['>2\r\n$10\r\ninvalidate\r\n_\r\n']);
+  assert.deepEqual(early, ['>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\na\r\n']);
   broadcast.length = 0;
   world.send('SET a 1');
   // Longer than the time after which an unconfirmed leader causes a reset.

@@ -9,7 +9,7 @@ import { RespWorld, type RespWorldOptions } from '../simulated-server/resp-world
 
 const OK = '+"OK"';
 const NULL = '_""';
-const RESET = '>[$"invalidate" _""]';
+const DROP_ALL = '>[$"invalidate" _""]';
 
 function invalidation(...keys: readonly string[]): string {
   return `>[$"invalidate" *[${keys.map((key) => `$"${key}"`).join(' ')}]]`;
@@ -88,24 +88,62 @@ test('INFO and CLIENT LIST show the tracking clients, their keys and their prefi
   assert.match((await writer.send('INFO')).join(), /tracking_total_keys:1\\r\\ntracking_total_items:1/);
 });
 
-test('when the table is full, the client with the most keys is told to drop everything', async () => {
+test('when the table is full, the keys of the client with the most keys are invalidated', async () => {
   const { world, writer } = await setUp({ always: ['small-tracking-table'] });
   const [modest, greedy] = [await track(world), await track(world)];
   await modest.send('GET a');
   const replies = await greedy.send(...Array.from({ length: 40 }, (_, n) => `GET key${n}`));
-  assert.ok(replies.includes(RESET));
+  assert.deepEqual(
+    replies.filter((reply) => reply !== NULL).toSorted(),
+    Array.from({ length: 30 }, (_, n) => invalidation(`key${n}`)).toSorted(),
+  );
   assert.ok(world.server.info.tracker.keys.bytes <= 4096);
   await writer.send('MSET a 1 key39 1');
   assert.deepEqual(await modest.send(), [invalidation('a')]);
   assert.deepEqual(await greedy.send(), [invalidation('key39')]);
 });
 
-test('a read of too many keys is followed by a reset', async () => {
+test('the keys that a command reads beyond its limit are invalidated after the reply', async () => {
   const { world } = await setUp();
   const client = await track(world);
   const replies = await client.send(`EXISTS ${Array.from({ length: 65_537 }, (_, n) => n).join(' ')}`);
   await world.scheduler.runFor(5000);
-  assert.deepEqual([...replies, ...(await client.send())].slice(-2), [':"0"', RESET]);
+  assert.deepEqual([...replies, ...(await client.send())].slice(0, 3), [':"0"', invalidation('65536')]);
+});
+
+test('a reset names each key in its own message, over several turns, and a change meanwhile is not delayed', async () => {
+  const { world } = await setUp();
+  const client = await track(world);
+  const keys = Array.from({ length: 3000 }, (_, n) => `key${n}`);
+  await client.send(`EXISTS ${keys.join(' ')} z`);
+  await world.scheduler.runFor(1000);
+  await client.send();
+  const { tracker } = world.server.info;
+  tracker.reset('leader');
+  const firstCount = tracker.counts.invalidatedKeys;
+  assert.ok(firstCount <= 2048, `${firstCount} keys were sent in one turn`);
+  tracker.changed(0, ByteSpan.of(Buffer.from('z')), 0);
+  const expected = keys.toSpliced(firstCount, 0, 'z').map((key) => invalidation(key));
+  const received = await client.send();
+  assert.equal(received.length, expected.length);
+  for (const [at, message] of received.entries()) assert.equal(message, expected[at]);
+  assert.equal(tracker.keys.keyCount, 0);
+});
+
+test('a reset names the keys to the RESP2 subscriber of a redirect', async () => {
+  const { world, writer: subscriber } = await setUp();
+  await subscriber.send('SUBSCRIBE __redis__:invalidate');
+  await new Client(world).send('CLIENT TRACKING ON REDIRECT 1', 'GET a');
+  world.node.keyChanges.reset('link');
+  assert.deepEqual(await subscriber.send(), ['*[$"message" $"__redis__:invalidate" *[$"a"]]']);
+});
+
+test('with BCAST, a reset names the unchanged keys that the connection has read, and adds a null', async () => {
+  const { world } = await setUp();
+  const client = await track(world, 'BCAST PREFIX a');
+  await client.send('MGET a1 a2 b', 'SET a2 1');
+  world.node.keyChanges.reset('leader');
+  assert.deepEqual(await client.send(), [invalidation('a1'), DROP_ALL]);
 });
 
 test('a blocked client gets its invalidations, and one for the key that it waits for follows the reply', async () => {
@@ -132,7 +170,7 @@ test('an invalidation that waits too long for a reply is sent ahead, and again a
   assert.deepEqual(await client.send(), [NULL, invalidation('s')]);
 });
 
-test('the invalidations that a full disk discards with the replies are replaced by a reset', async () => {
+test('invalidations survive when a full disk replaces the replies around them with errors', async () => {
   const { world } = await setUp();
   const client = await track(world);
   await client.send('GET a');
@@ -141,7 +179,7 @@ test('the invalidations that a full disk discards with the replies are replaced 
   const received = await client.send('SET a 1', `SET b ${'x'.repeat(20_000)}`);
   assert.equal(world.node.engine.refusedBatches, 1);
   assert.match(received[0] ?? '', /DISKFULL/);
-  assert.ok(received.includes(RESET), received.join());
+  assert.deepEqual(received.slice(2), [invalidation('a')]);
 });
 
 test('the eviction of a string or a paged collection invalidates its key', async () => {
@@ -204,10 +242,10 @@ test('with NOLOOP, a key stays tracked after the client has written it', async (
   assert.deepEqual(await client.send(), [invalidation('a')]);
 });
 
-test('tracking that is turned on inside a transaction begins with a reset', async () => {
+test('tracking that is turned on inside a transaction invalidates the reads of that transaction', async () => {
   const client = new Client((await setUp()).world);
   const received = await client.send('HELLO 3', 'MULTI', 'CLIENT TRACKING ON', 'GET a', 'EXEC');
-  assert.deepEqual(received.slice(-2), [`*[${OK} ${NULL}]`, RESET]);
+  assert.deepEqual(received.slice(-2), [`*[${OK} ${NULL}]`, invalidation('a')]);
 });
 
 test('BCAST names only the keys that the user may read, and resets when the permissions change', async () => {
@@ -217,8 +255,9 @@ test('BCAST names only the keys that the user may read, and resets when the perm
   await client.send('HELLO 3 AUTH app x', 'CLIENT TRACKING ON BCAST');
   await writer.send('MSET app:1 x secret x');
   assert.deepEqual(await client.send(), [invalidation('app:1')]);
+  await client.send('GET app:1');
   await writer.send('ACL SETUSER app resetkeys', 'SET app:1 y');
-  assert.deepEqual(await client.send(), [RESET]);
+  assert.deepEqual(await client.send(), [invalidation('app:1'), DROP_ALL]);
 });
 
 test("a redirect to another user's connection needs the permission to kill it", async () => {
@@ -271,7 +310,7 @@ test('when the schedule of field expiries is full, an expiry that did not fit ca
   await world.scheduler.runFor(500);
   assert.deepEqual(await client.send(), []);
   await world.scheduler.runFor(1000);
-  assert.deepEqual(await client.send(), [RESET]);
+  assert.deepEqual(await client.send(), [invalidation('a')]);
 });
 
 test('the expiry of a field is reported to a client that has only written its hash', async () => {

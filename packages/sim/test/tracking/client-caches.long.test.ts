@@ -5,7 +5,7 @@ import { ClusterRun } from '../../src/cluster/cluster-run.ts';
 import { runClientCacheWorkload } from '../../src/workloads/client-caches.ts';
 
 function assertChecked(counts: Readonly<Record<string, number>> = {}): void {
-  for (const name of ['audited', 'dropped by an invalidation', 'dropped by a reset']) {
+  for (const name of ['audited', 'dropped by an invalidation']) {
     assert.ok((counts[name] ?? 0) > 0, `no value was ${name}`);
   }
 }

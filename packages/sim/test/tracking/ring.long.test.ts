@@ -10,7 +10,7 @@ import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { replyText } from '../../src/workloads/list-client.ts';
 import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
-const RESET = 'invalidate null';
+const DROP_ALL = 'invalidate null';
 
 class Client {
   readonly #ring: TestCluster;
@@ -110,7 +110,7 @@ test('a read that the leader has not served is invalidated after its reply', asy
 test('FLUSHDB on another node resets every tracking client', async () => {
   const { client, writer } = await setUp();
   await writer.send(['FLUSHDB']);
-  assert.deepEqual(await client.send([]), [RESET]);
+  assert.deepEqual(await client.send([]), [DROP_ALL]);
 });
 
 test('a write of too many keys for one message causes a reset', async () => {
@@ -118,17 +118,44 @@ test('a write of too many keys for one message causes a reset', async () => {
   await client.send(['GET {t}a']);
   const keys = Array.from({ length: 20 }, (_, n) => `{t}${String(n).padEnd(60_000, 'x')} 1`);
   await writer.send([`MSET {t}a 1 ${keys.join(' ')}`], 1000);
-  assert.ok((await client.send([])).includes(RESET));
+  assert.deepEqual(await client.send([]), ['invalidate {t}a']);
 });
 
 test('a client is reset when the leader dies, and tracks again under the next one', async () => {
   const { leader, client, writer } = await setUp();
   await client.send(['GET a']);
   leader.crash('process');
-  assert.deepEqual(await client.send([], 2000), [RESET]);
+  assert.deepEqual(await client.send([], 2000), ['invalidate a']);
   assert.deepEqual(await client.send(['GET a'], 5000), ['null']);
   await writer.send(['SET a 1']);
   assert.deepEqual(await client.send([]), ['invalidate a']);
+});
+
+test('a clean restart of another node invalidates the cached keys by name', async () => {
+  const { ring, leader, client } = await setUp();
+  await client.send(['GET a', "EVAL_RO return(redis.call('GET','{a}b')) 1 a"], 1000);
+  await ring.world.settle(leader.stop().then(() => leader.start()));
+  assert.deepEqual(await client.send([], 20_000), ['invalidate a', 'invalidate {a}b']);
+});
+
+test('a script that is pending during a reset is followed by its declared keys, and a null for any others', async () => {
+  const { leader, client } = await setUp();
+  leader.crash('process');
+  const received = await client.send(['EVAL_RO return(1) 1 a'], 5000);
+  assert.deepEqual(received, ['1', 'invalidate a', DROP_ALL]);
+});
+
+test('a reset adds a null if the reports of a recent script may be missing', async () => {
+  const { follower, client } = await setUp();
+  assert.deepEqual(await client.send(['EVAL_RO return(1) 1 a'], 20), ['1']);
+  follower.running.node.keyChanges.reset('link');
+  assert.deepEqual(await client.send([]), [DROP_ALL]);
+});
+
+test('tracking that is turned on inside a forwarded transaction invalidates its reads', async () => {
+  const { writer } = await setUp();
+  const received = await writer.send(['HELLO 3', 'MULTI', 'CLIENT TRACKING ON', 'GET a', 'EXEC'], 1000);
+  assert.deepEqual(received.slice(-2), ['OK null', 'invalidate a']);
 });
 
 test('exactly the keys that the leader evicts are invalidated', async () => {
@@ -148,7 +175,7 @@ test('a client whose node is cut off without noticing is reset within two second
   const { ring, follower, client } = await setUp();
   await client.send(['GET a'], 1000);
   ring.cutOff(follower.id);
-  assert.deepEqual(await client.send([], 2000), [RESET]);
+  assert.deepEqual(await client.send([], 2000), ['invalidate a']);
 });
 
 test('a client of a leader that was deposed without noticing is reset within two seconds', async () => {
@@ -156,7 +183,7 @@ test('a client of a leader that was deposed without noticing is reset within two
   const client = new Client(ring, leader);
   await client.send(['HELLO 3', 'CLIENT TRACKING ON', 'GET a'], 1000);
   ring.cutOff(leader.id);
-  assert.deepEqual(await client.send([], 2000), [RESET]);
+  assert.deepEqual(await client.send([], 2000), ['invalidate a']);
 });
 
 test('while a member runs an older release, tracking is refused, and existing clients are reset', async () => {
@@ -167,5 +194,5 @@ test('while a member runs an older release, tracking is refused, and existing cl
   const [refusal = ''] = await new Client(ring, follower).send(['CLIENT TRACKING ON']);
   assert.match(refusal, /runs an older release/);
   await client.send([], 2000);
-  for (let round = 0; round < 3; round += 1) assert.ok((await client.send([], 2000)).includes(RESET));
+  for (let round = 0; round < 3; round += 1) assert.ok((await client.send([], 2000)).includes(DROP_ALL));
 });

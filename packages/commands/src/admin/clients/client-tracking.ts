@@ -50,7 +50,7 @@ function enable({ result, server, session }: AdminCall, { prefixes, redirect, sw
   server.tracker.enable(session, options, mode === 'bcast' && prefixes.length === 0 ? [''] : prefixes);
   // No result means that the command runs inside a transaction. That transaction's reads are not tracked, so the client
   // must not keep them.
-  if (result === undefined) session.tracking?.reset('connection');
+  if (result === undefined) server.tracker.enabledInTransaction(session);
 }
 
 /** Returns the options, or an error reply as a string. */

@@ -52,6 +52,8 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   readonly #ring: CrossNodeCommandPipeline;
   readonly #unsent: ConnectionBufferUsage<EvictableBufferOwner>;
   #published: PublishAfterCommitQueue | undefined;
+  /** Copies of the received messages that follow held replies, each with the last batch that those wait for. */
+  #heldMessages: { readonly batch: number; readonly bytes: Uint8Array }[] | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
 
@@ -124,6 +126,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   /** Sends the replies that were waiting for write batch `batch` or an earlier one to become durable. */
   release(batch: number): void {
     this.#published?.committed(batch);
+    this.#heldMessages = this.#heldMessages?.filter((messages) => messages.batch > batch);
     this.inbox?.wake();
     if (this.held.release(batch)) this.flush();
   }
@@ -143,9 +146,22 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     for (let left = voided.replies; left > 0; left -= 1) {
       this.reply.error(isAbove ? leadershipLostError(this.held.wasRead(left)) : DISK_FULL);
     }
+    this.#restoreMessages();
     this.#call.replyBegin = this.reply.end;
-    if (this.inbox !== undefined) this.#host.info.tracker.outputDiscarded(this.#connection.session.id);
     this.flush();
+  }
+
+  /** Writes the messages again that were discarded with refused replies. A lost invalidation leaves a stale cache. */
+  #restoreMessages(): void {
+    const all = this.#heldMessages ?? [];
+    const { lastBatch } = this.held;
+    this.#heldMessages = all.filter(({ batch }) => batch <= lastBatch);
+    for (const { batch, bytes } of all) if (batch > lastBatch) this.append(bytes);
+  }
+
+  append(messages: Uint8Array): void {
+    this.reply.raw(messages);
+    if (this.held.any) (this.#heldMessages ??= []).push({ batch: this.held.lastBatch, bytes: messages.slice() });
   }
 
   /** Writes to the socket the replies that no longer wait for a commit. */

@@ -25,6 +25,8 @@ export interface SubscriberConnectionOutput {
   readonly reply: ReplyBuffer;
   /** Whether the socket takes no more messages. The connection calls `SubscriberInbox.wake` when that ends. */
   readonly isFull: boolean;
+  /** Copies messages to the end of the reply buffer. */
+  append(messages: Uint8Array): void;
   /** Sends the reply buffer, as far as its replies do not wait for a commit. */
   flush(): void;
   /** Writes bytes to the socket without copying them. The reply buffer must be empty. */
@@ -132,13 +134,13 @@ export class SubscriberInbox {
     let moved = 0;
     for (const chunk of this.#chunks) {
       if (moved > 0 && reply.end + chunk.length > maxBytes) break;
-      reply.raw(chunk);
+      this.#output.append(chunk);
       this.#release(chunk);
       moved += 1;
     }
     if (moved > 0) this.#chunks.splice(0, moved);
     if (this.#chunks.length > 0) return;
-    reply.raw(this.#tail.written);
+    this.#output.append(this.#tail.written);
     this.#tail.end = 0;
   }
 

@@ -1,6 +1,7 @@
 /**
  * A model of a client library with a cache. It keeps every value that it reads until that is invalidated, and never
- * reads a cached key from the server. The cache is discarded when the connection closes.
+ * reads a cached key from the server. The cache is discarded when the connection closes. Some libraries ignore a null
+ * invalidation, so the model applies it only to the results of scripts, whose keys the server may not know.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -18,6 +19,7 @@ export interface CachedValue {
   readonly value: string | null;
   /** The time at which the reply arrived. */
   readonly cachedMs: number;
+  readonly isFromScript: boolean;
   /** Set when a later read has returned another value. */
   isStale: boolean;
 }
@@ -88,7 +90,7 @@ export class CachingConnection {
       main.send(['EXEC'], (reply) => this.#store(key, itemOf(reply, 1)));
     } else if (form < 4) {
       main.send(['EVAL_RO', RUN_ARGUMENTS, '1', `${key}:other`, ...readCommand(key)], (reply) =>
-        this.#store(key, reply),
+        this.#store(key, reply, true),
       );
     } else if (form < 6 && !isHashKey(key) && !isHashKey(other) && !this.cache.has(other)) {
       main.send(['MGET', key, other], (reply) =>
@@ -119,17 +121,18 @@ export class CachingConnection {
     });
   }
 
-  #store(key: string, reply: Reply): void {
+  #store(key: string, reply: Reply, isFromScript = false): void {
     const value = valueOf(reply);
     if (value === undefined) return;
-    this.cache.set(key, { value, cachedMs: this.#observer.nowMs(), isStale: false });
+    this.cache.set(key, { value, cachedMs: this.#observer.nowMs(), isFromScript, isStale: false });
     this.#observer.cached(key);
   }
 
   #invalidate(keys: readonly Uint8Array[] | null): void {
     for (const key of keys?.map(bytesToText) ?? [...this.cache.keys()]) {
       const entry = this.cache.get(key);
-      if (entry !== undefined) this.#observer.dropped(entry, keys === null ? 'reset' : 'invalidated');
+      if (entry === undefined || (keys === null && !entry.isFromScript)) continue;
+      this.#observer.dropped(entry, keys === null ? 'reset' : 'invalidated');
       this.cache.delete(key);
     }
   }
