@@ -5,16 +5,13 @@
  * request, as an application would.
  */
 import assert from 'node:assert/strict';
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
-import type { Readable, Writable } from 'node:stream';
 import { test } from 'node:test';
-import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
+import { agreedMaster } from './agreed-master.ts';
 import { type InstalledPrograms, installPrograms, JAVA_ARGUMENTS } from './installed.ts';
+import { LineProgram } from './line-program.ts';
 
 const LIMIT_MS = 120_000;
 const PAUSE_MS = 3000;
@@ -39,46 +36,24 @@ const PROGRAMS: readonly (readonly [name: string, InstalledPrograms, ...argv: st
   ['Lettuce with replicas', java, 'java', ...JAVA_ARGUMENTS, 'SentinelProbe', 'replicas'],
 ];
 
-class Probe implements Disposable {
+class Probe extends LineProgram {
   readonly name: string;
-  readonly #child: ChildProcessByStdio<Writable, Readable, Readable>;
-  readonly #lines: AsyncIterator<string, undefined>;
-  #log = '';
   #count = 0;
 
-  constructor([name, { folder }, file = '', ...args]: (typeof PROGRAMS)[number], ports: readonly number[]) {
+  constructor([name, { folder }, ...argv]: (typeof PROGRAMS)[number], ports: readonly number[]) {
+    super(folder, [...argv, ...ports.map(String)]);
     this.name = name;
-    this.#child = spawn(file, [...args, ...ports.map(String)], { cwd: folder, stdio: 'pipe' });
-    this.#child.stderr.on('data', (chunk: Buffer) => (this.#log = (this.#log + chunk.toString()).slice(0, 4000)));
-    this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
   }
 
   /** Resolves when an increment has succeeded. */
   async increment(): Promise<void> {
     const count = await until(`${this.name} increments its counter`, LIMIT_MS, async () => {
-      this.#child.stdin.write(`${this.name}\n`);
-      const { value = assert.fail(`${this.name} has ended:\n${this.#log}`) } = await this.#lines.next();
+      const value = await this.ask(this.name);
       return value.startsWith('failed') ? undefined : Number(value);
     });
     assert.ok(count > this.#count, `the counter of ${this.name} went from ${this.#count} to ${count}`);
     this.#count = count;
   }
-
-  [Symbol.dispose](): void {
-    this.#child.kill('SIGKILL');
-  }
-}
-
-/** Waits until all nodes name the same master. */
-function masterOf(ring: TorcRing): Promise<TorcProcess> {
-  return until('the nodes agree on the master', LIMIT_MS, async () => {
-    const named = ring.ports.map(async (port) => {
-      using client = await RawRespClient.connect(port);
-      return Number(((await client.command('SENTINEL', 'get-master-addr-by-name', 'mymaster')) as Buffer[])[1]);
-    });
-    const ports = await Promise.all(named);
-    return ring.nodes.find(({ port }) => ports.every((one) => one === port));
-  });
 }
 
 const skip = skipUnlessTorc || node.missing || python.missing || go.missing || java.missing;
@@ -88,7 +63,7 @@ test('Sentinel clients resume within 3 s after the master is killed', { skip, ti
   let slow = PROGRAMS;
   for (let kills = 0; kills < MAX_KILLS && slow.length > 0; kills += 1) {
     await ring.waitUntilBalanced();
-    const master = await masterOf(ring);
+    const master = await agreedMaster(ring);
     // The master comes first, so that the clients also lose the Sentinel that they use.
     const ports = [master.port, ...ring.ports.filter((port) => port !== master.port)];
     using stack = new DisposableStack();

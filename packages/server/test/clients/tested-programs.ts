@@ -39,6 +39,8 @@ const CACHING = {
   covers: 'client-side caching, while a leader is killed',
   test: 'clients/client-side-caching.long.test.ts',
 } as const;
+const RESTARTS = { covers: 'Sentinel, while nodes restart and are killed', test: 'clients/restarts.ts' } as const;
+const CACHING_IN_RESTARTS = { ...RESTARTS, covers: 'client-side caching, while other nodes restart' } as const;
 const FRAMEWORK = { test: 'clients/frameworks.long.test.ts' } as const;
 
 const REDIS_CLI = { name: 'redis-cli', library: 'redis-cli', environment: 'system' } as const;
@@ -94,6 +96,11 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
     test: 'clients/valkey-go.deep.test.ts',
   },
   { ...SENTINEL, name: 'Lettuce', library: 'lettuce-core', environment: 'java' },
+  { ...CACHING_IN_RESTARTS, name: 'Lettuce', library: 'lettuce-core', environment: 'java' },
+  { ...RESTARTS, name: 'Jedis', library: 'jedis', environment: 'java' },
+  { ...RESTARTS, name: 'Redisson', library: 'redisson', environment: 'java' },
+  { ...CACHING_IN_RESTARTS, name: 'Redisson', library: 'redisson', environment: 'java' },
+  { ...RESTARTS, name: 'Predis', library: 'predis', environment: 'system' },
   {
     name: 'Django',
     library: 'Django',
