@@ -29,6 +29,7 @@ import { markUsageUnknownIfIncomplete } from './databases/usage-gaps.ts';
 import { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { ClientWaits } from './blocking/waits.ts';
+import { recordBudgetFlags } from './eviction/budget-flags.ts';
 import { EvictionSettings } from './eviction/eviction-settings.ts';
 import { Evictor } from './eviction/evictor.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
@@ -83,7 +84,10 @@ export async function composeNode(
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
   await markUsageUnknownIfIncomplete(parts, membership?.topology);
-  if (options.maxmemory !== undefined) await parts.evictor.settings.applyFlags(options.maxmemory, parts.engine);
+  if (options.maxmemory !== undefined) {
+    if (membership?.withholdsFlags === true) recordBudgetFlags(options.maxmemory, parts.engine);
+    else await parts.evictor.settings.applyFlags(options.maxmemory, parts.engine);
+  }
   const prepare = async (joining: JoinRingOptions, opened?: ClusterFiles): Promise<() => RingMember> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));

@@ -58,7 +58,7 @@ import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { SentinelMaster } from './sentinel/sentinel-master.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
-import { StaleDiskCheck } from './membership/stale-disk-check.ts';
+import { type DiskHistoryListener, StaleDiskCheck } from './membership/stale-disk-check.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
 import { markIfOldShardingLayoutKeysRemain } from './replication/stray-keys.ts';
 import { SharedDocumentExchange, type SharedDocumentReplica } from './membership/shared-document-exchange.ts';
@@ -97,6 +97,9 @@ export interface JoinRingOptions {
   readonly functions?: SharedDocumentReplica;
   /** Whether a server will supply this node's reports through `RingMember.reports`. */
   readonly hasReports?: boolean;
+  /** Whether `NodeOptions.maxmemory` is only recorded, because this new member may be joining an existing ring. */
+  readonly withholdsFlags?: boolean;
+  readonly diskListener?: DiskHistoryListener | undefined;
   /** Creates the peer transport. The node closes it on shutdown. */
   transport(identity: PeerIdentity): Transport;
 }
@@ -166,7 +169,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
     peers.close();
     listener.stopped(error);
   };
-  const responses = { skipLostStamps, markReplicasEmpty, onSuperseded };
+  const responses = { skipLostStamps, markReplicasEmpty, onSuperseded, node, listener: membership.diskListener };
   const startCheck = new StaleDiskCheck({ ...shared, ...files, ...responses, requests, start });
   const leaders = new ReplicationHost({ ...shared, ...commitListener(opened), requests, random: random.fork('trees') });
   const affinity = new LeaderToClientAffinity(shared);

@@ -2,7 +2,7 @@
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/options';
 import { DEFAULT_BUCKETS, type Bucket } from './bucket.ts';
-import type { Budget } from './eviction/budget.ts';
+import type { BudgetFlags } from './eviction/budget-flags.ts';
 import { DEFAULT_LIMITS, type NodeLimits } from './limits.ts';
 
 export interface NodeOptions {
@@ -12,7 +12,7 @@ export interface NodeOptions {
   /** The initial value of `notify-keyspace-events`, as bit flags (`pubsub/keyspace-events.ts`). Default: 0. */
   readonly eventClasses?: number;
   /** The flags `--maxmemory` and `--maxmemory-policy`. Default: the stored settings stay as they are. */
-  readonly maxmemory?: Budget | undefined;
+  readonly maxmemory?: BudgetFlags | undefined;
   /** Stops the expiry clock at this time, which must be above 0. A node that replays old commands uses it. */
   readonly frozenExpiryClockMs?: number;
   /** The page sizes of collections. Default: `DEFAULT_TREE_SIZE_LIMITS`. Tests use tiny pages. */

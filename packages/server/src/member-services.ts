@@ -6,6 +6,7 @@ import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { hintPolicyOf } from '@torc/node/hints/hint-policy';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import { CLUSTER_INLINE_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
+import type { Users } from './acl/users.ts';
 import { createAutoscaler } from './autoscale/node-autoscaler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
 import { addressText } from './settings/node-address.ts';
@@ -32,14 +33,14 @@ export class RingMemberServices {
   readonly #autoscaler: Autoscaler | undefined;
   readonly #scanScope: SlotsScannedByThisNode | undefined;
 
-  constructor(member: RingMember, peers: PeerNetwork, runtime: NodeRuntime, options: ServeOptions) {
+  constructor(member: RingMember, peers: PeerNetwork, runtime: NodeRuntime, options: ServeOptions, users: Users) {
     const { log } = runtime;
     const { clock } = runtime.ports;
     const { node, router: leaders } = member;
     const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
     const ring = new RingApi(member, clock);
     const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;
-    const { addressExchange, changes } = peers.serve(member, ring, mayJoin);
+    const { addressExchange, changes } = peers.serve(member, ring, { mayJoin, settings: { node, users } });
     node.engine.log.pace.limits = CLUSTER_INLINE_SYNC_LIMITS;
     member.ring.onChange(({ members }) => {
       runtime.peers = members.length - 1;
@@ -109,7 +110,7 @@ export class RingMemberServices {
 export function applyServeOptionsToMembership(
   enrolled: JoinRingOptions,
   options: ServeOptions,
-  documents: Pick<JoinRingOptions, 'users' | 'functions'>,
+  parts: Pick<JoinRingOptions, 'users' | 'functions' | 'diskListener'>,
 ): JoinRingOptions {
   const { withoutMajority, spareAfterMs, version: release } = options;
   // With `keyScope` set to `node`, a key scan on one node returns only the slots that CLUSTER SLOTS assigns to that
@@ -117,7 +118,7 @@ export function applyServeOptionsToMembership(
   // the actual leader of the slot's partition. The leader placement policy `spread` is forced for that reason.
   const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
   const policies = { withoutMajority, leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
-  return { ...enrolled, ...policies, ...documents, release, hasReports: true };
+  return { ...enrolled, ...policies, ...parts, release, hasReports: true };
 }
 
 /** Returns the peer settings for converting a standalone node, listening on `port`, into a one-member ring. */

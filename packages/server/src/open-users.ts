@@ -39,6 +39,7 @@ type StartSettings = UserSettings & { readonly dataDirectory: string };
 export async function loadAclAuthenticator(
   settings: StartSettings,
   { log, ports }: NodeRuntime,
+  isNewMember: boolean,
 ): Promise<ClientAuthenticator<Users>> {
   const { clock, disk } = ports;
   // Make the users file private: earlier releases left it world-readable, and a copied file may have lost its mode.
@@ -46,6 +47,7 @@ export async function loadAclAuthenticator(
   const users = new Users({
     ...partsOf(settings),
     wallMs: () => clock.wallMs(),
+    isNewMember,
     stored: readUsersFile(disk),
     write: (stored) => writeUsersFile(disk, stored),
   });
@@ -84,6 +86,11 @@ export function loadUsersReadOnly(settings: StartSettings): Users {
  */
 export function configuredDefaultUser(settings: UserSettings): User {
   return new Users({ ...partsOf(settings), requirepass: undefined, wallMs: () => Date.now() }).default.user;
+}
+
+/** Returns the lines of ACL LIST for these settings alone. Throws a `UsersError` if the definitions are invalid. */
+export function configuredUserLines(settings: UserSettings): readonly string[] {
+  return new Users({ ...partsOf(settings), wallMs: () => Date.now() }).lines;
 }
 
 /** Returns the reason why a line of an ACL file is invalid, if it is. The reason contains no password. */

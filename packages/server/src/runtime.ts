@@ -7,7 +7,7 @@ import { pid } from 'node:process';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { LatencyEvents } from '@torc/commands/admin/info/latency-events';
 import type { NodePorts } from '@torc/node/compose';
-import { type EvictionPolicy, NO_BUDGET } from '@torc/node/eviction/budget';
+import type { EvictionPolicy } from '@torc/node/eviction/budget';
 import { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { MAX_VALUE_BYTES } from '@torc/node/limits';
@@ -36,7 +36,7 @@ export interface NodeRuntimeOptions {
   readonly maxValueBytes?: number;
   /** The initial value of `notify-keyspace-events`, from `parseEventClasses`. */
   readonly eventClasses?: number;
-  /** `--maxmemory` and `--maxmemory-policy`. If both are absent, the stored settings stay as they are. */
+  /** `--maxmemory` and `--maxmemory-policy`, if given. An embedded node with neither keeps its stored settings. */
   readonly maxmemoryBytes?: number | undefined;
   readonly maxmemoryPolicy?: EvictionPolicy | undefined;
   /** Continue recovery past damage, discarding the damaged data. */
@@ -210,7 +210,7 @@ function nodeOptions({
   treeSizes,
 }: NodeRuntimeOptions): NodeOptions {
   const { limits } = DEFAULT_NODE_OPTIONS;
-  const maxmemory = { maxBytes: maxmemoryBytes ?? NO_BUDGET.maxBytes, policy: maxmemoryPolicy ?? NO_BUDGET.policy };
+  const maxmemory = { maxBytes: maxmemoryBytes, policy: maxmemoryPolicy };
   return {
     ...DEFAULT_NODE_OPTIONS,
     engine: { ...DEFAULT_NODE_OPTIONS.engine, ...engine, salvage },

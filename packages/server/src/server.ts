@@ -8,6 +8,7 @@ import { DiskError } from '@torc/base/errors';
 import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { composeNode } from '@torc/node/compose';
+import type { JoinRingOptions } from '@torc/node/member';
 import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
@@ -40,6 +41,7 @@ import { savedCheckpoints } from './directory/saved-checkpoints.ts';
 import { requireIntactDirectory, requireNonMemberDirectory } from './directory/directory-check.ts';
 import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
+import { MemberStart } from './join/member-start.ts';
 import { writeMembers } from './directory/members-file.ts';
 import type { AddressOptions } from './settings/own-address.ts';
 import { applyRuntimeConfig, type RuntimeConfig } from './settings/runtime-config.ts';
@@ -197,26 +199,27 @@ export class TorcServer {
       const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireNonMemberDirectory(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
-      const access = await loadAclAuthenticator(options, runtime);
+      const access = await loadAclAuthenticator(options, runtime, enrolled?.withholdsFlags === true);
       // `toRespServerOptions` checks the open file limit. Call it before opening the node, so that startup fails early
       // if the limit leaves no descriptors for clients.
       const placed = { ...options, host: bind[0] as string, bind, port };
       const serving = toRespServerOptions(placed, runtime, credentials.certificates);
       const libraries = loadFunctionLibraries(ports);
-      const membership =
-        enrolled && applyServeOptionsToMembership(enrolled, options, { users: access.users, functions: libraries });
-      const node = await composeNode(ports, runtime.listener, runtime.options, membership);
+      const { users } = access;
+      const start = peers && enrolled && new MemberStart({ runtime, peers, enrolled, users, options });
+      const node = await openNode(runtime, options, enrolled, { users, functions: libraries, diskListener: start });
       acquired.push(node);
       runtime.report(node.engine.recovery);
       if (node.member?.isRestored === true) log.emit('restored', {});
-      const ring = node.member && peers && new RingMemberServices(node.member, peers, runtime, options);
+      const ring = node.member && peers && new RingMemberServices(node.member, peers, runtime, options, users);
       const onRing = ring && { ringHost: ring.host };
       const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
       applyRuntimeConfig(resp.info, options);
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
       runtime.server = resp;
       node.member?.begin(resp.runner);
-      await Promise.all([access.users.join(node.member?.users), libraries.join(node.member?.functions)]);
+      await Promise.all([users.join(node.member?.users), libraries.join(node.member?.functions)]);
+      start?.begin(node);
       await resp.listen();
       acquired.push(resp);
       await openSentinelPort(resp, options);
@@ -288,6 +291,7 @@ export class TorcServer {
   #standaloneChanges(): StandaloneMembershipHandler {
     return new StandaloneMembershipHandler({
       node: this.#resp.node,
+      users: this.#resp.info.access.users,
       credentials: this.#credentials.peers,
       admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
@@ -322,7 +326,7 @@ export class TorcServer {
       // standalone mode, so its writes would bypass replication.
       while (resp.hasLongWrite) await sleep(resp.clock, JOIN_POLL_MS);
       const member = begin();
-      const services = new RingMemberServices(member, peers, runtime, options);
+      const services = new RingMemberServices(member, peers, runtime, options, documents.users);
       resp.enterRing(services.host);
       member.begin(resp.runner);
       runtime.log.emit('ring-founded', { name: peering.node, peerPort: peering.address.peerPort });
@@ -360,6 +364,17 @@ export class TorcServer {
     resp.info.scripts.workers?.close();
     await this.#runtime.close();
   }
+}
+
+function openNode(
+  runtime: NodeRuntime,
+  options: ServeOptions,
+  enrolled: JoinRingOptions | undefined,
+  parts: Pick<JoinRingOptions, 'users' | 'functions' | 'diskListener'>,
+): Promise<TorcNode> {
+  const membership = enrolled && applyServeOptionsToMembership(enrolled, options, parts);
+  // A server always passes its eviction flags, because removing them restores the defaults.
+  return composeNode(runtime.ports, runtime.listener, { maxmemory: {}, ...runtime.options }, membership);
 }
 
 async function requireFreePorts(bind: readonly string[], port: number, options: ServeOptions): Promise<void> {

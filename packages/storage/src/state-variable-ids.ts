@@ -47,3 +47,5 @@ export const STATE_SHARDING_LAYOUT_SWITCH_PROGRESS = 15;
 /** The flags `--maxmemory` and `--maxmemory-policy` (as an index) of the last start, to detect a changed flag. */
 export const STATE_MAXMEMORY_FLAG = 16;
 export const STATE_MAXMEMORY_POLICY_FLAG = 17;
+/** Which of these two flags were given (`docs/internals/formats/commit-log.md`). Release 0.3 did not record it. */
+export const STATE_MAXMEMORY_FLAGS_GIVEN = 18;

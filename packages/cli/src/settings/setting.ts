@@ -33,6 +33,7 @@ export type StartOptions = Partial<
     | 'address'
     | 'seed'
     | 'isSoleFounder'
+    | 'role'
     | 'shardsOnGrowth'
     | 'foundClusterId'
   >

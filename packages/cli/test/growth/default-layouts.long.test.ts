@@ -1,7 +1,5 @@
 /** The default layouts in real processes: new rings, growth, and members of rings that had another default. */
 import assert from 'node:assert/strict';
-import { readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { databaseListText } from '@torc/server/settings/database-list';
 import type { DatabaseStatus } from '@torc/server/status';
@@ -31,7 +29,7 @@ async function restartEmpty(
   { name, port, process }: RingNode,
   listed = ring.nodes,
 ): Promise<void> {
-  for (const file of readdirSync(process.folder)) rmSync(join(process.folder, file), { recursive: true });
+  await process.wipe();
   const peers = listed.map((node) => `${node.name}=127.0.0.1:${node.port + 10_000}`).join();
   await process.restartWith('--bootstrap', '--node', name, '--peers', peers, '--port', `${port}`, '--partitions', '16');
 }
@@ -76,6 +74,7 @@ test('a founder that lost its disk rejoins its ring, although its --peers lists 
   await n1.process.kill();
   await restartEmpty(ring, n1, [n1]);
   await n1.process.waitForOutput(/other-ring-found[^]*torc joined/);
+  await n1.process.waitForOutput(/"level":"error".*"event":"writes-discarded"/);
   await ring.waitForKeyCount(1);
   assert.equal(await ask(n1, 'INCR', 'visits'), '2');
 });

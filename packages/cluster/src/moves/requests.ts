@@ -58,6 +58,8 @@ export interface MemberChangeRequestOrigin {
   readonly wallMs: number;
   /** The names of the members that the node handling the request cannot reach. */
   readonly silent: readonly string[];
+  /** Lines for the log of a new change. */
+  readonly notes?: readonly string[];
 }
 
 /** Returns the next topology, with the new change last in its list. `replicaBytes` is the average replica size. */
@@ -84,9 +86,9 @@ export function startMemberChange(
   const { replicas } = remainingMovesOf(listed, change, new Set());
   const sized = { ...change, replicas, bytes: Math.round(replicas * replicaBytes) };
   const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy`;
-  return withNextEpoch(listed, {
-    changes: mergeMemberChanges(listed, [appendToMemberChangeLog(sized, origin.wallMs, line)]),
-  });
+  let logged: MemberChange = sized;
+  for (const text of [line, ...(origin.notes ?? [])]) logged = appendToMemberChangeLog(logged, origin.wallMs, text);
+  return withNextEpoch(listed, { changes: mergeMemberChanges(listed, [logged]) });
 }
 
 /**

@@ -54,6 +54,8 @@ export interface MembershipChangeOptions {
   readonly addresses?: Readonly<Record<string, string>>;
   /** Free disk space of the joining node. */
   readonly freeBytes?: number;
+  /** Further warnings for the plan and for the change's log, in printable ASCII. */
+  readonly notes?: readonly string[];
 }
 
 /** Runs `work`, and converts a `TopologyError` into a `RefusedTopologyChange` result. */

@@ -105,12 +105,9 @@ export class MembershipApi {
   ): Promise<MemberChangePlan | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const diskUsages = await this.#prepare(request, options);
-      return planMemberChangeWithSharding(
-        await this.#decideSharding(request),
-        this.#member.ring.topology,
-        request,
-        diskUsages,
-      );
+      const sharding = await this.#decideSharding(request);
+      const plan = planMemberChangeWithSharding(sharding, this.#member.ring.topology, request, diskUsages);
+      return { ...plan, warnings: [...plan.warnings, ...(options.notes ?? [])] };
     });
   }
 
@@ -128,7 +125,7 @@ export class MembershipApi {
       const sharding = await this.#decideSharding(request);
       planMemberChangeWithSharding(sharding, ring.topology, request, diskUsages);
       if (sharding.shards) await this.#shardFirst();
-      const origin = memberChangeRequestOriginOf(ring, this.#clock, diskUsages);
+      const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes: options.notes ?? [] };
       const replicaBytes = replicaBytesOf(ring.topology, diskUsages);
       const node = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
       const asked = new ProposedMembershipChange(ring.topology, origin, { kind: request.kind, node });

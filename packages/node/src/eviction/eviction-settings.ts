@@ -4,8 +4,8 @@
  *
  * 1. The latest change of a setting wins. A command-line flag counts as a change only if it differs from the flag of
  *    the previous start, so a restart does not undo CONFIG SET.
- * 2. The flags of a new data directory get a timestamp that loses against every change, and against the flags of every
- *    older directory. A node that joins a ring therefore adopts the ring's settings.
+ * 2. The flags of a new data directory apply only if it creates a store or a ring. They get a timestamp that loses
+ *    against every change, and against the flags of a founder that started earlier.
  * 3. The node refuses to start if the file is damaged. Without the file, `maxmemory-policy` could evict keys from a
  *    database that was exempt.
  */
@@ -15,11 +15,11 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { stampFromWallMs } from '@torc/base/record/dot';
 import type { Engine } from '@torc/storage/engine';
-import { STATE_MAXMEMORY_FLAG, STATE_MAXMEMORY_POLICY_FLAG } from '@torc/storage/state-variable-ids';
 import { AtomicFile } from '../membership/atomic-file.ts';
 import type { SharedDocumentReplica } from '../membership/shared-document-exchange.ts';
 import { requireKnownFileFormatVersion } from '../membership/small-file.ts';
-import { type Budget, EVICTION_POLICIES, type EvictionPolicy, NO_BUDGET } from './budget.ts';
+import { type Budget, type EvictionPolicy, NO_BUDGET } from './budget.ts';
+import { type BudgetFlags, changedBudgetFlags, recordBudgetFlags } from './budget-flags.ts';
 import {
   decodeSettingEntries,
   encodeSettingEntries,
@@ -36,9 +36,7 @@ export const EVICTION_FILE = 'eviction';
  */
 const INITIAL_BEFORE_MS = 10_000_000_000;
 
-export interface SettingsChange {
-  readonly maxBytes?: number | undefined;
-  readonly policy?: EvictionPolicy | undefined;
+export interface SettingsChange extends BudgetFlags {
   /** Gives databases their own budgets. With `undefined` as the budget, a database shares `maxmemory` again. */
   readonly caches?: readonly { readonly db: number; readonly budget: Budget | undefined }[];
 }
@@ -48,6 +46,7 @@ export class EvictionSettings implements SharedDocumentReplica {
   onChange: () => void = () => {};
   readonly #clock: Clock;
   readonly #file: AtomicFile;
+  readonly #initialMs: number;
   #entries: readonly SettingEntry[] = [];
   #savedEntries: readonly SettingEntry[] = [];
   #bytes = encodeSettingEntries([]);
@@ -57,6 +56,7 @@ export class EvictionSettings implements SharedDocumentReplica {
   /** Throws a `DamageError` if the file is damaged. With `salvage`, it starts without settings instead. */
   constructor({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }, salvage: boolean) {
     this.#clock = clock;
+    this.#initialMs = Math.max(1, INITIAL_BEFORE_MS - Math.floor(clock.wallMs() / 1000));
     this.#file = new AtomicFile(disk, EVICTION_FILE);
     const stored = this.#file.read() ?? this.#bytes;
     try {
@@ -105,7 +105,9 @@ export class EvictionSettings implements SharedDocumentReplica {
 
   /** Whether `change` would alter a setting. */
   differsFrom(change: SettingsChange): boolean {
-    return this.#entriesOf(change).length > 0;
+    const current = this.maxmemory;
+    const { maxBytes = current.maxBytes, policy = current.policy, caches = [] } = change;
+    return maxBytes !== current.maxBytes || policy !== current.policy || this.#entriesOf({ caches }).length > 0;
   }
 
   /** Takes effect at once, and resolves when it is durable on this node. */
@@ -119,25 +121,17 @@ export class EvictionSettings implements SharedDocumentReplica {
     return this.save();
   }
 
-  /** Applies the flags that differ from those of the last start. A flag that was not given has its default. */
-  async applyFlags(flags: Budget, engine: Pick<Engine, 'state' | 'setStates' | 'recovery'>): Promise<void> {
-    const last = {
-      maxBytes: engine.state(STATE_MAXMEMORY_FLAG),
-      policy: EVICTION_POLICIES[engine.state(STATE_MAXMEMORY_POLICY_FLAG)] ?? NO_BUDGET.policy,
-    };
-    if (flags.maxBytes === last.maxBytes && flags.policy === last.policy) return;
-    // Removing a flag restores the default, unless CONFIG SET has changed the setting in the meantime.
-    const changed = <Name extends keyof Budget>(name: Name): Budget[Name] | undefined => {
-      const isOverridden = flags[name] === NO_BUDGET[name] && this.maxmemory[name] !== last[name];
-      return flags[name] === last[name] || isOverridden ? undefined : flags[name];
-    };
-    const entries = this.#entriesOf({ maxBytes: changed('maxBytes'), policy: changed('policy') });
-    this.#set(engine.recovery.fresh ? entries.map((entry) => ({ ...entry, atMs: this.#initialMs() })) : entries);
-    await this.save();
-    engine.setStates([
-      [STATE_MAXMEMORY_FLAG, flags.maxBytes],
-      [STATE_MAXMEMORY_POLICY_FLAG, EVICTION_POLICIES.indexOf(flags.policy)],
-    ]);
+  /** Applies the flags that differ from those of the last start. */
+  async applyFlags(flags: BudgetFlags, engine: Pick<Engine, 'state' | 'setStates' | 'recovery'>): Promise<void> {
+    if (engine.recovery.fresh) await this.applyInitialFlags(flags);
+    else await this.change(changedBudgetFlags(flags, this.maxmemory, engine));
+    recordBudgetFlags(flags, engine);
+  }
+
+  /** Applies the flags of a node that creates a store or a ring. */
+  applyInitialFlags(flags: BudgetFlags): Promise<void> {
+    if ((flags.maxBytes ?? flags.policy) !== undefined) this.#add(this.#initialEntriesOf(flags));
+    return this.save();
   }
 
   async merge(bytes: Uint8Array): Promise<void> {
@@ -165,39 +159,38 @@ export class EvictionSettings implements SharedDocumentReplica {
   }
 
   /**
-   * Returns an entry for each setting that the change alters. Its timestamp is later than that of the entry that it
-   * replaces, even if this node's clock is behind.
+   * Returns an entry for `maxmemory` and its policy if the change names them, and for each database budget that it
+   * alters. The timestamp is later than that of the replaced entry, even if this node's clock is behind.
    */
   #entriesOf({ maxBytes, policy, caches = [] }: SettingsChange): SettingEntry[] {
-    const entry = (name: SettingEntry['name'], value: string | undefined, byDefault: string): SettingEntry[] => {
-      const old = this.#find(name);
-      if (value === undefined || value === (old?.value ?? byDefault)) return [];
-      return [{ name, atMs: Math.max(Math.floor(this.#clock.wallMs()), (old?.atMs ?? 0) + 1), value }];
+    const entry = (name: SettingEntry['name'], value: string | undefined): SettingEntry[] => {
+      const atMs = Math.max(Math.floor(this.#clock.wallMs()), (this.#find(name)?.atMs ?? 0) + 1);
+      return value === undefined ? [] : [{ name, atMs, value }];
     };
+    const cacheEntries = caches.flatMap(({ db, budget }) =>
+      entry(`cache.${db}`, budget === undefined ? 'off' : `${budget.maxBytes} ${budget.policy}`),
+    );
     return [
-      ...entry('maxmemory', maxBytes?.toString(), '0'),
-      ...entry('maxmemory-policy', policy, NO_BUDGET.policy),
-      ...caches.flatMap(({ db, budget }) =>
-        entry(`cache.${db}`, budget === undefined ? 'off' : `${budget.maxBytes} ${budget.policy}`, 'off'),
-      ),
+      ...entry('maxmemory', maxBytes?.toString()),
+      ...entry('maxmemory-policy', policy),
+      ...cacheEntries.filter(({ name, value }) => value !== (this.#find(name)?.value ?? 'off')),
     ];
   }
 
-  #initialMs(): number {
-    return Math.max(1, INITIAL_BEFORE_MS - Math.floor(this.#clock.wallMs() / 1000));
+  #initialEntriesOf({ maxBytes = NO_BUDGET.maxBytes, policy = NO_BUDGET.policy }: BudgetFlags): SettingEntry[] {
+    return [
+      { name: 'maxmemory', atMs: this.#initialMs, value: String(maxBytes) },
+      { name: 'maxmemory-policy', atMs: this.#initialMs, value: policy },
+    ];
   }
 
   /**
-   * Adds the entries, and explicit defaults for `maxmemory` and its policy if these are still unset. A joining member's
-   * flags would otherwise fill the unset values for the whole ring.
+   * Adds the entries, and explicit defaults for `maxmemory` and its policy if these are still unset. The flags of a
+   * founder that starts later would otherwise fill the unset values for the whole ring.
    */
   #set(entries: readonly SettingEntry[]): void {
     if (entries.length === 0) return;
-    const atMs = this.#initialMs();
-    const defaults: SettingEntry[] = [
-      { name: 'maxmemory', atMs, value: '0' },
-      { name: 'maxmemory-policy', atMs, value: NO_BUDGET.policy },
-    ];
+    const defaults = this.#initialEntriesOf({});
     const known = [...this.#entries, ...entries];
     this.#add([...entries, ...defaults.filter(({ name }) => !known.some((entry) => entry.name === name))]);
   }

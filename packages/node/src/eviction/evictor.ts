@@ -132,14 +132,20 @@ export class Evictor {
     };
   }
 
+  /** Merges the settings of a majority of the members into this node's. Resolves to false if too few have replied. */
+  async readSettings(): Promise<boolean> {
+    return (await this.#scope.ring?.readSettings()) ?? true;
+  }
+
   /** Changes the settings of the whole ring. Resolves to an error message, or to `undefined` on success. */
   async change(change: SettingsChange): Promise<string | undefined> {
     const { ring } = this.#scope;
     const { clock } = this.#deps.ports;
-    const hasMajority = (await ring?.readSettings()) ?? true;
-    // A change that matches the local settings is a no-op, unless they may be outdated for lack of a majority.
-    if (!this.settings.differsFrom(change) && (hasMajority || this.settings.isEmpty)) return undefined;
+    const hasMajority = await this.readSettings();
     const outdated = ring?.outdatedMember();
+    // A change that cannot be stored still succeeds if it matches the settings, unless these may be out of date.
+    const isRedundant = !this.settings.differsFrom(change) && (hasMajority || this.settings.isEmpty);
+    if (isRedundant && (!hasMajority || outdated !== undefined || this.#deps.engine.isFull)) return undefined;
     if (outdated !== undefined)
       return `member ${outdated} runs an older release that cannot evict: finish upgrading the ring first`;
     if (!hasMajority) return 'too few members can be reached: nothing was changed';

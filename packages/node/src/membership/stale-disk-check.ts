@@ -14,6 +14,7 @@
 import { DiskError } from '@torc/base/errors';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { AnnounceNodeBootRequest, NodeBootCountAndBootId } from '@torc/wire/peer/messages';
+import type { TorcNode } from '../node.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { AtomicFile } from './atomic-file.ts';
 import { MARKER_FILE_PLACEHOLDER_CONTENT } from './cluster-files.ts';
@@ -32,7 +33,20 @@ export class ProcessSupersededError extends Error {
   override readonly name = 'ProcessSupersededError';
 }
 
+/** Receives the results of the startup handshake. */
+export interface DiskHistoryListener {
+  /**
+   * The first peer to accept this disk knows no earlier boot of the member. The node does not serve before the promise
+   * has resolved. This can be called more than once, for example after a `DiskError`.
+   */
+  onFirstAccepted(node: TorcNode): Promise<void>;
+  /** A peer knows a boot that this disk lacks, so the node is about to discard its replicas. */
+  onOutdated(node: TorcNode): void;
+}
+
 export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {
+  readonly node: TorcNode;
+  readonly listener: DiskHistoryListener | undefined;
   readonly peerBoots: PeerBootIds;
   readonly ownBoots: OwnBootHistory;
   readonly requests: ReplicaStateChangeRequester;
@@ -130,7 +144,7 @@ export class StaleDiskCheck {
   }
 
   async #greet(actor: number): Promise<void> {
-    const { peers, clock, start, recoveryStatus, ownBoots, marker } = this.#deps;
+    const { peers, clock, start, recoveryStatus, ownBoots, marker, node, listener } = this.#deps;
     const reached = this.#connectionCounts.get(actor);
     let after: NodeBootCountAndBootId | undefined;
     for (;;) {
@@ -145,6 +159,8 @@ export class StaleDiskCheck {
       const { knows } = reply;
       if (knows === undefined) {
         this.#acceptedBy.add(actor);
+        const isFirst = !ownBoots.wasAccepted && after === undefined && recoveryStatus.suspicionCount === 0;
+        if (isFirst && listener !== undefined) await listener.onFirstAccepted(node);
         await ownBoots.markAccepted();
         if (this.#connectionCounts.get(actor) === reached) this.#greeted.add(actor);
         recoveryStatus.onAccepted(actor);
@@ -158,6 +174,7 @@ export class StaleDiskCheck {
         if (!this.#deps.skipLostStamps()) return;
         await ownBoots.add(knows);
       } else if (!ownBoots.knows(knows)) {
+        if (this.#forgotten.length === 0) listener?.onOutdated(node);
         // Add the boot only if it is not listed yet. The handshake is repeated for as long as most of the members that
         // vote on the topology are down, which may be days, and reports the same boot each time.
         if (!this.#forgotten.some((start) => isSameBoot(start, knows))) this.#forgotten.push(knows);

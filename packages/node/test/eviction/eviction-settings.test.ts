@@ -7,6 +7,7 @@ import { SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import type { RecoveryReport } from '@torc/storage/recovery';
+import { STATE_MAXMEMORY_FLAGS_GIVEN } from '@torc/storage/state-variable-ids';
 import { type Budget, NO_BUDGET, parseRedisSize } from '../../src/eviction/budget.ts';
 import { EvictionSettings, type SettingsChange } from '../../src/eviction/eviction-settings.ts';
 
@@ -15,17 +16,17 @@ const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
 
 class Directory {
   readonly #disk = new SimDisk({ clock, random: new SimRandom(1) });
-  readonly #states = new Map<number, number>();
+  readonly states = new Map<number, number>();
   #starts = 0;
 
   async start(flags: Partial<Budget>): Promise<EvictionSettings> {
     const settings = new EvictionSettings({ clock, disk: this.#disk }, false);
     const engine: Parameters<EvictionSettings['applyFlags']>[1] = {
       recovery: { fresh: (this.#starts += 1) === 1 } as RecoveryReport,
-      state: (name) => this.#states.get(name) ?? 0,
-      setStates: (values) => values.every(([name, value]) => this.#states.set(name, value).has(name)),
+      state: (name) => this.states.get(name) ?? 0,
+      setStates: (values) => values.every(([name, value]) => this.states.set(name, value).has(name)),
     };
-    await scheduler.settle(settings.applyFlags({ ...NO_BUDGET, ...flags }, engine));
+    await scheduler.settle(settings.applyFlags(flags, engine));
     return settings;
   }
 }
@@ -49,7 +50,19 @@ test('removing a flag undoes its own value, but not a later CONFIG SET', async (
   assert.deepEqual((await directory.start({})).maxmemory, { maxBytes: 200, policy: 'noeviction' });
 });
 
-test("a new member takes the ring's settings, whatever its flags and the order of the merges", async () => {
+test('a flag with the default value overrides CONFIG SET once, like any other value', async () => {
+  const directory = new Directory();
+  const cache = { maxBytes: 200, policy: 'allkeys-lru' } as const;
+  await scheduler.settle((await directory.start({})).change(cache));
+  const settings = await directory.start(NO_BUDGET);
+  assert.deepEqual(settings.maxmemory, NO_BUDGET);
+  await scheduler.settle(settings.change(cache));
+  assert.deepEqual((await directory.start(NO_BUDGET)).maxmemory, cache);
+  directory.states.delete(STATE_MAXMEMORY_FLAGS_GIVEN);
+  assert.deepEqual((await directory.start(NO_BUDGET)).maxmemory, cache, 'an upgrade from 0.3 is no change');
+});
+
+test("a later founder takes the ring's settings, whatever its flags and the order of the merges", async () => {
   const member = await new Directory().start({});
   await scheduler.settle(member.change({ maxBytes: 200 }));
   await scheduler.runFor(1000);
@@ -59,10 +72,12 @@ test("a new member takes the ring's settings, whatever its flags and the order o
   assert.deepEqual([joiner.maxmemory.maxBytes, joiner.bytes], [200, member.bytes]);
 });
 
-test("a new member's flags change no setting of a ring that has any", async () => {
+test("a later founder's flags change no setting of a ring that has any", async () => {
   const founders: [Partial<Budget>, SettingsChange][] = [
     [{ maxBytes: 1000, policy: 'allkeys-lfu' }, {}],
     [{ maxBytes: 1000 }, {}],
+    [{ policy: 'noeviction' }, {}],
+    [{}, { maxBytes: 0 }],
     [{}, { maxBytes: 1000 }],
     [{}, { caches: [{ db: 1, budget: { maxBytes: 1000, policy: 'allkeys-lru' } }] }],
   ];

@@ -13,6 +13,9 @@ export const USERS_FILE = 'users';
 /** Maximum size of the file. The limits on users keep a valid file far below it. */
 const MAX_BYTES = 32 * 1024 * 1024;
 
+/** The prefix of every digest while `StoredUsers.isWithheld` is set. */
+const WITHHELD = 'withheld_';
+
 /**
  * Digests of the ACL file and of `requirepass`, taken when they were last imported into the stored users. At the next
  * startup, a setting is imported again only if its digest has changed.
@@ -26,6 +29,8 @@ export interface AclSettingsDigests {
 export interface StoredUsers {
   readonly document: UsersDocument;
   readonly imported: AclSettingsDigests;
+  /** Whether the settings in `imported` were kept out of the document, because the node was joining a ring. */
+  readonly isWithheld?: boolean;
 }
 
 /** Returns `undefined` if the file does not exist. Throws a `DamageError` if it is invalid. */
@@ -51,17 +56,19 @@ export function writeUsersFile(disk: Disk, stored: StoredUsers): Promise<void> {
 
 function parse(text: string): StoredUsers {
   const end = text.search(/^(aclfile|requirepass|sum) /m);
-  const rest = text.slice(end);
+  const marked = text.slice(end);
+  const rest = marked.replaceAll(new RegExp(`^(\\w+ )${WITHHELD}`, 'gm'), '$1');
   const file = [...rest.matchAll(/^aclfile (\w+) (.+)$/gm)].map(
     ([, digest = '', name = '']) => [name, digest] as const,
   );
   const imported = { file: new Map(file), requirepass: /^requirepass (\w+)$/m.exec(rest)?.[1] };
-  return { document: parseUsersDocument(text.slice(0, end)), imported };
+  return { document: parseUsersDocument(text.slice(0, end)), imported, ...(rest !== marked && { isWithheld: true }) };
 }
 
-function bytesOf({ document, imported: { file, requirepass } }: StoredUsers): Buffer {
-  const lines = [...file].map(([name, digest]) => `aclfile ${digest} ${name}\n`);
-  if (requirepass !== undefined) lines.push(`requirepass ${requirepass}\n`);
+function bytesOf({ document, imported: { file, requirepass }, isWithheld }: StoredUsers): Buffer {
+  const prefix = isWithheld === true ? WITHHELD : '';
+  const lines = [...file].map(([name, digest]) => `aclfile ${prefix}${digest} ${name}\n`);
+  if (requirepass !== undefined) lines.push(`requirepass ${prefix}${requirepass}\n`);
   const body = Buffer.from(serializeUsersDocument(document) + lines.join(''), 'latin1');
   const sum = crc32c(body, 0, body.length).toString(16).padStart(8, '0');
   return Buffer.concat([body, Buffer.from(`sum ${sum}\n`)]);

@@ -25,7 +25,10 @@ import { acceptsPassword } from './passwords.ts';
 import { applyRules } from './rules.ts';
 import {
   aclSettingsDigestsOf,
+  configuredUsersOf,
   importConfiguredUsers,
+  localUsersOf,
+  withholdConfiguredUsers,
   EMPTY_STORED_USERS,
   type AclFileUsersAndRequirepass,
 } from './settings-import.ts';
@@ -60,6 +63,8 @@ export interface UsersDeps {
   readonly userLines?: string | undefined;
   /** The hash of the configured password of `default`. */
   readonly requirepass?: string | undefined;
+  /** Whether the node has a new directory, and may be joining a ring whose users it must not change. */
+  readonly isNewMember?: boolean;
 }
 
 /** Changes to ACL users: maps a user name to its new definition, or to `undefined` to delete the user. */
@@ -77,6 +82,10 @@ export class Users implements UserStore {
   readonly #deps: UsersDeps;
   readonly #accounts = new Map<string, AclUserWithRights>();
   readonly #watchers: Watcher[] = [];
+  /** The users in the node's settings at startup. */
+  readonly #configured: UsersDocument;
+  /** The entries from which the accounts were built: the stored ones, and those that apply only on this node. */
+  #effective: UsersDocument = new Map();
   #exchange: Exchange | undefined;
   #stored: StoredUsers = EMPTY_STORED_USERS;
   #durable: StoredUsers;
@@ -89,12 +98,17 @@ export class Users implements UserStore {
    */
   constructor(deps: UsersDeps) {
     this.#deps = deps;
+    const settings = this.#settings();
+    this.#configured = configuredUsersOf(settings);
     this.#setAccount(DEFAULT_USER, INITIAL_DEFAULT_USER);
     this.#durable = deps.stored ?? EMPTY_STORED_USERS;
     this.#updateAccounts(this.#durable);
     const now = { defaultUser: this.default.user, wallMs: deps.wallMs() };
     const hadLogin = this.#durable.document.size > 0 && this.#hasLogin;
-    this.#updateAccounts(importConfiguredUsers(this.#stored, this.#settings(), now));
+    const withholds = deps.isNewMember === true && this.#durable.document.size === 0;
+    this.#updateAccounts(
+      withholds ? withholdConfiguredUsers(this.#stored, settings) : importConfiguredUsers(this.#stored, settings, now),
+    );
     if (hadLogin && !this.#hasLogin && deps.aclFile !== undefined) {
       throw new UsersError(
         `${deps.aclFile} would leave no user who can log in: add one, or start without --aclfile to keep the stored users`,
@@ -140,6 +154,12 @@ export class Users implements UserStore {
     return this.accounts.map(({ name, user }) => `user ${name} ${userRules(user)}`);
   }
 
+  /** The lines of ACL LIST on the other members, which lack the users that apply only on this node. */
+  get sharedLines(): readonly string[] {
+    const { catalog, wallMs } = this.#deps;
+    return new Users({ catalog, wallMs, stored: { ...EMPTY_STORED_USERS, document: this.#stored.document } }).lines;
+  }
+
   /** The ACL users, serialized for sending to peers. The same array is returned until the users change. */
   get bytes(): Uint8Array {
     return this.#bytes;
@@ -152,6 +172,11 @@ export class Users implements UserStore {
   async join(exchange: Exchange | undefined): Promise<void> {
     this.#exchange = exchange;
     await exchange?.caughtUp();
+  }
+
+  /** Adds the configured users to those of a ring that this node is creating. Rejects with a `DiskError`. */
+  shareConfigured(): Promise<void> {
+    return this.#merge(this.#configured, 'here');
   }
 
   watch(watcher: Watcher): void {
@@ -219,8 +244,8 @@ export class Users implements UserStore {
     return this.#runExclusive(async () => {
       await writeAclFile(this.#requireFile(), this.lines);
       const file = new Map(this.accounts.map(({ name, user }) => [name, user]));
-      const { document, imported } = this.#stored;
-      this.#stored = { document, imported: aclSettingsDigestsOf({ file, requirepass: undefined }, imported) };
+      const { imported } = this.#stored;
+      this.#stored = { ...this.#stored, imported: aclSettingsDigestsOf({ file, requirepass: undefined }, imported) };
       await this.#write(this.#stored);
     });
   }
@@ -229,13 +254,8 @@ export class Users implements UserStore {
    * Merges the serialized ACL users received from a peer into this node's users. Resolves when the result is durable.
    * Rejects with a `CodecError` or a `DiskError`.
    */
-  merge(bytes: Uint8Array): Promise<void> {
-    return this.#runExclusive(() => {
-      const document = mergeUsers(this.#stored.document, parseUsersDocument(Buffer.from(bytes).toString('latin1')));
-      if (document !== this.#stored.document)
-        this.#notifyWatchers(this.#updateAccounts({ ...this.#stored, document }), 'peer');
-      return this.#write(this.#stored);
-    });
+  async merge(bytes: Uint8Array): Promise<void> {
+    await this.#merge(parseUsersDocument(Buffer.from(bytes).toString('latin1')), 'peer');
   }
 
   /** Resolves when no write is in progress. */
@@ -252,13 +272,30 @@ export class Users implements UserStore {
     return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
   }
 
+  #merge(other: UsersDocument, cause: Parameters<Watcher>[1]): Promise<void> {
+    return this.#runExclusive(() => {
+      const document = mergeUsers(this.#stored.document, other);
+      if (document !== this.#stored.document)
+        this.#notifyWatchers(this.#updateAccounts(this.#withDocument(document)), cause);
+      return this.#write(this.#stored);
+    });
+  }
+
+  /** Replaces the stored document. The withholding ends for good once no user applies only on this node. */
+  #withDocument(document: UsersDocument): StoredUsers {
+    const stored = { ...this.#stored, document };
+    return { ...stored, isWithheld: localUsersOf(stored, this.#configured).size > 0 };
+  }
+
   async #change(
     plan: () => { readonly edits: Edits; readonly imported?: AclSettingsDigests },
   ): Promise<readonly string[]> {
     const names = await this.#runExclusive(async () => {
       const { edits, imported = this.#stored.imported } = plan();
       if (edits.size === 0) return [];
-      const stored = { document: this.#withEdits(edits), imported };
+      const document = this.#withEdits(edits);
+      // An edit of `default` must take effect here too, so it ends the withholding.
+      const stored = edits.has(DEFAULT_USER) ? { document, imported } : { ...this.#withDocument(document), imported };
       await this.#write(stored);
       this.#notifyWatchers(this.#updateAccounts(stored), 'here');
       return [...edits.keys()];
@@ -301,14 +338,19 @@ export class Users implements UserStore {
   /** Updates the in-memory accounts to match `stored`, and returns the names of the users whose rules changed. */
   #updateAccounts(stored: StoredUsers): string[] {
     const { document } = stored;
-    const changed = [...document].filter(([name, { rules }]) => rules !== this.#stored.document.get(name)?.rules);
-    for (const [name, { rules }] of changed) {
+    const before = this.#effective;
+    const effective = new Map([...document, ...localUsersOf(stored, this.#configured)]);
+    const names = new Set([...effective.keys(), ...before.keys()]);
+    const changed = [...names].filter((name) => effective.get(name)?.rules !== before.get(name)?.rules);
+    for (const name of changed) {
+      const rules = effective.get(name)?.rules;
       if (rules === undefined && name !== DEFAULT_USER) this.#accounts.delete(name);
       else this.#setAccount(name, this.#parseRules(rules ?? ''));
     }
+    this.#effective = effective;
     if (document !== this.#stored.document) this.#bytes = bytesOf(document);
     this.#stored = stored;
-    return changed.map(([name]) => name);
+    return changed;
   }
 
   /**

@@ -30,7 +30,7 @@ export function nodeStatusOf(
   host: AdminRingAccess | undefined,
   sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
 ): NodeStatus {
-  const { engine, keysByDb } = node.figures();
+  const { engine } = node.figures();
   const tls = info.certificateDays();
   const status = {
     statusVersion: STATUS_VERSION,
@@ -42,7 +42,7 @@ export function nodeStatusOf(
     ...sizes,
     maxValueBytes: node.limits.valueBytes,
     engine: {
-      keys: [...keysByDb.values()].reduce((sum, keys) => sum + keys, 0),
+      keys: node.keyCount,
       tables: engine.tables,
       runs: engine.runs,
       tableBytes: engine.tableBytes,

@@ -44,8 +44,10 @@ export interface MemberAddressExchangeDeps {
 }
 
 export class MemberAddressExchange {
-  /** The node's expiry clock. Set once the node has been created. */
-  wallMs: (() => number) | undefined;
+  /** Returns the node's expiry clock, and whether it stores keys. Set once the node has been created. */
+  nodeState: (() => Pick<AddressExchangeReply, 'timeMs' | 'hasKeys'>) | undefined;
+  /** Whether another member has reported that it stores keys. */
+  peerHasKeys = false;
   readonly #deps: MemberAddressExchangeDeps;
   readonly #addresses: MemberAddresses;
   #topology: Topology;
@@ -160,6 +162,7 @@ export class MemberAddressExchange {
       if (node === presence.node) this.#recordAddress(node, place);
       else this.addresses.recordHint(node, place);
     }
+    this.peerHasKeys ||= presence.hasKeys === true;
     if (told !== undefined) this.#missing.delete(presence.node);
     return presence;
   }
@@ -173,7 +176,7 @@ export class MemberAddressExchange {
       clusterId,
       processId: pid,
       places,
-      ...(this.wallMs && { timeMs: this.wallMs() }),
+      ...this.nodeState?.(),
     });
   }
 

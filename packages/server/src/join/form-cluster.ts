@@ -49,6 +49,7 @@ import { type OwnNameLocationAndWeight, ownMemberEntry, defaultPeerPort } from '
 import { memberText, type PeerListEntry, randomClusterId } from '../settings/peer-list.ts';
 import type { PeerSettings } from './peer-network.ts';
 import { encodeJoinCandidate, parsePeerRequest } from './peer-requests.ts';
+import { joinSettingsOf, type JoinSettingsSource } from './setting-differences.ts';
 import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './topology-members.ts';
 
 const IDLE_TIMEOUT_MS = 3000;
@@ -65,7 +66,7 @@ interface JoinVia {
 
 type FormationMode = Bootstrap | JoinVia | { readonly standby: true };
 
-export interface FormClusterOptions extends AddressOptions, SecurityOptions {
+export interface FormClusterOptions extends AddressOptions, SecurityOptions, JoinSettingsSource {
   readonly dataDirectory: string;
   /** The client port. 0 picks a free port. */
   readonly port: number;
@@ -137,6 +138,7 @@ function peeringOf(
     members,
     address,
     isSoleFounder,
+    role: 'expect' in how ? 'bootstrap' : 'join',
     ...(isSoleFounder && initialShardingLayouts('expect' in how ? how : {}, 1)),
   };
 }
@@ -178,15 +180,17 @@ async function waitForAll(
     credentials.watch(log);
     const dialer = new PeerDialer(own.node, credentials.peers);
     const freeBytes = (): number => disk.freeBytes();
+    const settings = joinSettingsOf(options);
     const { join: asked, others = [] } = 'join' in how ? how : {};
     const joiner =
       'expect' in how
         ? undefined
-        : new RingJoinRetryLoop({ own, asked, others, freeBytes, log, dialer, signal: end.signal });
+        : new RingJoinRetryLoop({ own, asked, others, freeBytes, settings, log, dialer, signal: end.signal });
     server.node = joiner;
     peerPort.authenticator.onRequest = (from, line) => {
       const question = parsePeerRequest(line);
-      if (question?.kind === 'describe') return joiner && encodeJoinCandidate({ member: own, freeBytes: freeBytes() });
+      if (question?.kind === 'describe')
+        return joiner && encodeJoinCandidate({ member: own, freeBytes: freeBytes(), settings });
       if (question?.kind === 'roll-call' && question.address !== undefined) joiner?.onContacted(question.address);
       return question?.kind === 'join' && server.node
         ? replyTextForJoinRequest(server.node.answer, question.member, from)

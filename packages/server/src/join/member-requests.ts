@@ -13,6 +13,7 @@ import {
   parseAddressExchangeReply,
   type AddressExchangeReply,
   parseMemberAddressesFromStatus,
+  type JoinerDescription,
   type PeerRequest,
 } from './peer-requests.ts';
 
@@ -57,7 +58,7 @@ export async function requestMemberAddresses(
 export async function sendJoinRequest(
   dialer: PeerDialer,
   { host, respPort, peerPort: usualPort }: MemberAddress,
-  own: { readonly member: PeerListEntry; readonly freeBytes?: number },
+  own: { readonly member: PeerListEntry; readonly freeBytes?: number } & JoinerDescription,
   signal: AbortSignal,
 ): Promise<string> {
   const member = memberText(own.member);

@@ -29,6 +29,11 @@ export interface MembershipChangeHandler {
   apply(order: MembershipChangeCommand): Promise<MembershipChangeStatus | RefusedTopologyChange>;
 }
 
+/** The note for the plan of an addition to a ring that `founder` created alone. */
+export function soleFounderNote(founder: string): string {
+  return `if ${founder} loses its disk, start it with --node ${founder} --join HOST:PORT of another member, without --bootstrap, --expect and --peers. With its original flags it would serve alone, and lose the writes that it acknowledges`;
+}
+
 /** Refuses a new member for a ring that may have collections, if its release cannot store them. */
 export function joinRefusalIfReleaseTooOld(
   node: string,

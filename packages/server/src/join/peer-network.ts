@@ -14,6 +14,7 @@ import type { RingApi, Topology } from '@torc/node/admin/ring-api';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import { readIdentity } from '@torc/node/membership/identity-file';
+import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { NodeLog } from '../log/node-log.ts';
 import { peerRefusalLogger } from '../log/peer-refusals.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
@@ -30,8 +31,8 @@ import {
   type RingCreationSettings,
 } from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
-import { RingMembershipHandler } from './ring-membership-handler.ts';
-import { ShardingLayoutSelector } from './sharding-layout-selector.ts';
+import { RingMembershipHandler, type RingMembershipHandlerDeps } from './ring-membership-handler.ts';
+import { ShardingLayoutSelector, unconfirmedIdentity } from './sharding-layout-selector.ts';
 import { MemberAddressExchange } from './address-exchange.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemovedFromRing };
@@ -54,6 +55,8 @@ export interface PeerSettings extends RingCreationSettings {
   readonly mayFound: boolean;
   /** Whether this node is the ring's only founder. It may then keep the data that it stored as a standalone node. */
   readonly isSoleFounder?: boolean;
+  /** Whether the node was told to create the ring or to join it. Omitted for a member that is listed in `--peers`. */
+  readonly role?: 'bootstrap' | 'join';
   /**
    * This node's address, derived from its settings. Set for a node that bootstrapped or joined the ring. If omitted,
    * the address is taken from the member list.
@@ -93,6 +96,7 @@ export class PeerNetwork {
   readonly #log: NodeLog;
   readonly #refused: ReturnType<typeof peerRefusalLogger>;
   #addressExchange: MemberAddressExchange | undefined;
+  #hasLoggedOtherRing = false;
   /** The running node and its handler for membership changes. Undefined until `serve` is called. */
   #serving: { readonly member: RingMember; readonly changes: RingMembershipHandler } | undefined;
 
@@ -111,12 +115,18 @@ export class PeerNetwork {
     );
   }
 
+  /** Whether this node was told to join the ring, or has found that the ring already stores keys. */
+  get isJoining(): boolean {
+    return this.#peering.role === 'join' || this.#addressExchange?.peerHasKeys === true;
+  }
+
   /**
    * Records this node's ring membership in a new data directory, or verifies the membership stored in an existing one.
    * Rejects if the directory belongs to another node, or if this member is already running elsewhere.
    */
-  async enrol({ clock, disk }: NodePorts): Promise<JoinRingOptions> {
-    const { members: founders, node, isSoleFounder, seed } = this.#peering;
+  async enrol(ports: NodePorts): Promise<JoinRingOptions> {
+    const { clock, disk } = ports;
+    const { members: founders, node, isSoleFounder, role, seed } = this.#peering;
     // The cluster id is normally a hash of the member list, so that all founding members compute the same id. A node
     // that founds a ring alone uses a random id instead. With the hash, a different ring founded later at the same
     // address would get the same id.
@@ -155,14 +165,16 @@ export class PeerNetwork {
       refused: this.#refused,
       onAuthFailure: this.#onAuthFailure,
     };
-    return { ...identity, topology, transport: (own) => tcpTransport({ ...parts, identity: own }) };
+    const createsRing = role === 'bootstrap' || topology.members.length === 1;
+    const withholdsFlags = !createsRing && unconfirmedIdentity(disk) !== undefined && !isCheckpoint(ports);
+    return { ...identity, topology, withholdsFlags, transport: (own) => tcpTransport({ ...parts, identity: own }) };
   }
 
   /** Starts tracking membership changes in the node's topology, and starts handling join requests. */
   serve(
     member: RingMember,
     ring: RingApi,
-    mayJoin: (node: string) => boolean,
+    admission: Pick<RingMembershipHandlerDeps, 'mayJoin' | 'settings'>,
   ): { readonly addressExchange: MemberAddressExchange; readonly changes: RingMembershipHandler } {
     const addressExchange = this.#addressExchange;
     assert(addressExchange !== undefined, 'a member is enrolled before it serves');
@@ -172,10 +184,13 @@ export class PeerNetwork {
       addressExchange,
       dialer: this.#dialer,
       founders: this.#peering.members,
-      mayJoin,
+      ...admission,
     });
     this.#serving = { member, changes };
-    addressExchange.wallMs = () => member.node.wallMs();
+    addressExchange.nodeState = () => ({
+      timeMs: member.node.wallMs(),
+      hasKeys: member.node.keyCount > 0,
+    });
     member.ring.onChange(() => addressExchange.updateMembers());
     return { addressExchange, changes };
   }
@@ -197,7 +212,7 @@ export class PeerNetwork {
     const question = parsePeerRequest(line);
     if (question?.kind === 'roll-call') {
       // Only a running member sends its address. A new node sends none when it asks which ring is running.
-      if (question.address !== undefined) this.choice.noteRunning(question.clusterId);
+      if (question.address !== undefined) this.#noteRunning(from, question.clusterId);
       return this.#addressExchange?.answer(from, question);
     }
     const changes = this.#serving?.changes;
@@ -207,6 +222,14 @@ export class PeerNetwork {
       question.member,
       from,
     );
+  }
+
+  #noteRunning(peer: string, clusterId: string): void {
+    this.choice.noteRunning(clusterId);
+    const topology = this.#serving?.member.ring.topology;
+    if (this.#hasLoggedOtherRing || topology?.members.length !== 1 || topology.clusterId === clusterId) return;
+    this.#hasLoggedOtherRing = true;
+    this.#log.emit('expected-by-other-ring', { peer });
   }
 
   readonly #onAuthFailure = (node: string, why: string): void => this.#refused({ node }, why);

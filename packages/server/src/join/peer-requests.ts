@@ -7,15 +7,22 @@ import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
+import { type JoinSettings, parseJoinSettings } from './setting-differences.ts';
 
 export interface SupportedPeerFeatures {
   /** The features that the node will announce in its handshakes. Release 0.1 sends none. */
   readonly features?: readonly string[];
 }
 
+/** What a node reports about itself before it is added. */
+export interface JoinerDescription extends SupportedPeerFeatures {
+  /** Releases before 0.4 send none. */
+  readonly settings?: JoinSettings;
+}
+
 export type PeerRequest =
   /** `freeBytes` is the sender's free disk space. It is set if the sender wants to be added as a new member. */
-  | ({ readonly kind: 'join'; readonly member: string; readonly freeBytes?: number } & SupportedPeerFeatures)
+  | ({ readonly kind: 'join'; readonly member: string; readonly freeBytes?: number } & JoinerDescription)
   /** Sent to a node that is not in a ring yet. The reply is a `JoinCandidate`. */
   | { readonly kind: 'describe' }
   /**
@@ -33,12 +40,14 @@ export interface AddressExchangeReply {
    * recovering.
    */
   readonly timeMs?: number;
+  /** Set if the responding node stores keys. Releases before 0.4 omit it. */
+  readonly hasKeys?: boolean;
   /** The addresses of all members according to the responding node, including its own. */
   readonly places: ReadonlyMap<string, MemberAddress>;
 }
 
 /** Describes a node that is waiting to be added to a ring: its entry for the member list, and its free disk space. */
-export interface JoinCandidate extends SupportedPeerFeatures {
+export interface JoinCandidate extends JoinerDescription {
   readonly member: PeerListEntry;
   readonly freeBytes: number;
 }
@@ -47,10 +56,10 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns `undefined` for an invalid line. Unknown fields are ignored, so that later releases can add fields. */
 export function parsePeerRequest(line: string): PeerRequest | undefined {
-  const { kind, member, freeBytes, features, clusterId, address: told } = fieldsOf(jsonOf(line));
+  const { kind, member, freeBytes, features, settings, clusterId, address: told } = fieldsOf(jsonOf(line));
   if (kind === 'describe') return { kind };
   if (kind === 'join' && typeof member === 'string')
-    return { kind, member, ...(isSize(freeBytes) && { freeBytes }), ...releaseOf(features) };
+    return { kind, member, ...(isSize(freeBytes) && { freeBytes }), ...descriptionOf(features, settings) };
   if (kind !== 'roll-call' || typeof clusterId !== 'string') return undefined;
   const address = addressOf(told);
   return { kind, clusterId, ...(address && { address }) };
@@ -60,15 +69,16 @@ export function encodeJoinCandidate({
   member,
   freeBytes,
   features = DEFAULT_PEER_PROTOCOL_FEATURES,
+  settings,
 }: JoinCandidate): string {
-  return JSON.stringify({ member: memberText(member), freeBytes, features });
+  return JSON.stringify({ member: memberText(member), freeBytes, features, settings });
 }
 
 export function parseJoinCandidate(line: string): JoinCandidate | undefined {
-  const { member, freeBytes, features } = fieldsOf(jsonOf(line));
+  const { member, freeBytes, features, settings } = fieldsOf(jsonOf(line));
   if (typeof member !== 'string' || !isSize(freeBytes)) return undefined;
   try {
-    return { member: parseMember(member), freeBytes, ...releaseOf(features) };
+    return { member: parseMember(member), freeBytes, ...descriptionOf(features, settings) };
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
     return undefined;
@@ -96,14 +106,20 @@ export function parseMemberAddressesFromStatus(
   return presence && typeof node === 'string' ? { ...presence, node } : undefined;
 }
 
-function addressReplyOf({ clusterId, processId, timeMs, places }: Fields): AddressExchangeReply | undefined {
+function addressReplyOf({ clusterId, processId, timeMs, hasKeys, places }: Fields): AddressExchangeReply | undefined {
   if (typeof clusterId !== 'string' || typeof processId !== 'number') return undefined;
   const entries = Object.entries(fieldsOf(places)).flatMap(([node, told]) => {
     const address = addressOf(told);
     return address === undefined ? [] : [[node, address] as const];
   });
   const time = Number.isSafeInteger(timeMs) ? { timeMs: timeMs as number } : {};
-  return { clusterId, processId, ...time, places: new Map(entries.slice(0, MAX_MEMBERS)) };
+  return {
+    clusterId,
+    processId,
+    ...time,
+    ...(hasKeys === true && { hasKeys }),
+    places: new Map(entries.slice(0, MAX_MEMBERS)),
+  };
 }
 
 function addressOf(value: unknown): MemberAddress | undefined {
@@ -113,8 +129,11 @@ function addressOf(value: unknown): MemberAddress | undefined {
   return { host, respPort, peerPort, ...(isPort(tlsPort) && { tlsPort }) };
 }
 
-function releaseOf(features: unknown): SupportedPeerFeatures {
-  return Array.isArray(features) ? { features: features.filter((one) => typeof one === 'string') } : {};
+function descriptionOf(features: unknown, settings: unknown): JoinerDescription {
+  return {
+    ...(Array.isArray(features) && { features: features.filter((one) => typeof one === 'string') }),
+    ...(settings !== undefined && { settings: parseJoinSettings(fieldsOf(settings)) }),
+  };
 }
 
 function isSize(value: unknown): value is number {

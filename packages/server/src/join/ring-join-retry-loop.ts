@@ -13,6 +13,7 @@ import { decodeJoinAnswer, type JoinAnswer, JoinRefusal } from './join-answer.ts
 import { JoinStateMachine } from './join-state-machine.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
+import type { JoinSettings } from './setting-differences.ts';
 
 const RETRY_INTERVAL_MS = 250;
 
@@ -26,6 +27,7 @@ export interface RingJoinRetryLoopDeps {
   /** Fallback addresses, tried when `asked` does not respond. */
   readonly others: readonly string[];
   readonly freeBytes: () => number;
+  readonly settings: JoinSettings;
   readonly log: NodeLog;
   readonly dialer: PeerDialer;
   readonly signal: AbortSignal;
@@ -79,10 +81,10 @@ export class RingJoinRetryLoop implements JoinRequestHandler {
 
   /** Returns the final reply, or a progress message. */
   async #requestOnce(joining: JoinStateMachine): Promise<JoinSuccess | string> {
-    const { own: member, asked, freeBytes, dialer, signal } = this.#deps;
+    const { own: member, asked, freeBytes, settings, dialer, signal } = this.#deps;
     const { endpoint } = joining;
     try {
-      const own = { member, ...(asked !== undefined && { freeBytes: freeBytes() }) };
+      const own = { member, ...(asked !== undefined && { freeBytes: freeBytes(), settings }) };
       const answer = decodeJoinAnswer(await sendJoinRequest(dialer, parseAddress(endpoint), own, signal));
       joining.onAnswer(answer);
       if (answer.state !== 'waiting') return answer;

@@ -32,10 +32,12 @@ import {
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfReleaseTooOld,
+  soleFounderNote,
 } from './membership-change-handler.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type PeerListEntry, MAX_MEMBERS } from '../settings/peer-list.ts';
-import type { SupportedPeerFeatures } from './peer-requests.ts';
+import type { JoinerDescription, SupportedPeerFeatures } from './peer-requests.ts';
+import { joinSettingNotes, type RingSettingsSource } from './setting-differences.ts';
 import type { MemberAddressExchange } from './address-exchange.ts';
 import { allMembersHaveAddresses, toJoiningNode } from './topology-members.ts';
 
@@ -48,6 +50,7 @@ export interface RingMembershipHandlerDeps {
   readonly founders: readonly PeerListEntry[];
   /** Whether a node with this name may join on its own request. */
   readonly mayJoin: (node: string) => boolean;
+  readonly settings: RingSettingsSource;
 }
 
 interface ResolvedChange {
@@ -106,7 +109,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
   async admit(
     asker: PeerListEntry,
     freeBytes: number | undefined,
-    release: SupportedPeerFeatures,
+    description: JoinerDescription,
   ): Promise<JoinAnswer> {
     if (this.#isMember(asker.node)) return this.answerJoin(asker);
     if (freeBytes === undefined)
@@ -115,8 +118,8 @@ export class RingMembershipHandler implements MembershipChangeHandler {
         `${asker.node} is not a member and has not been added to the ring with "torc add"`,
       );
     if (!this.#deps.mayJoin(asker.node)) return this.#waitForAdd(asker);
-    const options = { addresses: this.#addresses(), freeBytes };
-    const refusal = this.#refusalIfTooOld(asker, release) ?? this.#addressConflict(asker);
+    const options = { addresses: this.#addresses(), freeBytes, notes: this.#notesOn(asker, description) };
+    const refusal = this.#refusalIfTooOld(asker, description) ?? this.#addressConflict(asker);
     const outcome = refusal ?? (await this.#deps.ring.growth.admit(toJoiningNode(asker), options));
     if (!('refused' in outcome)) return joinAdmittedAnswer(outcome.topology);
     throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
@@ -143,7 +146,17 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const request: MemberChangeRequest =
       order.kind === 'add' ? { kind: 'add', node } : { kind: 'replace', node: order.node, by: node };
     const refusal = this.#refusalIfTooOld(member, candidate) ?? this.#addressConflict(member);
-    return refusal ?? { request, options: { addresses: this.#addresses(), freeBytes } };
+    const notes = this.#notesOn(member, candidate);
+    return refusal ?? { request, options: { addresses: this.#addresses(), freeBytes, notes } };
+  }
+
+  #notesOn({ node }: PeerListEntry, description: JoinerDescription): string[] {
+    const { founders, settings } = this.#deps;
+    const soleFounders = founders.length === 1 ? founders.filter((founder) => this.#isMember(founder.node)) : [];
+    return [
+      ...joinSettingNotes(node, description.settings, settings),
+      ...soleFounders.map((founder) => soleFounderNote(founder.node)),
+    ];
   }
 
   #refusalIfTooOld({ node }: PeerListEntry, release: SupportedPeerFeatures): RefusedTopologyChange | undefined {

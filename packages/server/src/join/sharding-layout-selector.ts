@@ -43,7 +43,7 @@ export class ShardingLayoutSelector {
   /** Returns the ring in which to enrol a new directory. Moves an unconfirmed one to the ring of the other members. */
   async choose(disk: Disk): Promise<EnrolOptions> {
     if (readIdentity(disk) === undefined) return this.#expected(await this.#running(this.#candidates.slice(1)));
-    const identity = revisable(disk);
+    const identity = unconfirmedIdentity(disk);
     if (identity === undefined) return this.#expected(undefined);
     const alternatives = this.#alternativesTo(identity);
     // The topology names another ring than the identity if an earlier start crashed while it enrolled again.
@@ -84,7 +84,7 @@ export class ShardingLayoutSelector {
   }
 
   #openAlternatives(): readonly ShardingLayoutCandidate[] {
-    const identity = this.#watch && revisable(this.#watch.disk);
+    const identity = this.#watch && unconfirmedIdentity(this.#watch.disk);
     return identity === undefined ? [] : this.#alternativesTo(identity);
   }
 
@@ -104,8 +104,8 @@ export class ShardingLayoutSelector {
   }
 }
 
-/** A directory with unreadable files is not revised. The node reports or salvages these files when it opens them. */
-function revisable(disk: Disk): DirectoryIdentity | undefined {
+/** A directory with unreadable files counts as confirmed. The node reports or salvages them when it opens them. */
+export function unconfirmedIdentity(disk: Disk): DirectoryIdentity | undefined {
   try {
     return readIdentityIfNeverGreetedPeer(disk);
   } catch (error) {

@@ -23,13 +23,14 @@ import {
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfReleaseTooOld,
+  soleFounderNote,
 } from './membership-change-handler.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { JoinCandidate } from './peer-requests.ts';
+import { joinSettingNotes, type RingSettingsSource } from './setting-differences.ts';
 import { toJoiningNode } from './topology-members.ts';
 
-export interface StandaloneMembershipHandlerDeps {
-  readonly node: TorcNode;
+export interface StandaloneMembershipHandlerDeps extends RingSettingsSource {
   readonly credentials: PeerCredentials;
   /** Whether a node may join on its own request, without `torc add`. */
   readonly admitsAny: boolean;
@@ -62,7 +63,11 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     if ('refused' in checked) return checked;
     const { name, member, freeBytes, bytes } = checked;
     const { unsharded } = this.#layouts(order.kind === 'add' ? order.pins : undefined);
-    const warnings = conversionWarnings(this.#deps.node, unsharded);
+    const warnings = [
+      ...conversionWarnings(this.#deps.node, unsharded),
+      ...joinSettingNotes(member.node, checked.settings, this.#deps),
+      soleFounderNote(name),
+    ];
     const replicas = DEFAULT_PARTITION_COUNT + (unsharded.length === 0 ? 0 : UNSHARDED_PARTITION_COUNT);
     const after = { replicasAfter: replicas, bytesAfter: bytes };
     const members = [

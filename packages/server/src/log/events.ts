@@ -182,6 +182,21 @@ export const EVENTS = {
     text: 'the listed peers run a ring that was created with other layouts: restarting to join it',
     fields: {},
   },
+  'setting-differs': {
+    level: 'warn',
+    text: "a setting of this new member differs from the ring's, and has not changed the ring",
+    fields: { difference: 'the setting, the value that applies, and how to change it' },
+  },
+  'writes-discarded': {
+    level: 'error',
+    text: 'this node has served as a ring of one, but is a member of a larger ring: the writes that it acknowledged alone are lost. After a lost disk, start it with --join instead of --bootstrap',
+    fields: { keys: 'keys stored on this node' },
+  },
+  'expected-by-other-ring': {
+    level: 'error',
+    text: 'this node has created a ring of one, but another ring has a member with its name and address. If it has lost its disk, its writes do not reach that ring: start it on an empty directory with --join',
+    fields: { peer: 'member of the other ring' },
+  },
   'ring-founded': {
     level: 'info',
     text: 'converted this standalone node into a one-member ring so that a second node can be added',

@@ -12,11 +12,17 @@ import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 
 let wallMs = 1000;
 
+interface Settings {
+  readonly aclFile?: string;
+  readonly password?: string;
+  readonly isNewMember?: boolean;
+}
+
 class Directory {
   readonly disk = new MemoryDisk();
   isFull = false;
 
-  async start({ aclFile, password }: { aclFile?: string; password?: string } = {}): Promise<Users> {
+  async start({ aclFile, password, isNewMember = false }: Settings = {}): Promise<Users> {
     const users = new Users({
       catalog,
       wallMs: () => (wallMs += 10),
@@ -24,6 +30,7 @@ class Directory {
       write: (stored) =>
         this.isFull ? Promise.reject(new DiskError('full', 'users', 'no room')) : writeUsersFile(this.disk, stored),
       aclFile,
+      isNewMember,
       requirepass: password === undefined ? undefined : hashPassword(Buffer.from(password)),
     });
     await users.persist();
@@ -191,5 +198,52 @@ test('a version 1 users file is read, and any flipped bit is reported as corrupt
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
     const flipped = Uint8Array.from(bytes, (byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
     assert.throws(() => decodeUsersFile(flipped), DamageError);
+  }
+});
+
+test("a joining node changes none of a ring's users, and takes the ring's instead of its own", async () => {
+  using files = new TempSecretFiles();
+  const aclFile = files.write('acl', 'user extra on >x ~* +@all\n');
+  // Both orders, because a tie between two entries goes to the hash that sorts last.
+  for (const [ringPassword, password] of [
+    ['one', 'two'],
+    ['two', 'one'],
+  ] as const) {
+    const [member, directory] = [await new Directory().start({ password: ringPassword }), new Directory()];
+    const { lines } = member;
+    for (const isNewMember of [true, false]) {
+      const joiner = await directory.start({ aclFile, password, isNewMember });
+      await tell(joiner, member);
+      await tell(member, joiner);
+      assert.deepEqual([member.lines, joiner.lines], [lines, lines]);
+    }
+  }
+});
+
+test('a node that joins an open ring keeps its password to itself, until the ring gets one', async () => {
+  for (const hadPassword of [false, true]) {
+    const [member, directory] = [await new Directory().start(), new Directory()];
+    if (hadPassword) await member.setUser('default', ['nopass']);
+    await tell(member, await directory.start({ password: 'own', isNewMember: true }));
+    const restarted = await directory.start({ password: 'own' });
+    await tell(restarted, member);
+    assert.deepEqual([member.needsPassword, restarted.needsPassword], [false, true]);
+    await member.setUser('default', ['>shared']);
+    await tell(member, restarted);
+    assert.deepEqual([accepts(restarted, 'default', 'own'), accepts(restarted, 'default', 'shared')], [false, true]);
+  }
+});
+
+test('withheld users reach the ring when the node founds it, on ACL LOAD, and when its settings change', async () => {
+  using files = new TempSecretFiles();
+  const lines = 'user default off\nuser admin on >a ~* +@all\n';
+  for (const way of ['founding', 'load', 'restart']) {
+    const [member, directory] = [await new Directory().start(), new Directory()];
+    let users = await directory.start({ aclFile: files.write('acl', lines), isNewMember: true });
+    if (way === 'founding') await users.shareConfigured();
+    else if (way === 'load') await users.load();
+    else users = await directory.start({ aclFile: files.write('acl', `${lines}user app on >b\n`) });
+    await tell(users, member);
+    assert.deepEqual([member.needsPassword, accepts(member, 'admin', 'a')], [true, true], way);
   }
 });

@@ -7,7 +7,7 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { awaitOutput } from './await-output.ts';
@@ -161,6 +161,12 @@ export class TorcProcess implements AsyncDisposable {
     await this.stop();
     this.#flags = flags;
     await this.restart();
+  }
+
+  /** Kills the node and empties its data folder, as if its disk had been replaced. */
+  async wipe(): Promise<void> {
+    await this.kill();
+    for (const name of await readdir(this.folder)) await rm(join(this.folder, name), { recursive: true });
   }
 
   /** Like `restart`, but does not wait until the node is ready. */

@@ -1,0 +1,75 @@
+/**
+ * Decides whether the flags and users of a new data directory become the ring's settings, and logs what a starting
+ * member gives up (`docs/internals/protocols/join.md#settings`).
+ *
+ * 1. A node that joins a ring, or replaces a lost disk, changes no setting of the ring.
+ * 2. A node in `--peers` cannot tell from its flags whether it is creating the ring. It withholds its settings until a
+ *    peer has confirmed that the member has never run before.
+ */
+import type { JoinRingOptions } from '@torc/node/member';
+import type { DiskHistoryListener } from '@torc/node/membership/stale-disk-check';
+import type { TorcNode } from '@torc/node/node';
+import { sleep } from '@torc/node/time/sleep';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { Users } from '../acl/users.ts';
+import type { NodeRuntime } from '../runtime.ts';
+import type { PeerNetwork } from './peer-network.ts';
+import {
+  type JoinSettings,
+  joinSettingsOf,
+  type JoinSettingsSource,
+  settingDifferences,
+} from './setting-differences.ts';
+
+const RETRY_MS = 1000;
+
+export interface MemberStartDeps {
+  readonly runtime: NodeRuntime;
+  readonly peers: PeerNetwork;
+  readonly enrolled: JoinRingOptions;
+  readonly users: Users;
+  readonly options: JoinSettingsSource;
+}
+
+export class MemberStart implements DiskHistoryListener {
+  readonly #deps: MemberStartDeps;
+
+  constructor(deps: MemberStartDeps) {
+    this.#deps = deps;
+  }
+
+  begin(node: TorcNode): void {
+    const { runtime, enrolled, options } = this.#deps;
+    if (enrolled.withholdsFlags === true)
+      void runInBackground(runtime.ports.clock, this.#logDifferences(node, joinSettingsOf(options)));
+  }
+
+  async onFirstAccepted(node: TorcNode): Promise<void> {
+    const { runtime, peers, enrolled, users } = this.#deps;
+    if (enrolled.withholdsFlags !== true || peers.isJoining) return;
+    await node.evictor.settings.applyInitialFlags(runtime.options.maxmemory ?? {});
+    await users.shareConfigured();
+    // Each exchange also sends this node's document.
+    await Promise.all([node.evictor.readSettings(), node.member?.users?.spread()]);
+  }
+
+  /** Only a ring of one acknowledges writes to its replicas before a peer has checked its disk. */
+  onOutdated(node: TorcNode): void {
+    const { runtime, enrolled } = this.#deps;
+    if (enrolled.topology.members.length === 1)
+      runtime.log.emit('writes-discarded', { keys: node.keyCount });
+  }
+
+  /** Waits until a new member has the ring's settings, and logs those of its own that differ. */
+  async #logDifferences(node: TorcNode, own: JoinSettings): Promise<void> {
+    const { runtime, peers, users } = this.#deps;
+    while (!(await readRingSettings(node))) await sleep(runtime.ports.clock, RETRY_MS);
+    for (const difference of settingDifferences(peers.node, own, { node, users }))
+      runtime.log.emit('setting-differs', { difference });
+  }
+}
+
+async function readRingSettings({ evictor, member }: TorcNode): Promise<boolean> {
+  if (member?.recoveryStatus.state !== 'sound') return false;
+  return (await evictor.readSettings()) && (await member.users?.readMajority()) === true;
+}

@@ -1,0 +1,93 @@
+/** Compares the settings of a joining node with those of the ring, for the plan of `torc add` and for the logs. */
+import { DEFAULT_USER } from '@torc/commands/acl/user';
+import type { TorcNode } from '@torc/node/node';
+import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
+import { hashPassword } from '../acl/passwords.ts';
+import type { Users } from '../acl/users.ts';
+import type { AutoscaleSettings } from '../autoscale/autoscale-settings.ts';
+import { configuredUserLines, type UserSettings } from '../open-users.ts';
+import type { NodeRuntimeOptions } from '../runtime.ts';
+
+const NAMES = ['maxmemory', 'maxmemory-policy', 'notify-keyspace-events', 'requirepass', 'users', 'autoscale'] as const;
+
+/** The settings that were given to a node and concern the whole ring. `requirepass` and `users` are digests. */
+export type JoinSettings = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
+
+export interface JoinSettingsSource extends UserSettings, NodeRuntimeOptions {
+  readonly autoscale?: AutoscaleSettings;
+}
+
+/** The parts of a member, or of a standalone node, that have the ring's settings. */
+export interface RingSettingsSource {
+  readonly node: TorcNode;
+  readonly users: Users;
+}
+
+export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
+  const { aclFile, userLines, requirepass, eventClasses = 0 } = options;
+  const hasUsers = aclFile !== undefined || (userLines ?? '') !== '';
+  return {
+    maxmemory: options.maxmemoryBytes?.toString(),
+    'maxmemory-policy': options.maxmemoryPolicy,
+    'notify-keyspace-events': eventClassesText(eventClasses),
+    requirepass: requirepass === undefined ? undefined : digestOf(`#${hashPassword(Buffer.from(requirepass))}`),
+    users: hasUsers ? digestOf(...configuredUserLines(options)) : undefined,
+    autoscale: options.autoscale && 'yes',
+  };
+}
+
+/** Keeps the known settings whose values are safe to print, and to store in the log of a membership change. */
+export function parseJoinSettings(fields: Readonly<Record<string, unknown>>): JoinSettings {
+  const isValid = (value: unknown): boolean => typeof value === 'string' && /^[!-~]{0,64}$/.test(value);
+  return Object.fromEntries(NAMES.filter((name) => isValid(fields[name])).map((name) => [name, fields[name]]));
+}
+
+/** Describes each difference between the settings of the node `name` and those of the ring, and its effect. */
+export function settingDifferences(name: string, own: JoinSettings, { node, users }: RingSettingsSource): string[] {
+  const differences = [...budgetDifferences(own, node), ...userDifferences(own, users), ...eventDifferences(own, node)];
+  return differences.map((text) => `${name} has ${text}`);
+}
+
+/** Like `settingDifferences`, for the plan of an addition. Releases before 0.4 report no settings. */
+export function joinSettingNotes(name: string, own: JoinSettings | undefined, ring: RingSettingsSource): string[] {
+  if (own === undefined)
+    return [`${name} runs an older release, whose eviction flags and users can change those of the ring: compare them`];
+  const autoscaler = `${name} has --autoscale: it scales the ring by its own policy whenever no other member does`;
+  return [...settingDifferences(name, own, ring), ...(own.autoscale === undefined ? [] : [autoscaler])];
+}
+
+function budgetDifferences(own: JoinSettings, { evictor }: TorcNode): string[] {
+  const { maxBytes, policy } = evictor.settings.maxmemory;
+  const ring = { maxmemory: String(maxBytes), 'maxmemory-policy': policy };
+  return (['maxmemory', 'maxmemory-policy'] as const)
+    .filter((name) => own[name] !== undefined && own[name] !== ring[name])
+    .map((name) => `--${name} ${own[name]}, but the ring keeps ${ring[name]}: use CONFIG SET to change it`);
+}
+
+function userDifferences(own: JoinSettings, { sharedLines }: Users): string[] {
+  const defaultRules = sharedLines.find((line) => line.startsWith(`user ${DEFAULT_USER} `))?.split(' ') ?? [];
+  const effect =
+    defaultRules.includes('on') && defaultRules.includes('nopass')
+      ? 'the ring needs no password, so the setting applies only on that node'
+      : "the ring's users apply instead";
+  const differences: string[] = [];
+  if (own.requirepass !== undefined && !defaultRules.some((rule) => digestOf(rule) === own.requirepass))
+    differences.push(`a requirepass that is not the ring's password; ${effect}: use CONFIG SET to change the password`);
+  if (own.users !== undefined && own.users !== digestOf(...sharedLines))
+    differences.push(`other ACL users than the ring; ${effect}: use ACL SETUSER or ACL LOAD to change the users`);
+  return differences;
+}
+
+/** The flag applies to each node separately, until CONFIG SET overrides it for the whole ring. */
+function eventDifferences({ 'notify-keyspace-events': own = '' }: JoinSettings, { broker }: TorcNode): string[] {
+  const ring = eventClassesText(broker.eventClasses);
+  if (own === ring) return [];
+  const flag = `--notify-keyspace-events "${own}"`;
+  if (broker.eventClassesVersion === 0)
+    return [`${flag} instead of "${ring}", which applies to the keys that it leads: give all nodes the same value`];
+  return own === '' ? [] : [`${flag}, but the ring keeps "${ring}": use CONFIG SET to change it`];
+}
+
+function digestOf(...lines: readonly string[]): string {
+  return hashPassword(Buffer.from(lines.join('\n'), 'latin1'));
+}
