@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_EVICTION } from '@torc/base/ports/transport';
+import { wallMsFromStamp } from '@torc/base/record/dot';
 import { CacheHistory } from '../src/cluster/eviction/cache-history.ts';
 import type { SimMember } from '../src/cluster/sim-member.ts';
 import { sendPipeline } from '../src/workloads/list-client.ts';
@@ -128,26 +129,27 @@ test('keys with a TTL on other members do not let a database outgrow a volatile 
   assert.match((await sendPipeline(world, first, `SELECT ${full}`, 'SET b 1'))[1] ?? '', /^OOM /);
 });
 
-test('after the policy is removed, a late hint is evicted only if it was written under the policy', async () => {
-  const { world } = createSmallRingFixture(1, 'removed', RING);
-  const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
-  await world.start();
-  await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
-  const cut = world.network.isolate([apart.host]);
-  await world.pass(3000);
-  assert.deepEqual(await sendPipeline(world, apart, 'SET cached 1'), ['OK']);
-  await world.pass(6000);
-  const { settings } = first.running.node.evictor;
-  const writeBatch = async (prefix: string): Promise<void> => {
-    await sendPipeline(world, first, ...writes(prefix, 100));
-    await world.pass(2500);
-  };
-  for (let round = 0; round < 40 && settings.horizonOf(0) === 0; round += 1) await writeBatch(`k${round}.`);
-  assert.notEqual(settings.horizonOf(0), 0);
-  await sendPipeline(world, first, 'CONFIG SET maxmemory 0 maxmemory-policy noeviction');
-  assert.deepEqual(await sendPipeline(world, apart, 'SET kept 1'), ['OK']);
-  for (let round = 0; round < 4; round += 1) await writeBatch(`later${round}.`);
-  cut.heal();
-  await world.pass(5000);
-  assert.deepEqual(await sendPipeline(world, first, 'GET cached', 'GET kept'), ['null', '1']);
-});
+for (const removal of ['CONFIG SET maxmemory 0 maxmemory-policy noeviction', 'CONFIG SET maxmemory-policy volatile-lru', 'TORC.DB CACHE 0 0 noeviction']) {
+  test(`after ${removal}, hints below the horizon are kept, also from a slow clock`, async () => {
+    const { world } = createSmallRingFixture(1, 'removed', RING);
+    const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
+    await world.start();
+    await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
+    const cut = world.network.isolate([apart.host]);
+    await world.pass(3000);
+    assert.deepEqual(await sendPipeline(world, apart, 'SET before 1'), ['OK']);
+    apart.clock.jumpWall(-600_000);
+    await world.pass(10_000);
+    const { settings } = first.running.node.evictor;
+    for (let round = 0; round < 40 && settings.horizonOf(0) === 0; round += 1) {
+      await sendPipeline(world, first, ...writes(`k${round}.`, 100));
+      await world.pass(2500);
+    }
+    await sendPipeline(world, first, removal);
+    assert.deepEqual(await sendPipeline(world, apart, 'SET after 1'), ['OK']);
+    assert.ok(apart.running.node.wallMs() < wallMsFromStamp(settings.horizonOf(0)));
+    cut.heal();
+    await world.pass(5000);
+    assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after'), ['1', '1']);
+  });
+}

@@ -7,6 +7,8 @@
  * 2. Compaction uses only a horizon that this node has stored durably.
  * 3. A hint that is older than the horizon is merged as a tombstone, as if it had been written and evicted at once. It
  *    therefore cannot resurrect a key whose tombstone has been purged.
+ * 4. Once the policy is removed, the horizon has no effect. A timestamp cannot prove that a hint was written under the
+ *    policy, because its node's clock may be slow.
  */
 import { runInBackground } from '@torc/storage/background-errors';
 import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget';
@@ -43,12 +45,12 @@ export class EvictionHorizons {
 
   /** Returns the timestamp up to which the database's hints are merged as tombstones. */
   hintHorizonOf(db: number): number {
-    return this.#mergesLateHints ? 0 : this.#settings.horizonOf(db);
+    return this.#mergesLateHints || !this.#isCache(db) ? 0 : this.#settings.horizonOf(db);
   }
 
   /** Returns the durable horizon of each database for compaction, or `undefined` if no database has one. */
   forPurging(): Record<number, number> | undefined {
-    const horizons = this.#deps.buckets.map(({ db }) => [db, this.#settings.durableHorizonOf(db)] as const);
+    const horizons = this.#deps.buckets.map(({ db }) => [db, this.#isCache(db) ? this.#settings.durableHorizonOf(db) : 0] as const);
     return horizons.some(([, stamp]) => stamp > 0) ? Object.fromEntries(horizons) : undefined;
   }
 
@@ -97,7 +99,11 @@ export class EvictionHorizons {
    * siblings, and every member supports eviction.
    */
   #mayRise(db: number): boolean {
-    if (!evictsAnyKey(this.#settings.budgetOf(db)) || this.#deps.recordStore.keepsSiblings(db)) return false;
+    if (!this.#isCache(db) || this.#deps.recordStore.keepsSiblings(db)) return false;
     return this.#ring()?.outdatedMember() === undefined;
+  }
+
+  #isCache(db: number): boolean {
+    return evictsAnyKey(this.#settings.budgetOf(db));
   }
 }
