@@ -153,3 +153,37 @@ for (const removal of ['CONFIG SET maxmemory 0 maxmemory-policy noeviction', 'CO
     assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after'), ['1', '1']);
   });
 }
+
+for (const budget of ['CONFIG SET maxmemory 40kb', 'CONFIG SET maxmemory 40kb maxmemory-policy volatile-lru', 'TORC.DB CACHE 0 40kb noeviction']) {
+  test(`writes at level one stay within the budget of ${budget}`, async () => {
+    const { world } = createSmallRingFixture(1, 'level one', { ...RING, racks: ['r', 'r', 'r', 'r'], unsharded: [0] });
+    const first = world.members[0] as SimMember;
+    await world.start();
+    await sendPipeline(world, first, budget);
+    let accepted = 0;
+    for (const member of world.members) {
+      const replies = await sendPipeline(world, member, 'TORC.LEVEL WRITE one', ...writes(`${member.id}.`, 200));
+      assert.equal(replies.at(-1), "OOM command not allowed when used memory > 'maxmemory'.");
+      accepted += replies.filter((reply) => reply === 'OK').length;
+      await world.pass(2000);
+    }
+    assert.ok(accepted >= 75 && accepted <= 90, `${accepted} writes of 500 bytes were accepted`);
+    assert.deepEqual(await sendPipeline(world, first, 'DBSIZE'), [String(accepted)]);
+  });
+}
+
+test('a member that is cut off counts its hints against the budget, and rejects a transaction whole', async () => {
+  const { world } = createSmallRingFixture(1, 'cut off', RING);
+  const apart = world.members[2] as SimMember;
+  const run = (...lines: string[]): Promise<string[]> => sendPipeline(world, apart, ...lines);
+  await world.start();
+  await run('CONFIG SET maxmemory 10kb');
+  world.network.isolate([apart.host]);
+  await world.pass(3000);
+  const overwrites = Array.from({ length: 40 }, () => writes('{a}', 1)).flat();
+  assert.deepEqual(new Set(await run(...overwrites)), new Set(['OK']));
+  assert.match((await run(...writes('{a}', 40))).at(-1) ?? '', /^OOM /);
+  assert.match((await run('MULTI', 'DEL {a}0', 'SET {a}moved 1', 'EXEC')).at(-1) ?? '', /OOM /);
+  assert.deepEqual(await run('EXISTS {a}0', 'DEL {a}0 {a}1'), ['1', '2']);
+  assert.deepEqual(await run('SET b 1'), ['OK']);
+});

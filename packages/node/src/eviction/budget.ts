@@ -22,6 +22,9 @@ export interface Budget {
 
 export const NO_BUDGET: Budget = { maxBytes: 0, policy: 'noeviction' };
 
+/** The text of Redis's OOM error. */
+export const OVER_BUDGET = "command not allowed when used memory > 'maxmemory'.";
+
 /** One pebibyte, so that sums of sizes stay exact. */
 export const MAX_BUDGET_BYTES: number = 2 ** 50;
 

@@ -10,20 +10,22 @@
  */
 import { Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
+import { partitionOf } from '@torc/base/position';
 import { runInBackground } from '@torc/storage/background-errors';
+import type { EngineKey } from '@torc/storage/key';
 import { SHARED_POOL } from '@torc/wire/peer/eviction-messages';
 import type { EvictionParts } from './eviction-parts.ts';
 import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import { sleep } from '../time/sleep.ts';
 import { AccessSketch } from './access-sketch.ts';
-import { type BudgetStatus, type EvictionStatus, evicts, ranksByReads } from './budget.ts';
+import { type BudgetStatus, type EvictionStatus, evicts, evictsAnyKey, OVER_BUDGET, ranksByReads } from './budget.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { EvictionHorizons } from './eviction-horizons.ts';
 import { type EvictionScope, type SizeReport, standaloneEvictionScope } from './eviction-scope.ts';
 import type { EvictionSettings, SettingsChange } from './eviction-settings.ts';
 import { PoolEvictor, type PoolEvictorDeps } from './pool-evictor.ts';
 import { SizeCensus } from './size-census.ts';
-import { SizeLedger } from './size-ledger.ts';
+import { type Pool, SizeLedger } from './size-ledger.ts';
 
 /** The interval of the periodic work (`#tick`) while there are writes. */
 const TICK_MS = 100;
@@ -163,9 +165,22 @@ export class Evictor {
     const maxBytes = database?.pool.budget.maxBytes ?? 0;
     if (database === undefined || maxBytes === 0 || database.pool.budget.policy.startsWith('allkeys')) return;
     if (!database.ledUsages.some(({ bytes }) => bytes > maxBytes)) return;
-    const evictor = this.#evictors.find(({ pool }) => pool === database.pool);
-    if (evictor !== undefined && (evictor.peerColdness > 0 || !evictor.isExhausted)) return;
-    throw new Refusal('memory-full', "command not allowed when used memory > 'maxmemory'.");
+    if (!this.#canEvictFrom(database.pool)) throw new Refusal('memory-full', OVER_BUDGET);
+  }
+
+  /**
+   * Whether a value may be written without its leader, which cannot reject it later. This adds the node's undelivered
+   * `hints` to the sizes that the leaders last reported.
+   */
+  hasRoomForHint(key: EngineKey, hasExpiry: boolean, hints: { liveBytesOf(db: number): number }): boolean {
+    const database = this.#ledger.of(key.bucket);
+    if (database === undefined) return true;
+    const { bits, pool, shards } = database;
+    if (pool.budget.maxBytes === 0 || evictsAnyKey(pool.budget) || (pool.isVolatile && hasExpiry)) return true;
+    let roomBytes = pool.budget.maxBytes;
+    for (const other of this.#ledger.databases) if (other.pool === pool) roomBytes -= hints.liveBytesOf(other.db);
+    const usages = shards[partitionOf(key.position, bits)]?.usages ?? [];
+    return usages.every(({ bytes }) => bytes <= roomBytes) || this.#canEvictFrom(pool);
   }
 
   /** Whether two databases count against the same budget, or both against none. */
@@ -226,6 +241,11 @@ export class Evictor {
     this.#timer?.cancel();
     this.#deps.engine.extraDelayMs = 0;
     await Promise.all([this.#counting, this.#evicting]);
+  }
+
+  #canEvictFrom(pool: Pool): boolean {
+    const evictor = this.#evictors.find((one) => one.pool === pool);
+    return evictor !== undefined && (evictor.peerColdness > 0 || !evictor.isExhausted);
   }
 
   /** Follows changes of placement and leadership, checks the disk, and starts any counting or report that is due. */

@@ -16,6 +16,7 @@ import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import { isQuorumMet, type LeaderlessQuorum } from '@torc/cluster/quorum/requirements';
 import type { EngineKey } from '@torc/storage/key';
+import { OVER_BUDGET } from '../eviction/budget.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { Keyspace } from '../store/keyspace.ts';
 import {
@@ -28,7 +29,7 @@ import {
 } from '../request.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import { MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
-import type { HintRecordBuilder } from './hint-record-builder.ts';
+import type { HintedWrite, HintRecordBuilder } from './hint-record-builder.ts';
 import type { HintPolicy } from './hint-policy.ts';
 import type { LocalReplicaAndHintReader } from './local-replica-and-hint-reader.ts';
 import { LeaderlessRecordOverlay } from './leaderless-record-overlay.ts';
@@ -50,6 +51,8 @@ export interface LeaderlessCommandHost {
   runner(): CommandRunner;
   /** Returns this node's store of hinted writes, or `undefined` if the node cannot store hints at the moment. */
   hints(): HintedHandoff | undefined;
+  /** Whether the budget of the key's database admits this write. */
+  hasRoomFor(write: Pick<HintedWrite, 'key' | 'next'>): boolean;
   isReachable(node: number): boolean;
   nextId(): RequestId;
   standInsOf(partition: number): readonly number[];
@@ -204,7 +207,9 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
   #run(hasCompleteReplica: boolean): void {
     const { maker, node } = this.#host;
     const { command, sentStamp } = this.#request;
+    let isOverBudget = false;
     const overlay = new LeaderlessRecordOverlay(node, this.#merged, (write) => {
+      isOverBudget ||= !this.#host.hasRoomFor(write);
       const record = maker.make({ ...write, hasCompleteReplica, sentStamp });
       this.#stamp ||= sentStamp || node.stamps.last;
       return record;
@@ -212,6 +217,8 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
     const nowMs = node.ports.clock.monotonicMs();
     const result = this.#host.runner().run(command.body, this.#request.partition(), nowMs, new Keyspace(overlay));
     assert(!(result instanceof Promise), 'a command on gathered records must not wait for the disk');
+    // Reject the request as a whole, since it may be a transaction. One that a leader may have run cannot be rejected.
+    if (isOverBudget && sentStamp === 0) return this.#request.onEnd(rejectedOutcome('memory-full', OVER_BUDGET));
     const hints = this.#host.hints();
     const { hintAgeMs } = this.#host.policy;
     if (overlay.written.length > 0 && (hints?.waitedMs(this.#request.partition()) ?? 0) >= hintAgeMs) {

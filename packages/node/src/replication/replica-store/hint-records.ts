@@ -32,7 +32,8 @@ export class HintRecords {
    * write stays in the merged record until the key's last hint is removed. That is safe because merging a write twice
    * has no effect.
    */
-  readonly #byKey = new Map<string, { readonly record: TorcRecord; hints: number }>();
+  readonly #byKey = new Map<string, { readonly record: TorcRecord; readonly liveBytes: number; hints: number }>();
+  readonly #liveBytesByDb = new Map<number, number>();
   #memoryBytes = 0;
 
   constructor(records: ReplicationStateRecords, partitions: () => Partitions, found: readonly LoadedStateRecord[]) {
@@ -47,6 +48,11 @@ export class HintRecords {
 
   get memoryBytes(): number {
     return this.#memoryBytes;
+  }
+
+  /** Estimates how much the hints add to a database once they are delivered: the size of each key's last hint. */
+  liveBytesOf(db: number): number {
+    return this.#liveBytesByDb.get(db) ?? 0;
   }
 
   all(): Hint[] {
@@ -74,7 +80,10 @@ export class HintRecords {
     this.#memoryBytes -= OVERHEAD_BYTES + kept.hint.changes.length;
     const ofKey = this.#byKey.get(engineKeyToString(kept.key));
     if (ofKey !== undefined && ofKey.hints > 1) ofKey.hints -= 1;
-    else this.#byKey.delete(engineKeyToString(kept.key));
+    else {
+ this.#byKey.delete(engineKeyToString(kept.key));
+ this.#addLiveBytes(kept.key, -(ofKey?.liveBytes ?? 0));
+}
     this.#records.remove(kept.place, 'hint');
   }
 
@@ -85,11 +94,17 @@ export class HintRecords {
     const kept = { hint, place, key: new EngineKey().pointAtEncoded(changes, reader.keyStart, reader.keyEnd) };
     const record = decodeRecord(changes, reader.keyEnd, reader.end);
     const text = engineKeyToString(kept.key);
-    const before = this.#byKey.get(text) ?? { record, hints: 0 };
-    this.#byKey.set(text, { record: mergeRecords(before.record, record), hints: before.hints + 1 });
+    const before = this.#byKey.get(text) ?? { record, liveBytes: 0, hints: 0 };
+    const liveBytes = record.siblings[0]?.tombstone === true ? 0 : changes.length;
+    this.#addLiveBytes(kept.key, liveBytes - before.liveBytes);
+    this.#byKey.set(text, { record: mergeRecords(before.record, record), liveBytes, hints: before.hints + 1 });
     this.#byId.set(requestIdText(hint.id), kept);
     this.#memoryBytes += OVERHEAD_BYTES + changes.length;
     return kept;
+  }
+
+  #addLiveBytes({ bucket }: EngineKey, bytes: number): void {
+    this.#liveBytesByDb.set(bucket, this.liveBytesOf(bucket) + bytes);
   }
 }
 
