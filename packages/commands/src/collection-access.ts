@@ -9,7 +9,7 @@ import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE, TorcLimitError } from './errors.ts';
-import { countHitOrMiss, removeKey, holdReplyUntilReadValueCommits } from './key-access.ts';
+import { countHitOrMiss, countWrite, removeKey, holdReplyUntilReadValueCommits } from './key-access.ts';
 import { notifyKeyspaceEvent } from './pubsub/notify.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
 import type { TimeSlicedSteps } from './slicing/sliced.ts';
@@ -35,10 +35,11 @@ export function* openCollectionsOfInputKeys<Source>(
   return sources;
 }
 
-/** Returns `undefined` if the key has no value, and aborts the command if it has another type. */
+/** Opens a collection for a write. Returns `undefined` if the key has no value, and aborts if it has another type. */
 export function openCollection(call: Call, arg: number, template: EmptyCollectionTemplate): Collection | undefined {
   const collection = openCollectionOfAnyType(call, arg);
   if (call.view.live && call.view.type !== template.type) throw new CommandAborted(WRONG_TYPE);
+  if (collection !== undefined) countWrite(call, arg, call.db);
   return collection;
 }
 
@@ -67,10 +68,9 @@ export function lookUpCollection(call: Call, arg: number, template: EmptyCollect
 
 /** Returns an empty collection without an expiry. Its first edit replaces the key's value, if there is one. */
 export function newCollection(
-  { args, db, keyspace }: Call,
-  arg: number,
-  template: EmptyCollectionTemplate,
-): Collection {
+call: Call, arg: number, template: EmptyCollectionTemplate): Collection {
+  const { args, db, keyspace } = call;
+  countWrite(call, arg, db);
   return keyspace.newCollection(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, template);
 }
 

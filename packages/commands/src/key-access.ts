@@ -51,6 +51,12 @@ export function touchKey({ args, db, node, reads }: Call, arg: number): void {
   if (reads === undefined) node.evictor.noteRead(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
 
+/** Records a write for eviction, even if it changes nothing. A hint is recorded when the leader merges it. */
+export function countWrite({ args, keyspace, node, session }: Call, arg: number, db: number): void {
+  if (node.evictor.isActive && !session.noTouch && !keyspace.mayBeStale)
+    node.evictor.noteWrite(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+}
+
 function countLookup(call: Call, arg: number, isHit: boolean): void {
   const { stats } = call.server;
   if (isHit) stats.keyspaceHits += 1;
@@ -118,6 +124,7 @@ export function writeKey(call: Call, arg: number, db: number = call.db): void {
   const { args, next } = call;
   if (isNewKeyEventEnabled(call) && !next.tombstone) notifyIfNewKey(call, arg, db);
   call.keyspace.write(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, next);
+  if (!next.tombstone) countWrite(call, arg, db);
   holdReplyUntilWriteCommits(call);
 }
 
@@ -164,6 +171,7 @@ export function updateKey(call: Call, arg: number, decide: ReadModifyWriteCallba
   decision.by = decide;
   const start = args.starts[arg] as number;
   const wrote = call.keyspace.update(call.db, args.bytes, start, args.ends[arg] as number, decision, view);
+  countWrite(call, arg, call.db);
   if (wrote) holdReplyUntilWriteCommits(call);
   else holdReplyUntilReadValueCommits(call);
   if (wrote && !view.live) notifyKeyspaceEvent(call, 'new', arg);

@@ -187,3 +187,13 @@ test('a member that is cut off counts its hints against the budget, and rejects 
   assert.deepEqual(await run('EXISTS {a}0', 'DEL {a}0 {a}1'), ['1', '2']);
   assert.deepEqual(await run('SET b 1'), ['OK']);
 });
+
+test('LFU counts a write at level one on the leader, whichever member has accepted it', async () => {
+  const { world } = createSmallRingFixture(1, 'counted', RING);
+  const first = world.members[0] as SimMember;
+  await world.start();
+  await sendPipeline(world, first, 'CONFIG SET maxmemory-policy allkeys-lfu');
+  for (const member of world.members) await sendPipeline(world, member, 'TORC.LEVEL WRITE one', 'SET a 1');
+  await world.pass(500);
+  assert.deepEqual(await sendPipeline(world, first, 'OBJECT FREQ a'), ['3']);
+});

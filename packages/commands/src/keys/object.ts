@@ -39,7 +39,7 @@ export const object: ContainerCommandRow = {
     },
     freq: {
       since: '4.0.0',
-      summary: 'Returns the number of recent reads, up to 255, under an LFU eviction policy.',
+      summary: 'Returns the number of recent reads and writes, up to 255, under an LFU eviction policy.',
       run(call): void {
         const { db, node, reply } = call;
         if (!readKey(call, 2)) return reply.null();

@@ -11,7 +11,7 @@ import { MAX_CLOCK_SKEW_MS } from '@torc/node/peers/receive-message';
 import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
-import { readKey, holdReplyUntilWriteCommits } from '../key-access.ts';
+import { countWrite, readKey, holdReplyUntilWriteCommits } from '../key-access.ts';
 import { notifyIfNewKey, notifySetAndExpireEvents, isNewKeyEventEnabled } from '../pubsub/notify.ts';
 import { achievedConsistency, parseAchievableConsistencyLevelArg } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -44,6 +44,7 @@ export const torcPut: CommandTableRow = {
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
     if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, 1);
     keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
+    if (!next.tombstone) countWrite(call, 1, db);
     holdReplyUntilWriteCommits(call);
     notifySetAndExpireEvents(call, 1, expiresAtMs);
     const { actor } = node.identity;

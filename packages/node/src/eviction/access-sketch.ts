@@ -4,6 +4,7 @@
  * table with fewer slots than there are keys keeps the popular ones.
  *
  * As in TinyLFU, misses are counted too. A key that is requested again after its eviction thus keeps its read count.
+ * Under an LFU policy, a write counts as a read.
  */
 import { hash32, murmurFinalize } from '@torc/base/hash';
 

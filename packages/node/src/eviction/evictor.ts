@@ -194,6 +194,11 @@ export class Evictor {
     if (halfLifeMs !== undefined) this.#sketch?.add(db, bytes, start, end, this.#deps.clock.wallMs(), halfLifeMs);
   }
 
+  /** Records a client's write of a key. Only LFU needs this: LRU takes the time of the last write from the record. */
+  noteWrite(db: number, bytes: Uint8Array, start: number, end: number): void {
+    if (this.#ledger.of(db)?.pool.countsWrites === true) this.noteRead(db, bytes, start, end);
+  }
+
   /** Returns a key's read count and idle time on this node, or `undefined` unless its policy is LRU or LFU. */
   readsOf(db: number, key: Uint8Array): Pick<AccessSketch, 'reads' | 'idleMs'> | undefined {
     if (this.#halfLivesMs[db] === undefined) return undefined;

@@ -32,6 +32,8 @@ export class Pool {
   readonly db: number | null;
   readonly budget: Budget;
   readonly isVolatile: boolean;
+  /** Whether a write adds to a key's read count. */
+  readonly countsWrites: boolean;
   readonly usages: Map<number, Usage> = new Map();
   /** The shards that this node leads. */
   led: readonly Shard[] = [];
@@ -42,6 +44,7 @@ export class Pool {
     this.db = db;
     this.budget = budget;
     this.isVolatile = isVolatile(budget);
+    this.countsWrites = budget.policy.endsWith('lfu');
   }
 
   usageOf(actor: number): Usage {

@@ -234,7 +234,8 @@ export class VictimSampler {
     if (sketch === undefined) return { atMs: writtenMs, weight: 1 };
     sketch.find(key.bucket, key.bytes, key.start, key.end, nowMs);
     const { reads, idleMs } = sketch;
-    const weight = this.#policy.endsWith('lfu') ? (1 + reads) ** 2 : Math.min(Math.max(reads, 1), MAX_LRU_WEIGHT);
+    const uses = Math.max(reads, 1);
+    const weight = this.#policy.endsWith('lfu') ? uses ** 2 : Math.min(uses, MAX_LRU_WEIGHT);
     return { atMs: Math.max(writtenMs, nowMs - idleMs), weight };
   }
 

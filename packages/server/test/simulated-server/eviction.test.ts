@@ -156,9 +156,31 @@ for (const policy of ['allkeys-lru', 'allkeys-lfu']) {
     const [info, idle, reads] = await cache.run('INFO stats', 'OBJECT IDLETIME read0___', 'OBJECT FREQ read0___');
     assert.match(info ?? '', new RegExp(`evicted_keys:${evicted}\r`));
     assert.equal(idle, '6');
-    assert.match(reads ?? '', policy === 'allkeys-lfu' ? /^1$/ : /LFU maxmemory policy is not selected/);
+    assert.match(reads ?? '', policy === 'allkeys-lfu' ? /^2$/ : /LFU maxmemory policy is not selected/);
   });
 }
+
+test('allkeys-lfu keeps busy counters, although newer keys have been read', async () => {
+  const cache = await Cache.open(`maxmemory ${600 * KEY_BYTES} maxmemory-policy allkeys-lfu`);
+  for (let round = 0; round < 20; round += 1) await cache.each('INCR #', 'count', 50);
+  for (const prefix of ['a', 'b', 'c', 'd']) {
+    await cache.each(`SET # ${VALUE}`, prefix, 250);
+    await cache.each('GET #', prefix, 250);
+  }
+  assert.equal(await cache.present('count', 50), 50);
+});
+
+test('LFU counts each kind of write once, even if it changes nothing', async () => {
+  const cache = await Cache.open('maxmemory-policy volatile-lfu');
+  const strings = 'SET # 1,SETNX # 1,MSET # 1,INCRBYFLOAT # 1,APPEND # a,SETRANGE # 1 a,SETBIT # 1 1,TORC.PUT # 1';
+  const others = 'BITFIELD # INCRBY u8 0 1,PFADD # a,HINCRBY # f 1,HSET # f 1,RPUSH # a,SADD # a,ZADD # 1 a,XADD # * f 1';
+  const miscounted: string[] = [];
+  for (const [n, write] of `${strings},${others}`.split(',').entries()) {
+    const replies = await cache.run(...[write, write, write, 'OBJECT FREQ #'].map((line) => line.replace('#', `k${n}`)));
+    if (replies[3] !== '3') miscounted.push(`${write}: ${replies[3]}`);
+  }
+  assert.deepEqual(miscounted, []);
+});
 
 test('volatile-ttl evicts the keys that expire first, and then rejects writes', async () => {
   const cache = await Cache.open(`maxmemory ${300 * KEY_BYTES} maxmemory-policy volatile-ttl`);

@@ -241,6 +241,7 @@ export class PartitionRecordAccess {
         isEvicted ? { ...merged, siblings: merged.siblings.map(tombstoneOf) } : merged,
         recordStore,
       );
+      if (winner.tombstone !== true) evictor.noteWrite(key.bucket, key.bytes, key.start, key.end);
     };
     recordStore.running.begin(0);
     try {
