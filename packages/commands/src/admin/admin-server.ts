@@ -13,6 +13,7 @@ import type { ClientAuthenticator } from './clients/client-authenticator.ts';
 import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
 import type { ClientPause } from './clients/client-pause.ts';
 import type { CommandStats } from './info/command-stats.ts';
+import type { InfoSampler } from './info/info-sampler.ts';
 import type { Monitors } from './monitor/monitors.ts';
 import type { SentinelMinorityPolicy } from './sentinel/ring-snapshot.ts';
 import type { SentinelEventPublisher } from './sentinel/sentinel-event-publisher.ts';
@@ -100,6 +101,7 @@ interface ServerCounters {
   readonly inboxes: BufferMemoryStats;
   /** Bytes transferred on client connections since the start. Updated per chunk, not per command. */
   readonly traffic: TrafficCounters;
+  readonly samples: InfoSampler;
   failedHandshakes(): number;
 }
 
@@ -121,6 +123,8 @@ export interface ProcessInfo {
   usedBytes(): number;
   /** The highest `usedBytes` seen. It is sampled every second and on every call of `usedBytes`. */
   peakUsedBytes(): number;
+  /** The memory of the machine, in bytes. As in Redis, a container's limit does not lower it. */
+  systemBytes(): number;
   processId(): number;
   /** User and system CPU time, in seconds. */
   cpuSeconds(): { readonly user: number; readonly system: number };

@@ -1,6 +1,6 @@
 /** Provides the administrative commands with facts about the process and its machine. */
 import { randomBytes } from 'node:crypto';
-import { machine, release, type } from 'node:os';
+import { machine, release, totalmem, type } from 'node:os';
 import { cpuUsage, memoryUsage, pid } from 'node:process';
 import type { ProcessInfo } from '@torc/commands/admin/admin-server';
 
@@ -15,6 +15,7 @@ export function processInfo(): ProcessInfo {
     residentBytes: () => memoryUsage.rss(),
     usedBytes,
     peakUsedBytes: () => peakBytes,
+    systemBytes: totalmem,
     processId: () => pid,
     platform: () => ({ os: `${type()} ${release()} ${machine()}`, archBits: /64|s390x/.test(machine()) ? 64 : 32 }),
     secureRandomBytes: (count) => randomBytes(count),

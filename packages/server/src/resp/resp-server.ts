@@ -21,6 +21,8 @@ import type { ClientEviction } from './connection/client-eviction.ts';
 import { ClientPause } from '@torc/commands/admin/clients/client-pause';
 import type { ClientInfo } from '@torc/commands/admin/clients/client-info';
 import { CommandStats } from '@torc/commands/admin/info/command-stats';
+import { InfoSampler } from '@torc/commands/admin/info/info-sampler';
+import { sampleInfo } from '@torc/commands/admin/info/info-sections';
 import { processInfo } from '../process/process-info.ts';
 import { type MonitorOutput, Monitors } from '@torc/commands/admin/monitor/monitors';
 import type { ServerRingAccess } from '../admin/server-ring-access.ts';
@@ -59,8 +61,8 @@ const CLOSE_MS = 2000;
 
 const MONITOR = COMMANDS.findByName('monitor') as Command;
 
-/** Interval between samples of the peak memory use. */
-const MEMORY_SAMPLE_MS = 1000;
+/** Interval between samples of the peaks and rates that INFO reports. */
+const SAMPLE_MS = 1000;
 
 /**
  * A client that is rejected because of the connection limit is kept connected until it has been sent an error reply.
@@ -141,7 +143,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   };
   #flushIsSet = false;
   #runner: CommandRunner | undefined;
-  #memorySampler: NodeJS.Timeout | undefined;
+  #sampler: NodeJS.Timeout | undefined;
   #underWay = 0;
   #whenIdle: (() => void)[] = [];
   /**
@@ -179,6 +181,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     const options = this.#options;
     return {
       ...processInfo(),
+      samples: new InfoSampler(clock.monotonicMs()),
       node,
       clock,
       ...tablesOf(options),
@@ -271,7 +274,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   async listen(): Promise<number> {
     const bound = await this.ports.listen();
     Object.assign(this.info, bound);
-    this.#memorySampler = setInterval(() => this.info.usedBytes(), MEMORY_SAMPLE_MS).unref();
+    this.#sampler = setInterval(() => sampleInfo(this.info), SAMPLE_MS).unref();
     return bound.port;
   }
 
@@ -405,7 +408,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
 
   /** Closes the connections, and destroys those that are still open after `CLOSE_MS`. */
   async close(): Promise<void> {
-    clearInterval(this.#memorySampler);
+    clearInterval(this.#sampler);
     this.info.idleTimeout.seconds = 0;
     this.info.tracker.close();
     const closed = this.ports.close();

@@ -1,5 +1,6 @@
 /** Tests that INFO uses Redis's field names, which dashboards, exporters and clients depend on. */
 import assert from 'node:assert/strict';
+import { totalmem } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import { infoNumber, fetchInfoFields } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -23,6 +24,9 @@ describe('INFO', () => {
     for (const field of ['connected_clients', 'used_memory', 'used_memory_rss', 'total_commands_processed']) {
       assert.ok(Number(info.get(field)) > 0, `${field}:${info.get(field)}`);
     }
+    assert.equal(Number(info.get('total_system_memory')), totalmem());
+    for (const field of ['mem_fragmentation_ratio', 'used_memory_lua', 'instantaneous_ops_per_sec', 'latest_fork_usec'])
+      assert.ok(Number(info.get(field)) >= 0, `${field}:${info.get(field)}`);
     assert.equal(info.get('redis_version'), '7.0.15');
     assert.equal(info.get('loading'), '0');
     assert.equal(info.get('role'), 'master');

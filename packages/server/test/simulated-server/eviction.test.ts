@@ -77,6 +77,19 @@ test('CONFIG SET takes the units and policies of Redis, shows in INFO, and survi
   assert.match(info ?? '', /maxmemory:2147483648\r\nmaxmemory_human:2.00G\r\nmaxmemory_policy:volatile-lfu/);
 });
 
+test('used_memory reaches maxmemory when writes begin to fail, and falls with deletes', async () => {
+  const cache = await Cache.open(`maxmemory ${100 * KEY_BYTES}`);
+  const field = async (name: string): Promise<number> =>
+    Number(new RegExp(`^${name}:(\\d+)`, 'm').exec((await cache.run('INFO memory')).join())?.[1]);
+  assert.match((await cache.each(`SET # ${VALUE}`, 'k', 102)).at(-1) ?? '', OOM);
+  assert.equal(await field('used_memory'), 101 * KEY_BYTES);
+  await cache.each('DEL #', 'k', 100);
+  assert.deepEqual([await field('used_memory'), await field('used_memory_peak')], [KEY_BYTES, 101 * KEY_BYTES]);
+  assert.ok((await field('torc_process_memory')) > 2 ** 20);
+  await cache.run('CONFIG SET maxmemory 0');
+  assert.ok((await field('used_memory')) > 2 ** 20);
+});
+
 test('damaged settings stop the start', async () => {
   const cache = await Cache.open('maxmemory 1mb');
   cache.world.disk.flipBit(EVICTION_FILE, 20, 0);

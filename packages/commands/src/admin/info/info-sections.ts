@@ -34,7 +34,6 @@ function nodeSections(
 ): readonly InfoSection[] {
   const figures = node.figures();
   const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
-  const cpu = info.cpuSeconds();
   const { os, archBits } = info.platform();
   return [
     {
@@ -63,6 +62,9 @@ function nodeSections(
       fields: {
         loading: 0,
         aof_enabled: 1,
+        aof_rewrite_in_progress: 0,
+        aof_rewrite_scheduled: 0,
+        aof_last_bgrewrite_status: 'ok',
         aof_last_write_status: figures.engine.diskFull ? 'err' : 'ok',
         aof_current_size: figures.engine.logBytes,
         rdb_changes_since_last_save: info.saves.changesSinceLast,
@@ -73,7 +75,7 @@ function nodeSections(
     },
     { title: 'Stats', fields: statsFields(info) },
     { title: 'Replication', fields: { role: 'master', connected_slaves: 0 } },
-    { title: 'CPU', fields: { used_cpu_sys: cpu.system.toFixed(3), used_cpu_user: cpu.user.toFixed(3) } },
+    { title: 'CPU', fields: cpuFields(info) },
     { title: 'Modules', fields: {} },
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
     { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
@@ -84,9 +86,22 @@ function nodeSections(
   ];
 }
 
+/** Updates the peaks and rates. Call it about once a second. */
+export function sampleInfo(info: AdminCommandServices): void {
+  const { inputBytes, outputBytes } = info.traffic;
+  info.usedBytes();
+  info.samples.sampleBudget(info.node.evictor);
+  info.samples.sample(info.clock.monotonicMs(), { commands: info.totalCommands, inputBytes, outputBytes });
+}
+
 /** The bytes of keys and values in memtables and caches. */
 export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: NodeStats): number {
   return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
+}
+
+function cpuFields(info: AdminCommandServices): InfoSection['fields'] {
+  const { system, user } = info.cpuSeconds();
+  return { used_cpu_sys: system.toFixed(3), used_cpu_user: user.toFixed(3), used_cpu_sys_children: '0.000', used_cpu_user_children: '0.000' };
 }
 
 function clientFields(info: AdminCommandServices): InfoSection['fields'] {
@@ -100,18 +115,25 @@ function clientFields(info: AdminCommandServices): InfoSection['fields'] {
   };
 }
 
+/** With a `maxmemory`, `used_memory` is the data that count against it, because alerts divide one by the other. */
 function memoryFields(info: AdminCommandServices, figures: NodeStats): InfoSection['fields'] {
-  const usedBytes = info.usedBytes();
+  const [processBytes, residentBytes] = [info.usedBytes(), info.residentBytes()];
+  const budget = info.samples.sampleBudget(info.node.evictor);
+  const { usedBytes, peakBytes } = budget ?? { usedBytes: processBytes, peakBytes: info.peakUsedBytes() };
   const { cache, libraries } = info.scripts;
   return {
-    used_memory: usedBytes,
-    used_memory_human: humanSize(usedBytes),
-    used_memory_peak: info.peakUsedBytes(),
-    used_memory_peak_human: humanSize(info.peakUsedBytes()),
-    used_memory_rss: info.residentBytes(),
-    used_memory_dataset: dataInMemoryBytes(figures),
+    ...sizeFields('used_memory', usedBytes),
+    ...sizeFields('used_memory_peak', peakBytes),
+    used_memory_peak_perc: `${((100 * usedBytes) / Math.max(1, peakBytes)).toFixed(2)}%`,
+    ...sizeFields('used_memory_rss', residentBytes),
+    used_memory_dataset: budget?.usedBytes ?? dataInMemoryBytes(figures),
+    ...sizeFields('total_system_memory', info.systemBytes()),
+    torc_process_memory: processBytes,
+    mem_fragmentation_ratio: (residentBytes / processBytes).toFixed(2),
+    mem_fragmentation_bytes: residentBytes - processBytes,
     mem_clients_normal: info.inputMemory.bytes + info.outputMemory.bytes + info.inboxes.bytes,
-    used_memory_scripts: cache.sizeBytes,
+    ...sizeFields('used_memory_scripts', cache.sizeBytes),
+    ...sizeFields('used_memory_lua', cache.sizeBytes),
     number_of_cached_scripts: cache.count,
     number_of_functions: libraries.all.reduce((sum, { functions }) => sum + functions.length, 0),
     number_of_libraries: libraries.all.length,
@@ -125,8 +147,12 @@ function memoryFields(info: AdminCommandServices, figures: NodeStats): InfoSecti
  */
 function budgetFields({ db, maxBytes, policy, liveBytes }: BudgetStatus): [string, string | number][] {
   if (db !== null) return [[`torc_cache_db${db}`, `maxmemory=${maxBytes},policy=${policy},used=${liveBytes ?? 0}`]];
-  const fields = { maxmemory: maxBytes, maxmemory_human: humanSize(maxBytes), maxmemory_policy: policy };
+  const fields = { ...sizeFields('maxmemory', maxBytes), maxmemory_policy: policy };
   return Object.entries(liveBytes === null ? fields : { ...fields, torc_maxmemory_used: liveBytes });
+}
+
+function sizeFields(name: string, bytes: number): InfoSection['fields'] {
+  return { [name]: bytes, [`${name}_human`]: humanSize(bytes) };
 }
 
 /** Formats a size as Redis does: `1.50M`. */
@@ -152,6 +178,7 @@ export function resettableInfoCounters(info: AdminCommandServices): Record<strin
 
 function statsFields(info: AdminCommandServices): InfoSection['fields'] {
   const { errorReplies, totalsAtReset } = info.stats;
+  const { rates } = info.samples;
   const denied = info.access.log.totals;
   const topics = info.node.broker.subscriptions.localTopics;
   const totals = Object.entries(resettableInfoCounters(info)).map(
@@ -159,6 +186,10 @@ function statsFields(info: AdminCommandServices): InfoSection['fields'] {
   );
   return {
     ...Object.fromEntries(totals),
+    instantaneous_ops_per_sec: Math.round(rates.commands),
+    instantaneous_input_kbps: (rates.inputBytes / 1024).toFixed(2),
+    instantaneous_output_kbps: (rates.outputBytes / 1024).toFixed(2),
+    latest_fork_usec: 0,
     total_error_replies: errorReplies,
     keyspace_hits: info.stats.keyspaceHits,
     keyspace_misses: info.stats.keyspaceMisses,
