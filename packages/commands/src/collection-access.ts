@@ -67,8 +67,7 @@ export function lookUpCollection(call: Call, arg: number, template: EmptyCollect
 }
 
 /** Returns an empty collection without an expiry. Its first edit replaces the key's value, if there is one. */
-export function newCollection(
-call: Call, arg: number, template: EmptyCollectionTemplate): Collection {
+export function newCollection(call: Call, arg: number, template: EmptyCollectionTemplate): Collection {
   const { args, db, keyspace } = call;
   countWrite(call, arg, db);
   return keyspace.newCollection(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, template);

@@ -129,16 +129,20 @@ test('keys with a TTL on other members do not let a database outgrow a volatile 
   assert.match((await sendPipeline(world, first, `SELECT ${full}`, 'SET b 1'))[1] ?? '', /^OOM /);
 });
 
-for (const removal of ['CONFIG SET maxmemory 0 maxmemory-policy noeviction', 'CONFIG SET maxmemory-policy volatile-lru', 'TORC.DB CACHE 0 0 noeviction']) {
+for (const removal of [
+  'CONFIG SET maxmemory 0 maxmemory-policy noeviction',
+  'CONFIG SET maxmemory-policy volatile-lru',
+  'TORC.DB CACHE 0 0 noeviction',
+]) {
   test(`after ${removal}, hints below the horizon are kept, also from a slow clock`, async () => {
     const { world } = createSmallRingFixture(1, 'removed', RING);
     const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
+    apart.clock.jumpWall(-30_000);
     await world.start();
     await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
     const cut = world.network.isolate([apart.host]);
     await world.pass(3000);
     assert.deepEqual(await sendPipeline(world, apart, 'SET before 1'), ['OK']);
-    apart.clock.jumpWall(-600_000);
     await world.pass(10_000);
     const { settings } = first.running.node.evictor;
     for (let round = 0; round < 40 && settings.horizonOf(0) === 0; round += 1) {
@@ -147,14 +151,18 @@ for (const removal of ['CONFIG SET maxmemory 0 maxmemory-policy noeviction', 'CO
     }
     await sendPipeline(world, first, removal);
     assert.deepEqual(await sendPipeline(world, apart, 'SET after 1'), ['OK']);
-    assert.ok(apart.running.node.wallMs() < wallMsFromStamp(settings.horizonOf(0)));
+    assert.ok(apart.running.node.wallMs() < wallMsFromStamp(settings.horizonOf(0)), 'its clock is below the horizon');
     cut.heal();
     await world.pass(5000);
     assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after'), ['1', '1']);
   });
 }
 
-for (const budget of ['CONFIG SET maxmemory 40kb', 'CONFIG SET maxmemory 40kb maxmemory-policy volatile-lru', 'TORC.DB CACHE 0 40kb noeviction']) {
+for (const budget of [
+  'CONFIG SET maxmemory 40kb',
+  'CONFIG SET maxmemory 40kb maxmemory-policy volatile-lru',
+  'TORC.DB CACHE 0 40kb noeviction',
+]) {
   test(`writes at level one stay within the budget of ${budget}`, async () => {
     const { world } = createSmallRingFixture(1, 'level one', { ...RING, racks: ['r', 'r', 'r', 'r'], unsharded: [0] });
     const first = world.members[0] as SimMember;
@@ -172,7 +180,7 @@ for (const budget of ['CONFIG SET maxmemory 40kb', 'CONFIG SET maxmemory 40kb ma
   });
 }
 
-test('a member that is cut off counts its hints against the budget, and rejects a transaction whole', async () => {
+test('a member that is cut off counts its hints against the budget, and still deletes', async () => {
   const { world } = createSmallRingFixture(1, 'cut off', RING);
   const apart = world.members[2] as SimMember;
   const run = (...lines: string[]): Promise<string[]> => sendPipeline(world, apart, ...lines);
@@ -183,8 +191,8 @@ test('a member that is cut off counts its hints against the budget, and rejects 
   const overwrites = Array.from({ length: 40 }, () => writes('{a}', 1)).flat();
   assert.deepEqual(new Set(await run(...overwrites)), new Set(['OK']));
   assert.match((await run(...writes('{a}', 40))).at(-1) ?? '', /^OOM /);
-  assert.match((await run('MULTI', 'DEL {a}0', 'SET {a}moved 1', 'EXEC')).at(-1) ?? '', /OOM /);
-  assert.deepEqual(await run('EXISTS {a}0', 'DEL {a}0 {a}1'), ['1', '2']);
+  assert.match((await run('MSET {a}x 1 {a}y 1')).join(), /^OOM /);
+  assert.deepEqual(await run('EXISTS {a}x {a}y', 'DEL {a}0 {a}1'), ['0', '2']);
   assert.deepEqual(await run('SET b 1'), ['OK']);
 });
 

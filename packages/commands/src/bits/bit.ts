@@ -1,6 +1,6 @@
 /** GETBIT, SETBIT, BITCOUNT and BITPOS. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
-import { lookUpString } from '../key-access.ts';
+import { countWrite, lookUpString } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
@@ -40,7 +40,10 @@ const setbit: CommandTableRow = {
     const before = readValueLength(call);
     const old = at < before ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0;
     // If the bit is unchanged, skip the write, so that it is not logged and does not trigger WATCH.
-    if (at < before && old === on) return reply.integer(old);
+    if (at < before && old === on) {
+      countWrite(call, 1, call.db);
+      return reply.integer(old);
+    }
     const value = zeroPaddedValue(call, Math.max(before, at + 1));
     if (old !== on) value[at] = (value[at] as number) ^ (0x80 >>> (bit % 8));
     replaceValueKeepingType(call, value);

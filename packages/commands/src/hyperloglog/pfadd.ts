@@ -3,7 +3,7 @@ import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { argLength, type CommandArgs } from '../args.ts';
 import { argsFitOneBatch } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { lookUpString, readString } from '../key-access.ts';
+import { countWrite, lookUpString, readString } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { runTimeSlicedSteps, timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -73,7 +73,10 @@ function add(call: Call, observations: Observations): void {
     stored !== undefined && isDense(stored)
       ? addToDense(observations, stored)
       : addToSparse(call.args, observations, stored);
-  if (value === undefined) return call.reply.integer(0);
+  if (value === undefined) {
+    countWrite(call, 1, call.db);
+    return call.reply.integer(0);
+  }
   replaceValueKeepingType(call, value);
   notifyKeyspaceEvent(call, 'pfadd', 1);
   call.reply.integer(1);

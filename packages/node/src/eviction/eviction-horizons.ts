@@ -50,7 +50,9 @@ export class EvictionHorizons {
 
   /** Returns the durable horizon of each database for compaction, or `undefined` if no database has one. */
   forPurging(): Record<number, number> | undefined {
-    const horizons = this.#deps.buckets.map(({ db }) => [db, this.#isCache(db) ? this.#settings.durableHorizonOf(db) : 0] as const);
+    const horizons = this.#deps.buckets.map(
+      ({ db }) => [db, this.#isCache(db) ? this.#settings.durableHorizonOf(db) : 0] as const,
+    );
     return horizons.some(([, stamp]) => stamp > 0) ? Object.fromEntries(horizons) : undefined;
   }
 

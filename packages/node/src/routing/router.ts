@@ -483,7 +483,8 @@ export class Router implements RouterApi, ReplicationObserver {
       ...deps,
       localReader: new LocalReplicaAndHintReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
       maker: new HintRecordBuilder(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes),
-      hasRoomFor: ({ key, next }) => next.tombstone || node.evictor.hasRoomForHint(key, next.expiresAtMs !== 0, store.hinted),
+      hasRoomFor: ({ key, next }) =>
+        next.tombstone || node.evictor.hasRoomForHint(key, next.expiresAtMs !== 0, store.hinted),
       hints: () => (trusted()?.isPlaced === true && deps.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
       nextId: () => this.#coordinator.nextId(),

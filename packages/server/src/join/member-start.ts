@@ -56,8 +56,7 @@ export class MemberStart implements DiskHistoryListener {
   /** Only a ring of one acknowledges writes to its replicas before a peer has checked its disk. */
   onOutdated(node: TorcNode): void {
     const { runtime, enrolled } = this.#deps;
-    if (enrolled.topology.members.length === 1)
-      runtime.log.emit('writes-discarded', { keys: node.keyCount });
+    if (enrolled.topology.members.length === 1) runtime.log.emit('writes-discarded', { keys: node.keyCount });
   }
 
   /** Waits until a new member has the ring's settings, and logs those of its own that differ. */

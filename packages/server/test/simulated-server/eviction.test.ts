@@ -186,10 +186,13 @@ test('allkeys-lfu keeps busy counters, although newer keys have been read', asyn
 test('LFU counts each kind of write once, even if it changes nothing', async () => {
   const cache = await Cache.open('maxmemory-policy volatile-lfu');
   const strings = 'SET # 1,SETNX # 1,MSET # 1,INCRBYFLOAT # 1,APPEND # a,SETRANGE # 1 a,SETBIT # 1 1,TORC.PUT # 1';
-  const others = 'BITFIELD # INCRBY u8 0 1,PFADD # a,HINCRBY # f 1,HSET # f 1,RPUSH # a,SADD # a,ZADD # 1 a,XADD # * f 1';
+  const others =
+    'BITFIELD # INCRBY u8 0 1,PFADD # a,HINCRBY # f 1,HSET # f 1,RPUSH # a,SADD # a,ZADD # 1 a,XADD # * f 1';
   const miscounted: string[] = [];
   for (const [n, write] of `${strings},${others}`.split(',').entries()) {
-    const replies = await cache.run(...[write, write, write, 'OBJECT FREQ #'].map((line) => line.replace('#', `k${n}`)));
+    const replies = await cache.run(
+      ...[write, write, write, 'OBJECT FREQ #'].map((line) => line.replace('#', `k${n}`)),
+    );
     if (replies[3] !== '3') miscounted.push(`${write}: ${replies[3]}`);
   }
   assert.deepEqual(miscounted, []);

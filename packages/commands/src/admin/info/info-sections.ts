@@ -101,7 +101,12 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
 
 function cpuFields(info: AdminCommandServices): InfoSection['fields'] {
   const { system, user } = info.cpuSeconds();
-  return { used_cpu_sys: system.toFixed(3), used_cpu_user: user.toFixed(3), used_cpu_sys_children: '0.000', used_cpu_user_children: '0.000' };
+  return {
+    used_cpu_sys: system.toFixed(3),
+    used_cpu_user: user.toFixed(3),
+    used_cpu_sys_children: '0.000',
+    used_cpu_user_children: '0.000',
+  };
 }
 
 function clientFields(info: AdminCommandServices): InfoSection['fields'] {

@@ -81,9 +81,9 @@ export class HintRecords {
     const ofKey = this.#byKey.get(engineKeyToString(kept.key));
     if (ofKey !== undefined && ofKey.hints > 1) ofKey.hints -= 1;
     else {
- this.#byKey.delete(engineKeyToString(kept.key));
- this.#addLiveBytes(kept.key, -(ofKey?.liveBytes ?? 0));
-}
+      this.#byKey.delete(engineKeyToString(kept.key));
+      this.#addLiveBytes(kept.key, -(ofKey?.liveBytes ?? 0));
+    }
     this.#records.remove(kept.place, 'hint');
   }
 
