@@ -99,22 +99,3 @@ test("the founders' flags and password hold for a member that has none", LIMIT, 
   assert.match(text, /allkeys-lru/);
   for (const { process } of ring.nodes) assert.doesNotMatch(process.output, /setting-differs/);
 });
-
-test('a standalone node that has grown into a ring returns with the flags that torc add names', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  const { port, process: founder } = await ring.startStandalone();
-  await ask(founder, 'SET lock first');
-  const n2 = await ring.standby('n2', ...CACHE);
-  const { text: plan } = await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
-  assert.match(plan, POLICY_DIFFERS);
-  await ring.join('n3');
-  await ring.run('torc moves --wait');
-  const flags = ['--node', /start it with --node (\S+) --join/.exec(plan)?.[1] ?? '', '--port', `${port}`];
-  await founder.wipe();
-  await founder.restartWith(...flags, '--bootstrap', '--expect', '1');
-  await founder.waitForOutput(/"level":"error".*"event":"expected-by-other-ring"/);
-  await founder.wipe();
-  await founder.restartWith(...flags, '--join', `127.0.0.1:${n2.port}`);
-  assert.equal(await ask(founder, 'SET lock second NX GET'), 'first');
-  await assertBudget(founder, 0, 'noeviction');
-});

@@ -189,7 +189,7 @@ export const EVENTS = {
   },
   'writes-discarded': {
     level: 'error',
-    text: 'this node has served as a ring of one, but is a member of a larger ring: the writes that it acknowledged alone are lost. After a lost disk, start it with --join instead of --bootstrap',
+    text: 'this node has served as a ring of one, but is a member of a larger ring: any writes that it acknowledged alone are lost. After a lost disk, start it with --join instead of --bootstrap',
     fields: { keys: 'keys stored on this node' },
   },
   'expected-by-other-ring': {
