@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 
-test('a standalone node that has grown into a ring returns with the flags that torc add names', { timeout: 300_000 }, async () => {
+test('a standalone node that has grown into a ring returns with the flags that torc add names', {
+  timeout: 300_000,
+}, async () => {
   await using ring = new ResizableRing();
   const { port, process: founder } = await ring.startStandalone();
   await ring.run('torc put lock first');

@@ -133,7 +133,9 @@ export function requireUnusedDataDirectory(disk: Disk): void {
 async function enrolNew(disk: Disk, expected: EnrolOptions): Promise<EnrolResult> {
   const { node, clusterId, first, mayFound, keepsData = false } = expected;
   if (!mayFound) {
-    throw new MembershipError('the directory belongs to no cluster: use --bootstrap to create a new cluster, or --join instead of --peers if this member has lost its disk');
+    throw new MembershipError(
+      'the directory belongs to no cluster: use --bootstrap to create a new cluster, or --join instead of --peers if this member has lost its disk',
+    );
   }
   const topology = first ?? bootstrapTopology(expected);
   if (!keepsData || topology.members.length > 1) requireUnusedDataDirectory(disk);

@@ -49,7 +49,7 @@ import { type OwnNameLocationAndWeight, ownMemberEntry, defaultPeerPort } from '
 import { memberText, type PeerListEntry, randomClusterId } from '../settings/peer-list.ts';
 import type { PeerSettings } from './peer-network.ts';
 import { encodeJoinCandidate, parsePeerRequest } from './peer-requests.ts';
-import { joinSettingsOf, type JoinSettingsSource } from './setting-differences.ts';
+import { joinSettingsOf, type JoinSettingsSource } from './own-join-settings.ts';
 import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './topology-members.ts';
 
 const IDLE_TIMEOUT_MS = 3000;

@@ -13,13 +13,9 @@ import { sleep } from '@torc/node/time/sleep';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Users } from '../acl/users.ts';
 import type { NodeRuntime } from '../runtime.ts';
+import { joinSettingsOf, type JoinSettingsSource } from './own-join-settings.ts';
 import type { PeerNetwork } from './peer-network.ts';
-import {
-  type JoinSettings,
-  joinSettingsOf,
-  type JoinSettingsSource,
-  settingDifferences,
-} from './setting-differences.ts';
+import { type JoinSettings, settingDifferences } from './setting-differences.ts';
 
 const RETRY_MS = 1000;
 

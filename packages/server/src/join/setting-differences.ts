@@ -4,36 +4,16 @@ import type { TorcNode } from '@torc/node/node';
 import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
 import { hashPassword } from '../acl/passwords.ts';
 import type { Users } from '../acl/users.ts';
-import type { AutoscaleSettings } from '../autoscale/autoscale-settings.ts';
-import { configuredUserLines, type UserSettings } from '../open-users.ts';
-import type { NodeRuntimeOptions } from '../runtime.ts';
 
 const NAMES = ['maxmemory', 'maxmemory-policy', 'notify-keyspace-events', 'requirepass', 'users', 'autoscale'] as const;
 
 /** The settings that were given to a node and concern the whole ring. `requirepass` and `users` are digests. */
 export type JoinSettings = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
 
-export interface JoinSettingsSource extends UserSettings, NodeRuntimeOptions {
-  readonly autoscale?: AutoscaleSettings;
-}
-
 /** The parts of a member, or of a standalone node, that have the ring's settings. */
 export interface RingSettingsSource {
   readonly node: TorcNode;
   readonly users: Users;
-}
-
-export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
-  const { aclFile, userLines, requirepass, eventClasses = 0 } = options;
-  const hasUsers = aclFile !== undefined || (userLines ?? '') !== '';
-  return {
-    maxmemory: options.maxmemoryBytes?.toString(),
-    'maxmemory-policy': options.maxmemoryPolicy,
-    'notify-keyspace-events': eventClassesText(eventClasses),
-    requirepass: requirepass === undefined ? undefined : digestOf(`#${hashPassword(Buffer.from(requirepass))}`),
-    users: hasUsers ? digestOf(...configuredUserLines(options)) : undefined,
-    autoscale: options.autoscale && 'yes',
-  };
 }
 
 /** Keeps the known settings whose values are safe to print, and to store in the log of a membership change. */
@@ -88,6 +68,6 @@ function eventDifferences({ 'notify-keyspace-events': own = '' }: JoinSettings, 
   return own === '' ? [] : [`${flag}, but the ring keeps "${ring}": use CONFIG SET to change it`];
 }
 
-function digestOf(...lines: readonly string[]): string {
+export function digestOf(...lines: readonly string[]): string {
   return hashPassword(Buffer.from(lines.join('\n'), 'latin1'));
 }

@@ -1,0 +1,25 @@
+/** Extracts the settings that a joining node reports to the ring from its options. */
+import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
+import { hashPassword } from '../acl/passwords.ts';
+import type { AutoscaleSettings } from '../autoscale/autoscale-settings.ts';
+import { configuredUserLines, type UserSettings } from '../open-users.ts';
+import type { NodeRuntimeOptions } from '../runtime.ts';
+import { digestOf, type JoinSettings } from './setting-differences.ts';
+
+export interface JoinSettingsSource extends UserSettings, NodeRuntimeOptions {
+  readonly autoscale?: AutoscaleSettings;
+}
+
+export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
+  const { aclFile, userLines, requirepass, eventClasses = 0 } = options;
+  const hasUsers = aclFile !== undefined || (userLines ?? '') !== '';
+  return {
+    maxmemory: options.maxmemoryBytes?.toString(),
+    'maxmemory-policy': options.maxmemoryPolicy,
+    'notify-keyspace-events': eventClassesText(eventClasses),
+    requirepass: requirepass === undefined ? undefined : digestOf(`#${hashPassword(Buffer.from(requirepass))}`),
+    users: hasUsers ? digestOf(...configuredUserLines(options)) : undefined,
+    autoscale: options.autoscale && 'yes',
+  };
+}
+
