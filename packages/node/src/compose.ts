@@ -84,10 +84,9 @@ export async function composeNode(
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
   await markUsageUnknownIfIncomplete(parts, membership?.topology);
-  if (options.maxmemory !== undefined) {
-    if (membership?.withholdsFlags === true) recordBudgetFlags(options.maxmemory, parts.engine);
-    else await parts.evictor.settings.applyFlags(options.maxmemory, parts.engine);
-  }
+  const { maxmemory: flags } = options;
+  if (flags !== undefined && membership?.withholdsFlags === true) recordBudgetFlags(flags, parts.engine);
+  else if (flags !== undefined) await parts.evictor.settings.applyFlags(flags, parts.engine);
   const prepare = async (joining: JoinRingOptions, opened?: ClusterFiles): Promise<() => RingMember> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));

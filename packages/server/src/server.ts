@@ -209,8 +209,6 @@ export class TorcServer {
       const start = peers && enrolled && new MemberStart({ runtime, peers, enrolled, users, options });
       const node = await openNode(runtime, options, enrolled, { users, functions: libraries, diskListener: start });
       acquired.push(node);
-      runtime.report(node.engine.recovery);
-      if (node.member?.isRestored === true) log.emit('restored', {});
       const ring = node.member && peers && new RingMemberServices(node.member, peers, runtime, options, users);
       const onRing = ring && { ringHost: ring.host };
       const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
@@ -366,7 +364,7 @@ export class TorcServer {
   }
 }
 
-function openNode(
+async function openNode(
   runtime: NodeRuntime,
   options: ServeOptions,
   enrolled: JoinRingOptions | undefined,
@@ -374,7 +372,10 @@ function openNode(
 ): Promise<TorcNode> {
   const membership = enrolled && applyServeOptionsToMembership(enrolled, options, parts);
   // A server always passes its eviction flags, because removing them restores the defaults.
-  return composeNode(runtime.ports, runtime.listener, { maxmemory: {}, ...runtime.options }, membership);
+  const node = await composeNode(runtime.ports, runtime.listener, { maxmemory: {}, ...runtime.options }, membership);
+  runtime.report(node.engine.recovery);
+  if (node.member?.isRestored === true) runtime.log.emit('restored', {});
+  return node;
 }
 
 async function requireFreePorts(bind: readonly string[], port: number, options: ServeOptions): Promise<void> {

@@ -161,6 +161,7 @@ export class StaleDiskCheck {
         this.#acceptedBy.add(actor);
         const isFirst = !ownBoots.wasAccepted && after === undefined && recoveryStatus.suspicionCount === 0;
         if (isFirst && listener !== undefined) await listener.onFirstAccepted(node);
+        if (this.#isClosed) return;
         await ownBoots.markAccepted();
         if (this.#connectionCounts.get(actor) === reached) this.#greeted.add(actor);
         recoveryStatus.onAccepted(actor);

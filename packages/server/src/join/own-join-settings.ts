@@ -22,4 +22,3 @@ export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
     autoscale: options.autoscale && 'yes',
   };
 }
-
