@@ -57,7 +57,7 @@ export function planStart(resolved: readonly ResolvedSetting[], options: StartOp
 function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, version: string): ServerPlan {
   const sourceOf = (name: string): ResolvedSetting | undefined => resolved.find(({ setting }) => setting.name === name);
   // The defaults of all settings have already been applied to `options`.
-  const { logLevel = 'info', logFormat = 'json', bind, ...given } = withoutDefaultBudget(options, resolved);
+  const { logLevel = 'info', logFormat = 'json', bind, ...given } = options;
   const bound = sourceOf('bind')?.source === 'default' ? {} : { bind };
   // As in Redis, port 0 together with a TLS port or a Unix socket disables the plaintext port.
   const port = given.port === 0 ? (given.tlsPort ?? 0) : given.port;
@@ -110,16 +110,6 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
   return {
     resolved: resolved.map((one) => fromList(one, listed.get(one.setting.name))).map(withBind),
     start: { options: { ...common, isPortClosed: false, peering: { node, members, mayFound, ...founded } } },
-  };
-}
-
-/** The eviction settings are stored for the whole ring, so an omitted one differs from an explicit default. */
-function withoutDefaultBudget(options: StartOptions, resolved: readonly ResolvedSetting[]): StartOptions {
-  const omitted = new Set(resolved.filter(({ source }) => source === 'default').map(({ setting }) => setting.name));
-  return {
-    ...options,
-    ...(omitted.has('maxmemory') && { maxmemoryBytes: undefined }),
-    ...(omitted.has('maxmemory-policy') && { maxmemoryPolicy: undefined }),
   };
 }
 

@@ -46,6 +46,7 @@ import {
   sizeSetting,
   textSetting,
   integerSetting,
+  withImplicitDefault,
   type Setting,
   type StartOptions,
 } from './setting.ts';
@@ -250,7 +251,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         EVICTION_POLICIES,
         mapSettingToServerOption('maxmemoryPolicy'),
       ),
-    ],
+    ].map(withImplicitDefault),
   },
   {
     title: 'Ring',

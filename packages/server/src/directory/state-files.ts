@@ -55,7 +55,7 @@ export interface DamagedStateFile {
 
 const MEMBERSHIP = 'ring membership state';
 const COPY_AGAIN = 'If this directory is a copy, copy it again; otherwise';
-const REBUILD = `${COPY_AGAIN} move it away and start the member on an empty directory with the flags of its first start (--bootstrap or --join), so that it is rebuilt from the other members`;
+const REBUILD = `${COPY_AGAIN} move it away and start the member on an empty directory with --join, or with --bootstrap if its --peers lists other members, so that it is rebuilt from the other members`;
 const SALVAGE = `${COPY_AGAIN} use --salvage to discard the file and rebuild from the other members`;
 
 /** The rows are checked in this order, so `preventsStart` may read the files of earlier rows. */
