@@ -22,7 +22,7 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
     commands: ['backup'],
     means: [
       'success',
-      'the action failed or was refused, a backup is damaged, or the new backup may lack undelivered hints',
+      'the action failed or was refused, a backup is damaged, restored keys were evicted, or the new backup may lack undelivered hints',
       USAGE_OR_UNREACHABLE,
     ],
   },
@@ -54,7 +54,7 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
     commands: ['import'],
     means: [
       'everything was imported, would fit, or is equal',
-      'some data was skipped or differs, or the import failed',
+      'some data was skipped or evicted, or differs, or the import failed',
       'invalid usage, or the source or the target was not reachable',
     ],
   },

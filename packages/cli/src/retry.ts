@@ -13,12 +13,15 @@ export interface RetryPolicy {
 
 /** The manual and the error messages state these durations. */
 export const RETRY_POLICIES: Readonly<
-  Record<'backupNode' | 'exportNode' | 'importTarget' | 'importSource', RetryPolicy>
+  Record<'backupNode' | 'exportNode' | 'importTarget' | 'importSource' | 'fullBudget' | 'evictionEnd', RetryPolicy>
 > = {
   backupNode: { pausesMs: [50, 200, 500, 1000, 2000, 4000, 8000, 8000, 8000] },
   exportNode: { pausesMs: [250], timeLimitMs: 30_000 },
   importTarget: { pausesMs: [50, 100, 200, 400, 800, 1000], timeLimitMs: 120_000 },
   importSource: { pausesMs: [250], timeLimitMs: 300_000 },
+  // A budget may be full only until the pages of replaced collections have been freed.
+  fullBudget: { pausesMs: [250], timeLimitMs: 3000 },
+  evictionEnd: { pausesMs: [20, 50, 100], timeLimitMs: 10_000 },
 };
 
 /** The pauses of one series of attempts. Create it before the first attempt. */

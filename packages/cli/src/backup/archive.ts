@@ -11,8 +11,9 @@ import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { groupBy } from '@torc/base/group-by';
 import { type CompressedBlock, totalUncompressedBytes, unpackBlocks } from '@torc/server/backup/block';
+import { sumBy } from '../sum-by.ts';
 import { BackupError, DamagedBackup } from './backup-error.ts';
-import { type Manifest, type BackupPart, parseManifest, sha256Of, sumBy } from './manifest.ts';
+import { type Manifest, type BackupPart, parseManifest, sha256Of } from './manifest.ts';
 import type { BackupTargetFileInfo, BackupTarget } from './target.ts';
 
 export const MANIFEST_FILE = 'manifest';

@@ -19,6 +19,11 @@ export class LayoutChanged extends BackupError {
   override readonly name = 'LayoutChanged';
 }
 
+/** The target rejects writes, because a budget is full and nothing can be evicted. */
+export class FullBudget extends BackupError {
+  override readonly name = 'FullBudget';
+}
+
 /** A request failed for a reason that may pass, such as a failover. */
 export class TransientBackupError extends BackupError {
   override readonly name: string = 'TransientBackupError';

@@ -4,11 +4,12 @@ import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import { packageVersion } from '../version.ts';
 import type { ProgressState } from '../work-progress.ts';
+import { sumBy } from '../sum-by.ts';
 import { readFunctionLibraries, readUsers } from './users-and-libraries.ts';
 import { type BackupArchive, newBackupId, createPartExistsPredicate } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { type Manifest, backupPartsOf, type BackedUpPartition, sumBy } from './manifest.ts';
+import { type Manifest, backupPartsOf, type BackedUpPartition } from './manifest.ts';
 import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { StoreToBackupCopier } from './store-to-backup-copier.ts';
 import {

@@ -3,8 +3,8 @@ import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from 'nod
 import { dirname, join, resolve } from 'node:path';
 import { errorCodeOf } from '@torc/server/process/error-code';
 import { syncDirectoryAsync } from '@torc/server/process/sync-directory';
+import { sumBy } from '../sum-by.ts';
 import { BackupError } from './backup-error.ts';
-import { sumBy } from './manifest.ts';
 import type { BackupTargetFileInfo, BackupTarget } from './target.ts';
 
 export class DirectoryTarget implements BackupTarget {

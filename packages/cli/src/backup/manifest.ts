@@ -82,10 +82,6 @@ export function backupPartsOf(shares: readonly BackedUpPartition[]): BackupPart[
   return shares.flatMap(({ layers, index }) => [...layers.flat(), ...index]);
 }
 
-export function sumBy<T>(items: readonly T[], amount: (item: T) => number): number {
-  return items.reduce((sum, item) => sum + amount(item), 0);
-}
-
 export function sha256Of(...chunks: readonly Uint8Array[]): string {
   return chunks.reduce((hash, chunk) => hash.update(chunk), createHash('sha256')).digest('hex');
 }

@@ -9,10 +9,11 @@ import { lookupHost } from '@torc/server/net/host-resolver';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
+import { isFullBudgetError } from '../budget/budget-watch.ts';
 import { NODEJS_CLIENT_PLATFORM } from '../client-platform.ts';
 import { retry, RETRY_POLICIES } from '../retry.ts';
-import { BackupError, TransientBackupError } from './backup-error.ts';
-import { sumBy } from './manifest.ts';
+import { sumBy } from '../sum-by.ts';
+import { BackupError, FullBudget, TransientBackupError } from './backup-error.ts';
 
 const REPLY_TIMEOUT_MS = 30_000;
 const READ_BYTES: number = 512 * 1024;
@@ -22,7 +23,7 @@ const KEEP_ALIVE_INTERVAL_MS = 15_000;
 const MAX_KEEP_ALIVE_MS = 900_000;
 
 /** The errors that a retry cannot fix. */
-const PERMANENT = /^(ERR|NOPERM|NOAUTH|DISKFULL) /;
+const PERMANENT = /^(ERR|NOPERM|NOAUTH|DISKFULL|SIBLINGS) /;
 
 export type Words = readonly (string | Uint8Array)[];
 
@@ -55,6 +56,17 @@ export class NodeConnections {
 
   async plan(): Promise<BackupPlan> {
     return planIn(await this.ask(this.#planWords()));
+  }
+
+  /** Resolves to the reply to TORC.BUDGETS, or to `undefined` if the node lacks or forbids it. */
+  async budgets(): Promise<Uint8Array | undefined> {
+    try {
+      return (await retryOnTransientBackupError(() => this.ask(['TORC.BUDGETS']))) as Uint8Array;
+    } catch (error) {
+      this.throwIfCancelled();
+      if (!(error instanceof BackupError) || error instanceof TransientBackupError) throw error;
+      return undefined;
+    }
   }
 
   /** Rejects with a `TransientBackupError` if a retry may succeed, and otherwise with a `BackupError`. */
@@ -149,6 +161,7 @@ export class NodeConnections {
       const reply = await pipeline.ask(encodeRespCommand(words), { isOver: false, onSend: () => {} });
       if (!(reply instanceof ErrorReply)) return reply;
       const message = `${address} answered: ${reply.text}`;
+      if (isFullBudgetError(reply.text)) throw new FullBudget(message);
       throw PERMANENT.test(reply.text) ? new BackupError(message) : new TransientBackupError(message);
     } catch (error) {
       if (!(error instanceof ConnectionLost)) throw error;

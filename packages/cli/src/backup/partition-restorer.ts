@@ -5,9 +5,12 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ringPositionOf } from '@torc/base/position';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
-import { isLastBackupEntryOfKey, PAGED_COLLECTION_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
+import { encodeSiblings, isLastBackupEntryOfKey, MAX_ENTRY_SIBLINGS, PAGED_COLLECTION_ENTRY_KIND, readSiblings, SIBLINGS_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import { quoteBytes } from '@torc/server/bytes-text';
+import { retry, RETRY_POLICIES } from '../retry.ts';
 import type { BackupArchive } from './archive.ts';
+import { FullBudget } from './backup-error.ts';
 import { IncrementalLayerReader, type EncodedBackupEntry } from './layer.ts';
 import type { BackedUpPartition } from './manifest.ts';
 import { type NodeConnections, retryOnTransientBackupError, type Words } from './node-connections.ts';
@@ -22,6 +25,8 @@ export interface RestoreJob {
   readonly archive: BackupArchive;
   readonly databases: readonly number[];
   readonly keepsExisting: boolean;
+  /** Collects descriptions of the data that was left out. */
+  readonly problems: Set<string>;
   /** Receives the sizes of the entries that have been dealt with. After an interruption it may be negative. */
   onDone(sizeBytes: number): void;
 }
@@ -96,15 +101,30 @@ export class PartitionRestorer {
 
   #add(entry: EncodedBackupEntry, place: Place): void {
     this.#place = place;
-    this.#batch.raw(entry.bytes);
-    this.#batchEntries += 1;
+    if (entry.kind === SIBLINGS_ENTRY_KIND) this.#addSiblings(entry);
+    else {
+      this.#batch.raw(entry.bytes);
+      this.#batchEntries += 1;
+    }
     if (entry.kind !== COLLECTION_PAGE_VALUE_TYPE)
       this.#owner = entry.kind === PAGED_COLLECTION_ENTRY_KIND ? entry : undefined;
   }
 
+  /** Each sibling is a write for the node. One key with more than it accepts must not prevent the whole restore. */
+  #addSiblings(entry: EncodedBackupEntry): void {
+    const versions = readSiblings(entry.value, Number.POSITIVE_INFINITY);
+    writeEntry(this.#batch, { ...entry, value: encodeSiblings(versions.slice(-MAX_ENTRY_SIBLINGS)) });
+    this.#batchEntries += versions.length;
+    if (versions.length <= MAX_ENTRY_SIBLINGS) return;
+    const problem = `only the newest ${MAX_ENTRY_SIBLINGS} of its ${versions.length} siblings can be restored`;
+    this.#job.problems.add(`db ${entry.db}, key ${quoteBytes(entry.key)}: ${problem}`);
+  }
+
   async #flush(): Promise<void> {
     if (this.#batchEntries === 0) return;
-    const token = Number(await this.#job.link.ask(this.#requestFor(this.#batch.written)));
+    const request = this.#requestFor(this.#batch.written);
+    const isFull = (error: unknown): boolean => error instanceof FullBudget;
+    const token = Number(await retry(RETRY_POLICIES.fullBudget, isFull, () => this.#job.link.ask(request)));
     [this.#batch, this.#batchEntries, this.#keepAliveRequest] = [new ByteWriter(), 0, undefined];
     if (this.#owner === undefined) return;
     writeEntry(this.#batch, { ...this.#owner, number: token });

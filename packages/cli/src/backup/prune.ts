@@ -10,6 +10,7 @@
  */
 import { basename, dirname } from 'node:path/posix';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import { sumBy } from '../sum-by.ts';
 import {
   type BackupArchive,
   type BackupFolderListing,
@@ -20,7 +21,7 @@ import {
 } from './archive.ts';
 import { BackupError, DamagedBackup, LockedFile } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
+import { type Manifest, backupPartsOf } from './manifest.ts';
 import { locationOwnerIdsForNextBackup, wrongStoreMessage } from './store-id.ts';
 import type { BackupTargetFileInfo } from './target.ts';
 

@@ -2,12 +2,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { DatabaseStatus } from '@torc/server/status';
+import { BudgetWatch } from '../budget/budget-watch.ts';
+import { LoadSize } from '../budget/load-size.ts';
 import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
+import { sumBy } from '../sum-by.ts';
 import { restoreFunctionLibraries, restoreUsers } from './users-and-libraries.ts';
 import type { BackupArchive } from './archive.ts';
-import { BackupError } from './backup-error.ts';
+import { BackupError, FullBudget } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { type Manifest, type BackedUpPartition, sumBy } from './manifest.ts';
+import { IncrementalLayerReader } from './layer.ts';
+import type { Manifest, BackedUpPartition } from './manifest.ts';
 import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { PartitionRestorer } from './partition-restorer.ts';
 import { storeIdFromLegacyManifest } from './store-id.ts';
@@ -30,6 +34,9 @@ export interface RestoreReport {
   readonly keys: number;
   /** The parts of the target that differ from the backup, and were not changed. */
   readonly kept: { layouts: readonly number[]; libraries: readonly string[]; users: readonly string[] };
+  /** The data that the target has evicted, or cannot hold. If there is any, the restore has failed. */
+  readonly problems: readonly string[];
+  readonly notes: readonly string[];
 }
 
 export class BackupRestorer {
@@ -78,24 +85,45 @@ export class BackupRestorer {
     const layouts = await this.#setLayouts(await this.check());
     const plan = await retryOnTransientBackupError(() => link.plan());
     const databases = this.#databases.map(({ db }) => db);
+    const filled = this.#databases.filter(({ keys }) => keys > 0).map(({ db }) => db);
+    const [problems, notes] = [new Set<string>(), new Array<string>()];
+    const replaces = existing === 'replace';
+    const budgets = await BudgetWatch.start({ ask: () => link.budgets(), note: (line) => notes.push(line), replaces });
     // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
-    const job = { link, archive: this.#archive, databases, keepsExisting: existing !== 'replace', onDone };
+    const job = { link, archive: this.#archive, databases, keepsExisting: !replaces, problems, onDone };
     const kept: RestoreReport['kept'] = { layouts, libraries: [], users: [] };
     try {
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
-      await this.#markAsSuccessor(plan);
+      // This precedes the users, whose passwords may lock this connection out.
+      for (const problem of await budgets.finish(filled, () => this.#measure())) problems.add(problem);
+      if (problems.size === 0) await this.#markAsSuccessor(plan);
       if (chosen === undefined) {
         kept.libraries = await retryOnTransientBackupError(() =>
-          restoreFunctionLibraries(link, libraries, existing === 'replace'),
+          restoreFunctionLibraries(link, libraries, replaces),
         );
         kept.users = await retryOnTransientBackupError(() => restoreUsers(link, users));
       }
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
-      const again = `--id ${id} ${existing === 'replace' ? '--replace' : '--resume'}`;
-      throw new BackupError(`${error.message}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
+      const again = `--id ${id} ${replaces ? '--replace' : '--resume'}`;
+      const cause = error instanceof FullBudget ? await budgets.explainRejection(filled, await this.#measure()) : error.message;
+      throw new BackupError(`${cause}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
     }
-    return { id, keys: sumBy(this.#databases, ({ keys }) => keys), kept };
+    return { id, keys: sumBy(this.#databases, ({ keys }) => keys), kept, problems: [...problems], notes };
+  }
+
+  /** Reads the backup again, because its manifest lacks the size of each database. */
+  async #measure(): Promise<LoadSize> {
+    const size = new LoadSize();
+    const databases = new Set(this.#databases.map(({ db }) => db));
+    await inParallel(this.shares, SHARES_AT_ONCE, async ({ layers }) => {
+      const reader = new IncrementalLayerReader(this.#archive, layers);
+      for (let entries = await reader.take(); entries.length > 0; entries = await reader.take()) {
+        this.#link.throwIfCancelled();
+        for (const { db, key, value } of entries) if (databases.has(db)) size.addRecord(db, key.length + value.length);
+      }
+    });
+    return size;
   }
 
   /** Lets a target that now has all keys of a backup of release 0.2 add backups after it (`store-id.ts`). */

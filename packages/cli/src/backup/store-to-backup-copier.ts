@@ -10,10 +10,11 @@ import type { BackupPlan, BackupPlanPartition } from '@torc/server/admin/backup-
 import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
 import { type BackupPartition, backupPartitionName } from '@torc/server/backup/backup-partition';
 import type { ProgressState } from '../work-progress.ts';
+import { sumBy } from '../sum-by.ts';
 import { BackupError, DamagedBackup, LayoutChanged, PartitionChangedError } from './backup-error.ts';
 import { coversKeyRangeExactly, backupPartitionsOverlap } from './coverage.ts';
 import { inParallel } from './in-parallel.ts';
-import { type BackedUpPartition, sumBy } from './manifest.ts';
+import type { BackedUpPartition } from './manifest.ts';
 import { retryOnTransientBackupError } from './node-connections.ts';
 import { type PartitionCopierDependencies, PartitionCopier } from './partition-copier.ts';
 import { findDamage } from './verify.ts';

@@ -1,8 +1,9 @@
 /** The description of a backup that `torc backup` prints. The field names are public. */
+import { sumBy } from '../sum-by.ts';
 import { countWithNounText, renderTable, sizeCell } from '../table.ts';
 import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
-import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
+import { type Manifest, backupPartsOf } from './manifest.ts';
 import { storeIdText } from './store-id.ts';
 
 export interface BackupSummary

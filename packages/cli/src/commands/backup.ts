@@ -8,7 +8,7 @@ import { BackupArchive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { BackupCreator } from '../backup/create.ts';
 import { DirectoryTarget } from '../backup/directory-target.ts';
-import { type BackedUpPartition, sumBy } from '../backup/manifest.ts';
+import type { BackedUpPartition } from '../backup/manifest.ts';
 import { NodeConnections } from '../backup/node-connections.ts';
 import { prune } from '../backup/prune.ts';
 import { BackupRestorer } from '../backup/restore.ts';
@@ -21,6 +21,7 @@ import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
+import { sumBy } from '../sum-by.ts';
 import { countWithNounText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { printAboveProgress, showProgress } from '../work-progress.ts';
@@ -182,13 +183,13 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
   const report = await withProgress('restoring', shares, (add) => restoration.write(add));
   const kept = Object.entries(report.kept).filter(([, names]) => names.length > 0);
   const notes = kept.map(([what, names]) => `kept the target's own ${what}: ${names.join(', ')}`);
-  print(
-    flags,
-    report,
-    [`restored the backup ${report.id}: ${countWithNounText(report.keys, 'key')}`, ...notes].join('\n'),
-  );
-  for (const warning of undeliveredHintWarnings(manifest)) warn(warning);
-  return 0;
+  const isComplete = report.problems.length === 0;
+  const verdict = isComplete
+    ? `restored the backup ${report.id}: ${countWithNounText(report.keys, 'key')}`
+    : `the restore of the backup ${report.id} is incomplete; --resume adds the missing keys`;
+  print(flags, report, [verdict, ...notes].join('\n'));
+  for (const warning of [...report.problems, ...report.notes, ...undeliveredHintWarnings(manifest)]) warn(warning);
+  return isComplete ? 0 : EXIT_FAILED;
 }
 
 async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {

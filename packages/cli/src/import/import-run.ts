@@ -1,5 +1,6 @@
 /** The passes of `torc import` over its source: the check, the import or its dry run, following, and verification. */
 import process from 'node:process';
+import { BudgetWatch } from '../budget/budget-watch.ts';
 import { countWithNounText } from '../table.ts';
 import { type LiveStatusLine, showProgress, type ProgressState } from '../work-progress.ts';
 import type { DatabaseMap } from './database-map.ts';
@@ -7,7 +8,7 @@ import type { ChangeFeed, FollowTarget } from './follow/change-feed.ts';
 import { SourceFollower } from './follow/follower.ts';
 import { NotificationFeed } from './follow/notification-feed.ts';
 import { ReplicationFeed } from './follow/replication-feed.ts';
-import { ImportError } from './import-error.ts';
+import { FullBudgetError, ImportError } from './import-error.ts';
 import { KeyFilter } from './key-filter.ts';
 import { DISCARDING_SINK, type KeySink } from './key-sink.ts';
 import { KeyVerifier } from './key-verifier.ts';
@@ -70,6 +71,8 @@ export class ImportRun {
     };
     const filter = new KeyFilter({ ...DISCARDING_SINK, openDatabase }, this.tally, map, maxValueBytes);
     await this.#pass('reading', source, filter, this.tally);
+    const budgets = target && (await this.#watchBudgets(target));
+    for (const problem of budgets?.predict(filter.size) ?? []) this.tally.report(undefined, problem);
     return this.tally.summary();
   }
 
@@ -78,9 +81,8 @@ export class ImportRun {
     const databases = new TargetDatabaseChecker(target, replace ? undefined : REPLACE_ADVICE);
     if (source instanceof FileSource) await this.#check(source, databases);
     const writer = new KeyWriter(target, this.tally, databases, replace);
-    this.#filter = new KeyFilter(writer, this.tally, map, maxValueBytes, this.#superseded);
-    await this.#pass('importing', source, this.#filter, this.tally);
-    this.#isImported = true;
+    const filter = new KeyFilter(writer, this.tally, map, maxValueBytes, this.#superseded);
+    await this.#write({ target, databases, filter }, () => this.#pass('importing', source, filter, this.tally));
     return this.tally.summary();
   }
 
@@ -101,19 +103,22 @@ export class ImportRun {
       feeds.push(feed);
       yield* feed.firstCopy(progress, stop);
     }
-    this.#filter = filter;
     this.#claimed = databases.claimed;
     try {
-      await this.#pass('importing', { databases: source.databases, read }, filter, tally);
-      const snapshot = structuredClone(tally.summary());
-      const [feed] = feeds as [ChangeFeed];
-      const follower = new SourceFollower(feed);
-      this.#line = follower.line;
-      await follower.run();
-      this.#isImported = true;
-      this.needsVerification = feed instanceof NotificationFeed;
+      const summary = await this.#write(to, async (requireAllKeys) => {
+        await this.#pass('importing', { databases: source.databases, read }, filter, tally);
+        const snapshot = structuredClone(tally.summary());
+        // Later copies mostly replace keys, so they would inflate the estimate.
+        filter.size.freeze();
+        const [feed] = feeds as [ChangeFeed];
+        const follower = new SourceFollower(feed, requireAllKeys);
+        this.#line = follower.line;
+        await follower.run();
+        this.needsVerification = feed instanceof NotificationFeed;
+        return { ...snapshot, changes: feed.changeCount };
+      });
       const { problemCount, problems } = tally.summary();
-      return { ...snapshot, problemCount, problems, changes: feed.changeCount };
+      return { ...summary, problemCount, problems };
     } finally {
       for (const part of [link, ...feeds]) part.close();
     }
@@ -147,6 +152,34 @@ export class ImportRun {
     const preview: ImportSource = { databases: [], read: (progress, stop) => source.preview(progress, stop) };
     await this.#pass('checking', preview, new KeyFilter(sink, tally, map, maxValueBytes), tally);
     if (source.mayRepeatKeys && source.isRereadable) this.#superseded = superseded;
+  }
+
+  /**
+   * Runs `work`, which writes the keys, and then reports the budgets that have not kept them. `work` receives a function
+   * that rejects if keys have been evicted already.
+   */
+  async #write<Result>(
+    { target, databases, filter }: Pick<FollowTarget, 'target' | 'databases' | 'filter'>,
+    work: (requireAllKeys: () => Promise<void>) => Promise<Result>,
+  ): Promise<Result> {
+    const budgets = await this.#watchBudgets(target);
+    const losses = (): Promise<string[]> => budgets.finish([...databases.claimed], () => filter.size);
+    this.#filter = filter;
+    try {
+      const result = await work(async () => {
+        if (await budgets.hasLostKeys([...databases.claimed])) throw new ImportError((await losses()).join('; '));
+      });
+      for (const problem of await losses()) this.tally.report(undefined, problem);
+      this.#isImported = true;
+      return result;
+    } catch (error) {
+      if (!(error instanceof FullBudgetError)) throw error;
+      throw new ImportError(await budgets.explainRejection([...databases.claimed], filter.size));
+    }
+  }
+
+  #watchBudgets(target: ImportTarget): Promise<BudgetWatch> {
+    return BudgetWatch.start({ ask: () => target.budgets(), note: this.tally.note, replaces: this.#options.replace });
   }
 
   async #pass(label: string, source: ImportSource, filter: KeyFilter, tally: ImportTally): Promise<void> {

@@ -4,11 +4,13 @@
  */
 import { createHash } from 'node:crypto';
 import type { CollectionItemsEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
+import { LoadSize, type MeasuredCollection, storedBytesOf } from '../budget/load-size.ts';
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
-import { type BackpressurePromise, type KeySink, type KeyToImport, MAX_KEY_BYTES } from './key-sink.ts';
+import { FullBudgetError } from './import-error.ts';
+import { type BackpressurePromise, DISCARDING_SINK, type KeySink, type KeyToImport, MAX_KEY_BYTES } from './key-sink.ts';
 import type { SupersededKeys } from './superseded-keys.ts';
-import type { ImportTally } from './tally.ts';
+import { ImportTally } from './tally.ts';
 
 const SCORE_BYTES = 8;
 
@@ -17,8 +19,10 @@ export class KeyFilter {
   readCount = 0;
   /** Whether the sink has received any key. */
   hasPassedKeys = false;
-  readonly #sink: KeySink;
-  readonly #tally: ImportTally;
+  /** The size of the accepted keys in the target, including those that it has evicted or rejected. */
+  readonly size: LoadSize = new LoadSize();
+  #sink: KeySink;
+  #tally: ImportTally;
   readonly #databases: DatabaseMap;
   readonly #maxValueBytes: number;
   readonly #superseded: SupersededKeys | undefined;
@@ -33,6 +37,8 @@ export class KeyFilter {
   /** Whether the rest of the current collection is ignored. */
   #isSkipping = false;
   #hasContent = false;
+  /** The current collection, for `size`. Unlike `#open`, it stays set if the target fails to store the collection. */
+  #measured: MeasuredCollection | undefined;
 
   constructor(
     sink: KeySink,
@@ -53,16 +59,25 @@ export class KeyFilter {
     await this.#ensureOpen(this.#databases.targetOf(sourceDb));
   }
 
-  /** Processes all events, and waits for the sink. If the source fails, no partial key is left behind. */
+  /**
+   * Processes all events, and waits for the sink. If the source fails, no partial key is left behind. After a
+   * `FullBudgetError`, it first reads the rest of the source, so that `size` tells what budget is needed.
+   */
   async run(source: AsyncIterable<Iterable<RdbEvent>>): Promise<void> {
     let isInSink = false;
+    let rejection: FullBudgetError | undefined;
     try {
       for await (const events of source) {
         for (const event of events) {
           const wait = this.#accept(event);
           if (wait === undefined) continue;
           isInSink = true;
-          await wait;
+          await wait.catch((error: unknown) => {
+            if (!(error instanceof FullBudgetError)) throw error;
+            rejection = error;
+            this.#tally.note("the target's budget is full: reading the rest of the source only to measure it");
+            [this.#sink, this.#tally] = [DISCARDING_SINK, new ImportTally(() => {})];
+          });
           isInSink = false;
         }
       }
@@ -74,6 +89,7 @@ export class KeyFilter {
         await this.#sink.drain();
       }
     }
+    if (rejection !== undefined) throw rejection;
   }
 
   #accept(event: RdbEvent): BackpressurePromise {
@@ -95,6 +111,7 @@ export class KeyFilter {
         this.#report(event.key, `left out ${event.detail}`);
         return undefined;
       default:
+        if (this.#measured !== undefined) this.#measured.itemBytes += storedBytesOf(event);
         return this.#open === undefined ? undefined : this.#content(this.#open, event);
     }
   }
@@ -141,12 +158,14 @@ export class KeyFilter {
     this.hasPassedKeys = true;
     if (event.kind === 'begin') {
       this.#open = key;
+      this.#measured = { db, name, type: event.type, itemBytes: 0 };
       this.#isSkipping = false;
       this.#hasContent = type === 'stream';
       return this.#sink.begin(key);
     }
     if (!this.#fits(key, event.value)) return undefined;
     this.#tally.count(key);
+    this.size.addRecord(db, key.sizeBytes);
     return this.#sink.string(key, event.value);
   }
 
@@ -189,12 +208,14 @@ export class KeyFilter {
   #fits(key: KeyToImport, { length }: Uint8Array): boolean {
     key.sizeBytes += length;
     if (length <= this.#maxValueBytes) return true;
+    this.#measured = undefined;
     const limit = `the target's --max-value-bytes is ${sizeText(this.#maxValueBytes)}`;
     this.#tally.fail(key, `skipped: it has a value of ${length.toLocaleString('en')} bytes, and ${limit}`);
     return false;
   }
 
   #end(): BackpressurePromise {
+    if (this.#measured !== undefined) this.size.addCollection(this.#measured);
     const key = this.#takeOpen();
     if (key === undefined) return undefined;
     if (!this.#hasContent) {
@@ -217,6 +238,7 @@ export class KeyFilter {
   #takeOpen(): KeyToImport | undefined {
     const open = this.#open;
     this.#open = undefined;
+    this.#measured = undefined;
     this.#isSkipping = false;
     return open;
   }

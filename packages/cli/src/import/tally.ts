@@ -39,12 +39,13 @@ export class ImportTally {
   libraries = 0;
   expired = 0;
   problemCount = 0;
-  readonly #print: (line: string) => void;
+  /** Prints a line on standard error. */
+  readonly note: (line: string) => void;
   readonly #counts: Partial<Record<KeyType, KeyTypeCount>>[] = [];
   readonly #problems: ImportProblem[] = [];
 
-  constructor(print: (line: string) => void) {
-    this.#print = print;
+  constructor(note: (line: string) => void) {
+    this.note = note;
   }
 
   /** Counts a key that has been read to its end, unless it has already failed. */
@@ -67,7 +68,7 @@ export class ImportTally {
     const name = key?.name.subarray(0, MAX_LISTED_KEY_BYTES);
     const isKeyed = key !== undefined && name !== undefined;
     this.problemCount += 1;
-    this.#print(isKeyed ? `db ${key.sourceDb}, key ${quoteBytes(name)}: ${problem}` : problem);
+    this.note(isKeyed ? `db ${key.sourceDb}, key ${quoteBytes(name)}: ${problem}` : problem);
     if (this.#problems.length === MAX_LISTED_PROBLEMS) return;
     this.#problems.push(isKeyed ? { db: key.sourceDb, key: toJsonBytes(name), problem } : { problem });
   }

@@ -19,6 +19,7 @@ import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import { sleep } from '../time/sleep.ts';
 import { AccessSketch } from './access-sketch.ts';
 import { type BudgetStatus, type EvictionStatus, evicts, evictsAnyKey, OVER_BUDGET, ranksByReads } from './budget.ts';
+import { type BudgetReport, EvictionTotals, ledSizeOf } from './budget-report.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { EvictionHorizons } from './eviction-horizons.ts';
 import { type EvictionScope, type SizeReport, standaloneEvictionScope } from './eviction-scope.ts';
@@ -81,7 +82,7 @@ export class Evictor {
   #sketch: AccessSketch | undefined;
   /** The half-life of read counts, by database. Undefined for a database whose policy is neither LRU nor LFU. */
   #halfLivesMs: (number | undefined)[] = [];
-  #evictedKeys = 0;
+  readonly #evicted = new EvictionTotals();
   #state: 'new' | 'open' | 'closed' = 'new';
   #isReviewDue = false;
   #timer: Timer | undefined;
@@ -130,13 +131,30 @@ export class Evictor {
     return {
       budgets: [{ db: null, ...settings.maxmemory, liveBytes: liveBytesOf(null) }, ...caches],
       databases: this.#ledger.databases.map((one) => ({ db: one.db, liveBytes: this.#ledger.bytesOn(actor, one) })),
-      evictedKeys: this.#evictedKeys,
+      evictedKeys: this.#evicted.keys,
     };
   }
 
   /** Merges the settings of a majority of the members into this node's. Resolves to false if too few have replied. */
   async readSettings(): Promise<boolean> {
     return (await this.#scope.ring?.readSettings()) ?? true;
+  }
+
+  budgetReport(): BudgetReport {
+    const { actor, ports } = this.#deps;
+    const { databases, pools } = this.#ledger;
+    const budgets = pools.map((pool) => {
+      const { limitBytes } = pool.usageOf(actor);
+      return {
+        db: pool.db,
+        ...pool.budget,
+        databases: databases.filter((one) => one.pool === pool).map(({ db }) => db),
+        limitBytes: limitBytes === Infinity ? null : limitBytes,
+        isEvicting: this.#evictors.some((one) => one.pool === pool && one.isEvicting),
+      };
+    });
+    const sizes = databases.map(ledSizeOf);
+    return { actor, timeMs: ports.clock.wallMs(), budgets, sizes, evictions: this.#evicted.list() };
   }
 
   /** Changes the settings of the whole ring. Resolves to an error message, or to `undefined` on success. */
@@ -322,8 +340,9 @@ export class Evictor {
         const mayWrite = this.#state === 'open' && scope.hasSettings && term === scope.termOf(partition);
         return isCurrent && mayWrite && scope.write(partition, work);
       },
-      onEvicted: ({ key, id }) => {
-        this.#evictedKeys += 1;
+      onEvicted: (victim, sizeBytes) => {
+        const { key, id } = victim;
+        this.#evicted.add(victim, sizeBytes);
         this.horizons.noteEviction(key.bucket, key.end - key.start);
         ports.probe.reached(id === undefined ? 'eviction: key evicted' : 'eviction: paged collection evicted');
       },

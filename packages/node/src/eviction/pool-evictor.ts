@@ -61,7 +61,7 @@ export interface PoolEvictorDeps extends SamplerDeps, Pick<EvictionParts, 'actor
   readonly ledger: SizeLedger;
   /** Like `EvictionScope.write`. It also returns false if the settings or the shard's term have changed. */
   write(pool: Pool, shard: Shard, work: () => void): boolean;
-  onEvicted(victim: Victim): void;
+  onEvicted(victim: Victim, sizeBytes: number): void;
 }
 
 export class PoolEvictor {
@@ -97,6 +97,10 @@ export class PoolEvictor {
     const { isVolatile, led } = this.pool;
     if (isVolatile && !this.#deps.engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER)) return true;
     return this.#sampler.emptyWindows >= MAX_EMPTY_WINDOWS || !led.some(mayHaveCandidates);
+  }
+
+  get isEvicting(): boolean {
+    return this.#isEvicting;
   }
 
   get isBehind(): boolean {
@@ -229,9 +233,10 @@ export class PoolEvictor {
     const isUnchanged = engine.readForWrite(key, view) && winningSiblingStamp(view.bytes, view.start) === stamp;
     if (!isUnchanged || !winningSiblingIsLive(view.bytes, view.start, clock.wallMs())) return true;
     if (siblingCount(view.bytes, view.start) !== victim.siblings || this.#sampler.wasRead(victim)) return true;
+    const recordBytes = key.end - key.start + view.end - view.start;
     if (!expirer.evict(key)) return false;
     if (pageBytes > 0) ledger.discountPages(shard, pageBytes);
-    this.#deps.onEvicted(victim);
+    this.#deps.onEvicted(victim, recordBytes + pageBytes);
     return true;
   }
 

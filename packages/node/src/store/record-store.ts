@@ -620,7 +620,8 @@ export class RecordStore {
       dot,
       context === undefined ? { lineageFloor } : { lineageFloor, context },
     );
-    requireWithinSiblingLimits(record, encodedRecordBytes(record), this.limits.siblings);
+    const maxSiblings = Math.max(this.limits.siblings, next.storedSiblings);
+    requireWithinSiblingLimits(record, encodedRecordBytes(record), maxSiblings);
     return tombstoneLosingCollectionSiblings(record);
   }
 

@@ -6,7 +6,8 @@ import { PEER_LIMITS } from '@torc/wire/peer/limits';
 
 /** Throws a `Refusal` if the record has more than `maxSiblings` versions, or does not fit into a peer message. */
 export function requireWithinSiblingLimits(record: TorcRecord, recordBytes: number, maxSiblings: number): void {
-  if (dedupeSiblingsByOperationId(record.siblings).length > maxSiblings) {
+  // Deduplication takes quadratic time, so it runs only if it can make a difference.
+  if (record.siblings.length > maxSiblings && dedupeSiblingsByOperationId(record.siblings).length > maxSiblings) {
     throw new Refusal(
       'too-many-siblings',
       `the key would exceed the limit of ${maxSiblings} siblings: read and merge them, then write with the context`,

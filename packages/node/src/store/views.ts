@@ -65,6 +65,8 @@ export class ValueVersionToWrite {
    * even if it exceeds the value size limit.
    */
   storedBytes = 0;
+  /** Like `storedBytes`, for the number of siblings. Merges can give a key more of them than a write may. */
+  storedSiblings = 0;
 
   value(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): this {
     // Assign only if the array differs, to avoid V8's write barrier. The values of pipelined commands usually share one
@@ -77,6 +79,7 @@ export class ValueVersionToWrite {
     this.type = STRING;
     this.id = undefined;
     this.storedBytes = 0;
+    this.storedSiblings = 0;
     return this;
   }
 
@@ -84,8 +87,9 @@ export class ValueVersionToWrite {
    * Declares that the value is a copy or an edit of a stored value of this size. It may then be as large as that value,
    * even if the size limit has since been lowered.
    */
-  fromStored(storedBytes: number): this {
+  fromStored(storedBytes: number, storedSiblings = 0): this {
     this.storedBytes = storedBytes;
+    this.storedSiblings = storedSiblings;
     return this;
   }
 
@@ -103,6 +107,7 @@ export class ValueVersionToWrite {
     this.tombstone = true;
     this.type = STRING;
     this.id = undefined;
+    this.storedSiblings = 0;
     return this;
   }
 

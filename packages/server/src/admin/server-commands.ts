@@ -9,6 +9,7 @@ import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { CommandTable } from '@torc/commands/table/command-table';
 import { defineCommandGroup } from '@torc/commands/table/row';
 import { torcBackupCommand } from './backup.ts';
+import { torcBudgetsCommand } from './budgets.ts';
 import { torcMembershipChangeCommand } from './change.ts';
 import { torcJoinCommand } from './join.ts';
 import { torcStatusCommand } from './status.ts';
@@ -16,7 +17,7 @@ import { torcStatusCommand } from './status.ts';
 export const COMMANDS: CommandTable = new CommandTable([
   ...DATA_COMMANDS,
   ...ADMIN_COMMANDS,
-  ...defineCommandGroup('server', [torcBackupCommand, torcMembershipChangeCommand, torcJoinCommand, torcStatusCommand]),
+  ...defineCommandGroup('server', [torcBackupCommand, torcBudgetsCommand, torcMembershipChangeCommand, torcJoinCommand, torcStatusCommand]),
 ]);
 
 const ON_SENTINEL_PORT =

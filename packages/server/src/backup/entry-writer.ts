@@ -150,7 +150,7 @@ export class RestoredEntryWriter {
   #writeString({ db, key }: BackupEntry, versions: readonly SiblingValue[]): void {
     const { keyspace, next } = this.#call;
     for (const [index, { expiresAtMs = 0, value }] of versions.entries()) {
-      next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
+      next.value(value, 0, value.length, expiresAtMs).fromStored(value.length, versions.length);
       keyspace.write(db, key, 0, key.length, next, index === 0 ? undefined : []);
     }
   }

@@ -22,7 +22,7 @@ export const SIBLINGS_ENTRY_KIND = 8;
  */
 const MAX_BATCH_ENTRIES = 2048;
 const MAX_BATCH_BYTES = 1024 * 1024;
-const MAX_ENTRY_SIBLINGS = 1024;
+export const MAX_ENTRY_SIBLINGS = 1024;
 
 export interface BackupEntry {
   readonly kind: number;
@@ -101,11 +101,11 @@ export function encodeSiblings(versions: readonly SiblingValue[]): Uint8Array {
   return writer.written;
 }
 
-export function readSiblings(value: Uint8Array): SiblingValue[] {
+export function readSiblings(value: Uint8Array, maxCount: number = MAX_ENTRY_SIBLINGS): SiblingValue[] {
   const reader: ByteReader = new ByteReader('the siblings of a backup entry', value);
   const versions: SiblingValue[] = [];
   while (!reader.isDone) {
-    reader.require(versions.length < MAX_ENTRY_SIBLINGS, 'too many siblings');
+    reader.require(versions.length < maxCount, 'too many siblings');
     versions.push({ expiresAtMs: reader.varint(), value: reader.raw(reader.varint()) });
   }
   return versions;

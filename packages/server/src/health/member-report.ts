@@ -5,6 +5,7 @@
 import type { CommandStats } from '@torc/commands/admin/info/command-stats';
 import { type UnflushedDatabaseSize, unflushedDatabaseSizes } from '@torc/node/databases/stored-databases';
 import type { EvictionStatus } from '@torc/node/eviction/budget';
+import type { BudgetReport } from '@torc/node/eviction/budget-report';
 import type { ServerInfo } from '../admin/server-info.ts';
 import { type MemoryAndDiskUsage, nodeStatusOf } from '../admin/status.ts';
 import { scalingDecisionText } from '../autoscale/decision-text.ts';
@@ -74,6 +75,8 @@ export interface MemberHealthReportDetails {
   readonly freeDiskBytes?: number | null;
   readonly eviction?: EvictionStatus;
   readonly unflushed?: readonly UnflushedDatabaseSize[];
+  /** The member's part of the reply to TORC.BUDGETS. Absent before release 0.4. */
+  readonly budgets?: BudgetReport;
 }
 
 export class MemberHealthReporter {
@@ -128,6 +131,7 @@ export class MemberHealthReporter {
         node.engine,
         node.buckets.map(({ db }) => db),
       ),
+      budgets: node.evictor.budgetReport(),
       queuedRepairs: ringHost?.ring.queuedRepairs ?? 0,
       hotKeys: stats.sampler.meter.keys(nowMs).slice(0, HOT_KEYS),
       slowCommands: stats.slowLog.entries.slice(0, SLOW_COMMANDS).map(({ wallMs, tookUs, args }) => ({

@@ -12,19 +12,22 @@ import type { ChangeFeed, SourcePosition } from './change-feed.ts';
 import { QUIET_MS, QuietDetector } from './quiet-detector.ts';
 
 const POLL_MS = 200;
+const TARGET_CHECK_MS = 1000;
 const CATCH_UP_CHECK_MS = 20;
 
 export class SourceFollower {
   readonly line: LiveStatusLine = new LiveStatusLine(() => this.#statusText());
   readonly #feed: ChangeFeed;
+  readonly #checkTarget: () => Promise<void>;
   readonly #quiet = new QuietDetector();
   #isReachable = true;
   #isStopping = false;
   #isOver = false;
 
-  /** `feed.firstCopy` must have completed. */
-  constructor(feed: ChangeFeed) {
+  /** `feed.firstCopy` must have completed. `checkTarget` is called regularly, and rejects if keys were lost. */
+  constructor(feed: ChangeFeed, checkTarget: () => Promise<void>) {
     this.#feed = feed;
+    this.#checkTarget = checkTarget;
   }
 
   /** Resolves once the target has everything that the source had at the signal. */
@@ -46,7 +49,12 @@ export class SourceFollower {
 
   async #watch(): Promise<void> {
     const feed = this.#feed;
+    let checkedMs = Number.NEGATIVE_INFINITY;
     while (!this.#isOver && !this.#isStopping) {
+      if (performance.now() - checkedMs >= TARGET_CHECK_MS) {
+        await this.#checkTarget();
+        checkedMs = performance.now();
+      }
       const askedMs = performance.now();
       const position = await this.#poll(false);
       await sleep(POLL_MS);
@@ -54,6 +62,7 @@ export class SourceFollower {
       const activity = position === undefined ? 'unreachable' : `${position.writeCounter} ${feed.writeCount}`;
       const isCaughtUp = feed.isWorking && position?.isReached() === true;
       this.#quiet.observe({ askedMs, nowMs: performance.now(), activity, isCaughtUp });
+      if (this.#quiet.isSafe && !wasSafe) await this.#checkTarget();
       if (this.#quiet.isSafe !== wasSafe) this.#noteSafety();
     }
     if (this.#isOver) return;

@@ -1,8 +1,9 @@
 /** Classifies the target's errors, and waits before retries. `docs/using/errors-and-retries.md` explains the codes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ErrorReply, type Reply, causeOfError } from '@torc/wire/resp/reply';
+import { isFullBudgetError } from '../../budget/budget-watch.ts';
 import { Backoff, RETRY_POLICIES } from '../../retry.ts';
-import { ImportError, stripControlCharacters } from '../import-error.ts';
+import { FullBudgetError, ImportError, stripControlCharacters } from '../import-error.ts';
 
 /** A transient failure of the target. */
 export interface RetryableFailure {
@@ -44,6 +45,7 @@ export function retryableFailureOf(errors: readonly ErrorReply[]): RetryableFail
 /** The pauses between the attempts to get past one transient failure. */
 export class ImportTargetRetryBackoff {
   readonly #backoff = new Backoff(RETRY_POLICIES.importTarget);
+  #fullBudget: Backoff | undefined;
   #note: ((line: string) => void) | undefined;
 
   /** `note` is called once, if the failure lasts. */
@@ -52,6 +54,10 @@ export class ImportTargetRetryBackoff {
   }
 
   async wait({ text, isUncertain }: RetryableFailure): Promise<void> {
+    if (isFullBudgetError(text)) {
+      this.#fullBudget ??= new Backoff(RETRY_POLICIES.fullBudget);
+      if (this.#fullBudget.nextPauseMs() === undefined) throw new FullBudgetError(stripControlCharacters(text));
+    }
     const pauseMs = this.#backoff.nextPauseMs();
     if (pauseMs === undefined) {
       throw new ImportError(

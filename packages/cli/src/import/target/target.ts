@@ -83,13 +83,14 @@ export class ImportTarget {
    * returned.
    */
   async errorOf(db: number, ...words: readonly CommandArgument[]): Promise<string> {
-    try {
-      const reply = await this.attempt(db, ...words);
-      return reply instanceof ErrorReply ? reply.text : '';
-    } catch (error) {
-      if (!(error instanceof TargetRefusal)) throw error;
-      return error.message;
-    }
+    const reply = await this.#probe(db, words);
+    return reply instanceof ErrorReply ? reply.text : '';
+  }
+
+  /** Resolves to the reply to TORC.BUDGETS, or to `undefined` if the target lacks or forbids it. */
+  async budgets(): Promise<Uint8Array | undefined> {
+    const reply = await this.#probe(0, ['TORC.BUDGETS']);
+    return reply instanceof Uint8Array ? reply : undefined;
   }
 
   /** Counts the keys of a database, but stops early once it has found `enough`. */
@@ -112,6 +113,16 @@ export class ImportTarget {
 
   close(): void {
     for (const { connection } of this.#connections.values()) connection.close('the import has ended');
+  }
+
+  /** Like `attempt`, but fatal errors are returned too. */
+  async #probe(db: number, words: readonly CommandArgument[]): Promise<Reply> {
+    try {
+      return await this.attempt(db, ...words);
+    } catch (error) {
+      if (!(error instanceof TargetRefusal)) throw error;
+      return new ErrorReply(error.message);
+    }
   }
 
   async #route(db: number): Promise<void> {
