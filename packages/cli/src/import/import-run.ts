@@ -3,7 +3,7 @@ import process from 'node:process';
 import { BudgetWatch } from '../budget/budget-watch.ts';
 import { countWithNounText } from '../table.ts';
 import { type LiveStatusLine, showProgress, type ProgressState } from '../work-progress.ts';
-import type { DatabaseMap } from './database-map.ts';
+import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
 import type { ChangeFeed, FollowTarget } from './follow/change-feed.ts';
 import { SourceFollower } from './follow/follower.ts';
 import { NotificationFeed } from './follow/notification-feed.ts';
@@ -14,11 +14,11 @@ import { DISCARDING_SINK, type KeySink } from './key-sink.ts';
 import { KeyVerifier } from './key-verifier.ts';
 import { KeyWriter } from './key-writer.ts';
 import { onInterrupt } from './on-interrupt.ts';
+import { RepeatedKeys } from './repeated-keys.ts';
 import { FileSource } from './source/file-source.ts';
 import { ReplicationLink } from './source/replication-link.ts';
 import type { ServerSource } from './source/server-source.ts';
 import type { ImportSource, RdbEventBatches, ReadProgress } from './source/source.ts';
-import { SupersededKeys } from './superseded-keys.ts';
 import { type ImportSummary, ImportTally } from './tally.ts';
 import { TargetDatabaseChecker } from './target/target-database-checker.ts';
 import type { ImportTarget } from './target/target.ts';
@@ -33,6 +33,8 @@ export interface ImportOptions {
 const REPLACE_ADVICE =
   'add --replace to overwrite keys of the same name, or choose another database with --map; --verify --dry-run only compares';
 const FOLLOW_ADVICE = '--follow needs it empty, so empty it with FLUSHDB, or choose another database with --map';
+const OUTDATED_KEY = 'it has an earlier value, although its last occurrence is expired or empty: delete it, or import files instead of a pipe';
+const TOO_MANY_REPEATS = 'note: there are too many expired keys to track; if some also occur earlier in the files, they have the earlier value';
 
 export class ImportRun {
   /** The counts of the import or dry run so far. They are also needed after a failure. */
@@ -40,7 +42,7 @@ export class ImportRun {
   /** Set if `--follow` used keyspace notifications. They can miss changes, so the result must be verified. */
   needsVerification = false;
   readonly #options: ImportOptions;
-  #superseded: SupersededKeys | undefined;
+  #repeats: RepeatedKeys | undefined;
   /** The databases that the import has written to. */
   #claimed: ReadonlySet<number> = new Set();
   #isImported = false;
@@ -69,7 +71,8 @@ export class ImportRun {
       if (replace || target === undefined || (await target.countKeys(db, 1)) === 0) return;
       this.note(`note: database ${db} of the target has keys, so the import needs --replace or --map`);
     };
-    const filter = new KeyFilter({ ...DISCARDING_SINK, openDatabase }, this.tally, map, maxValueBytes);
+    await this.#check(source);
+    const filter = new KeyFilter({ ...DISCARDING_SINK, openDatabase }, this.tally, map, maxValueBytes, this.#repeats);
     await this.#pass('reading', source, filter, this.tally);
     const budgets = target && (await this.#watchBudgets(target));
     for (const problem of budgets?.predict(filter.size) ?? []) this.tally.report(undefined, problem);
@@ -79,10 +82,11 @@ export class ImportRun {
   async import(source: ImportSource, target: ImportTarget): Promise<ImportSummary> {
     const { map, maxValueBytes, replace } = this.#options;
     const databases = new TargetDatabaseChecker(target, replace ? undefined : REPLACE_ADVICE);
-    if (source instanceof FileSource) await this.#check(source, databases);
+    await this.#check(source, databases);
     const writer = new KeyWriter(target, this.tally, databases, replace);
-    const filter = new KeyFilter(writer, this.tally, map, maxValueBytes, this.#superseded);
+    const filter = new KeyFilter(writer, this.tally, map, maxValueBytes, this.#repeats);
     await this.#write({ target, databases, filter }, () => this.#pass('importing', source, filter, this.tally));
+    if (source instanceof FileSource) await this.#reportOutdatedKeys(source, target);
     return this.tally.summary();
   }
 
@@ -129,7 +133,8 @@ export class ImportRun {
     const { map, maxValueBytes, replace } = this.#options;
     const tally = new ImportTally((line) => this.note(line));
     const verifier = new KeyVerifier(target, tally);
-    await this.#pass('verifying', source, new KeyFilter(verifier, tally, map, maxValueBytes, this.#superseded), tally);
+    await this.#check(source);
+    await this.#pass('verifying', source, new KeyFilter(verifier, tally, map, maxValueBytes, this.#repeats), tally);
     for (const db of replace ? [] : new Set([...verifier.keyCounts.keys(), ...this.#claimed])) {
       const surplus = (await target.countKeys(db)) - (verifier.keyCounts.get(db) ?? 0);
       if (surplus > 0)
@@ -138,20 +143,38 @@ export class ImportRun {
     return tally.summary();
   }
 
-  /** Reads the files once without writing, so that damage or a refused database is found before the first write. */
-  async #check(source: FileSource, databases: TargetDatabaseChecker): Promise<void> {
+  /**
+   * Reads the files once without writing, to find repeated keys. With `databases`, it also finds damage or a refused
+   * database before the first write.
+   */
+  async #check(source: ImportSource, databases?: TargetDatabaseChecker): Promise<void> {
+    if (!(source instanceof FileSource) || this.#repeats !== undefined) return;
     const { map, maxValueBytes } = this.#options;
-    const superseded = new SupersededKeys();
-    const sink: KeySink = {
-      ...DISCARDING_SINK,
-      openDatabase: (db) => databases.claim(db),
-      omit: (key) => superseded.add(key),
-    };
-    // The import itself reports the keys that it skips.
+    const repeats = new RepeatedKeys(() => source.mayRepeatKeys);
+    const sink: KeySink = { ...DISCARDING_SINK, openDatabase: async (db) => databases?.claim(db) };
+    // The next pass reports the keys that it skips.
     const tally = new ImportTally(() => {});
-    const preview: ImportSource = { databases: [], read: (progress, stop) => source.preview(progress, stop) };
-    await this.#pass('checking', preview, new KeyFilter(sink, tally, map, maxValueBytes), tally);
-    if (source.mayRepeatKeys && source.isRereadable) this.#superseded = superseded;
+    const read = async function* (progress: ReadProgress, stop: AbortSignal): RdbEventBatches {
+      for await (const events of source.preview(progress, stop)) {
+        if (databases === undefined && !source.mayRepeatKeys) return;
+        yield events;
+      }
+    };
+    // This pass omits pipes. If there is one, the next pass records the keys instead.
+    const filter = new KeyFilter(sink, tally, map, maxValueBytes, source.isRereadable ? repeats : undefined);
+    await this.#pass('checking', { databases: [], read }, filter, tally);
+    if (source.isRereadable) repeats.seal();
+    this.#repeats = repeats;
+  }
+
+  /** Reports the keys that may have been imported although a later occurrence is expired or empty. */
+  async #reportOutdatedKeys(source: FileSource, target: ImportTarget): Promise<void> {
+    const repeats = this.#repeats as RepeatedKeys;
+    if (repeats.hasOverflowed) this.note(TOO_MANY_REPEATS);
+    for (const key of source.isRereadable ? [] : repeats.absentKeys()) {
+      if (key.db < DATABASE_COUNT && (await target.attempt(key.db, 'EXISTS', key.name)) === 1)
+        this.tally.report(key, OUTDATED_KEY);
+    }
   }
 
   /**

@@ -9,7 +9,7 @@ import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
 import { FullBudgetError } from './import-error.ts';
 import { type BackpressurePromise, DISCARDING_SINK, type KeySink, type KeyToImport, MAX_KEY_BYTES } from './key-sink.ts';
-import type { SupersededKeys } from './superseded-keys.ts';
+import type { RepeatedKeys } from './repeated-keys.ts';
 import { ImportTally } from './tally.ts';
 
 const SCORE_BYTES = 8;
@@ -25,7 +25,7 @@ export class KeyFilter {
   #tally: ImportTally;
   readonly #databases: DatabaseMap;
   readonly #maxValueBytes: number;
-  readonly #superseded: SupersededKeys | undefined;
+  readonly #repeats: RepeatedKeys | undefined;
   readonly #openDatabases = new Set<number>();
   /**
    * Maps a library's first line, which has its name, to the hash of its code. This skips duplicates, because every
@@ -45,9 +45,9 @@ export class KeyFilter {
     tally: ImportTally,
     databases: DatabaseMap,
     maxValueBytes: number,
-    superseded?: SupersededKeys,
+    repeats?: RepeatedKeys,
   ) {
-    this.#superseded = superseded;
+    this.#repeats = repeats;
     this.#sink = sink;
     this.#tally = tally;
     this.#databases = databases;
@@ -147,10 +147,10 @@ export class KeyFilter {
     const problem = problemOf(key);
     if (expiresAtMs !== undefined && expiresAtMs <= Date.now()) {
       this.#tally.expired += 1;
-      this.#sink.omit?.(key);
+      this.#repeats?.record(key, 'absent');
       return undefined;
     }
-    if (this.#superseded?.has(key) === true) return undefined;
+    if (this.#repeats?.isSuperseded(key) === true) return undefined;
     if (problem !== undefined) {
       this.#tally.fail(key, `skipped: ${problem}`);
       return undefined;
@@ -165,6 +165,7 @@ export class KeyFilter {
     }
     if (!this.#fits(key, event.value)) return undefined;
     this.#tally.count(key);
+    this.#repeats?.record(key, 'present');
     this.size.addRecord(db, key.sizeBytes);
     return this.#sink.string(key, event.value);
   }
@@ -218,9 +219,9 @@ export class KeyFilter {
     if (this.#measured !== undefined) this.size.addCollection(this.#measured);
     const key = this.#takeOpen();
     if (key === undefined) return undefined;
+    this.#repeats?.record(key, this.#hasContent ? 'present' : 'absent');
     if (!this.#hasContent) {
       if (key.type === 'hash') this.#tally.expired += 1;
-      this.#sink.omit?.(key);
       return this.#sink.abort(key);
     }
     this.#tally.count(key);

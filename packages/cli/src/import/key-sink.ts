@@ -33,8 +33,6 @@ export interface KeySink {
   content(key: KeyToImport, event: CollectionItemsEvent): BackpressurePromise;
   end(key: KeyToImport): BackpressurePromise;
   abort(key: KeyToImport): BackpressurePromise;
-  /** Reports a key that is expired or empty. If it had a `begin`, its `abort` follows. */
-  omit?(key: KeyToImport): void;
   /** Resolves when everything so far has been processed. More keys may follow. */
   drain(): Promise<void>;
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { encodeSiblings, SIBLINGS_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
-import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { BackupArchive } from '../../src/backup/archive.ts';
 import { INCREMENTAL_OP_ADD_ENTRIES, writeIncrementalLayerOp } from '../../src/backup/layer.ts';
 import type { BackedUpPartition } from '../../src/backup/manifest.ts';
@@ -26,9 +26,8 @@ function layerOfCarts(): Uint8Array {
 }
 
 test('a restore keeps up to 1,024 siblings of a key, and reports the older ones', async (context) => {
-  const place = new TorcShellSandbox();
-  context.after(() => place.remove());
-  const port = await place.node('--bucket', 'db1:siblings');
+  await using ring = await TorcRing.start(1, undefined, '--partitions', '8', '--bucket', 'db1:siblings');
+  const { port } = ring.node(1);
   const link = new NodeConnections({ host: '127.0.0.1', port, credentials: {} });
   context.after(() => link.close());
   const archive = new BackupArchive(new MemoryTarget());

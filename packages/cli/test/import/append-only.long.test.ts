@@ -15,6 +15,7 @@ import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@tor
 import { type ShellResult, TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { until } from '@torc/testkit/until';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
+import { sendRewrittenWrites } from './rewritten-writes.ts';
 import { assertSameDatabase, SourceWrites } from './source-writes.ts';
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('answer', function() return 42 end)";
@@ -80,11 +81,18 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
       await writeEveryType(source);
       if (!isRedis6 && name !== REDIS_7.name) await writeHashesWithFieldExpiries(source);
       if (!isRedis6) await sendCommandOrFail(source, 'FUNCTION', 'LOAD', LIBRARY);
+      await sendRewrittenWrites(source, 'base');
       await sendCommandOrFail(source, 'BGREWRITEAOF');
       await until('the file is rewritten', 60_000, async () => {
         const info = replyToText(await sendCommandOrFail(source, 'INFO', 'persistence'));
         return /aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/.test(info) || undefined;
       });
+      await sendRewrittenWrites(source, 'logged');
+      if (!isRedis6) {
+        const libraries = (await sendCommandOrFail(source, 'FUNCTION', 'DUMP')) as Buffer;
+        await sendCommandOrFail(source, 'FUNCTION', 'FLUSH', 'ASYNC');
+        await sendCommandOrFail(source, 'FUNCTION', 'RESTORE', libraries, 'REPLACE');
+      }
       const writes = new SourceWrites(5);
       await writes.send(source, 1000);
       await sendCommandOrFail(source, 'SWAPDB', 0, 1);
@@ -138,6 +146,20 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
     assert.equal(await ask('MGET own deleted'), '1,2');
     const keys = [await keysIn(0), await keysIn(1), await keysIn(2), await keysIn(5)];
     assert.deepEqual(keys, [['copy', 'deleted', 'moved', 'own'], [], [], ['copied']]);
+  });
+
+  test("the keys of slots that a cluster's node has given away or flushed are not imported", async () => {
+    // Redis 8.8 and Valkey 9.1 log these forms. The keys a, b and c are in the slots 15495, 3300 and 7365.
+    save(
+      'keys.aof',
+      logOf(
+        'MSET a 1 b 1 c 1; RPUSH {b}list 1; TRIMSLOTS RANGES 2 0 9 3000 3300; CLUSTER FLUSHSLOT 7365',
+        'CLUSTER SYNCSLOTS ESTABLISH SOURCE node NAME job SLOTSRANGE 3299 3301; SET {b}new 1',
+        'CLUSTER SYNCSLOTS FINISH STATE SUCCESS NAME job MESSAGE ',
+      ),
+    );
+    const { code, err } = await sh('torc import keys.aof');
+    assert.deepEqual([code, await keysIn(0)], [0, ['a', '{b}new']], err);
   });
 
   test('an incomplete end, and the keys of commands that Torc lacks, are named and left out', async () => {

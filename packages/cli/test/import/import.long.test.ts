@@ -212,6 +212,29 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.deepEqual([code, err, await targetKeys()], [0, '', ['b']]);
   });
 
+  test('the later of two RDB files decides, even if its key has expired, and no key is deleted', async () => {
+    await sendCommandOrFail(source, 'MSET', 'expired', 'old', 'changed', 'old');
+    save('earlier.rdb', await dump());
+    await sendCommandOrFail(source, 'SET', 'changed', 'new');
+    await sendCommandOrFail(source, 'PEXPIREAT', 'expired', FAR_FUTURE_MS);
+    const [later, expiry] = [await dump(), Buffer.alloc(8)];
+    expiry.writeBigUInt64LE(BigInt(FAR_FUTURE_MS));
+    later.writeBigUInt64LE(1n, later.indexOf(expiry));
+    // A checksum of 0 is not verified.
+    save('later.rdb', later.fill(0, later.length - 8));
+
+    const line = 'torc import earlier.rdb later.rdb';
+    const { code, err } = await sh(`${line} && ${line} --verify --dry-run`);
+    assert.deepEqual([code, await targetKeys()], [0, ['changed']], err);
+    await sendCommandOrFail(target, 'SET', 'expired', 'own');
+    assert.equal((await sh(`${line} --replace`)).code, 0);
+    assert.equal(((await sendCommandOrFail(target, 'MGET', 'expired', 'changed')) as Buffer[]).join(), 'own,new');
+
+    const piped = await sh('cat later.rdb | torc import earlier.rdb - --replace');
+    assert.equal(piped.code, 1);
+    assert.match(piped.err, /^db 0, key "expired": it has an earlier value/m);
+  });
+
   test('an archive is refused with the step that unpacks it, and an empty pipe is a failure', async () => {
     save('dump.rdb', await dump());
     const packed = await sh('tar -czf backup.tar.gz dump.rdb && torc import backup.tar.gz');

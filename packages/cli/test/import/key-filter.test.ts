@@ -9,6 +9,7 @@ import { KeyFilter } from '../../src/import/key-filter.ts';
 import { DISCARDING_SINK, type KeySink } from '../../src/import/key-sink.ts';
 import { KeyVerifier } from '../../src/import/key-verifier.ts';
 import { KeyWriter } from '../../src/import/key-writer.ts';
+import { RepeatedKeys } from '../../src/import/repeated-keys.ts';
 import { SourceConnectionError } from '../../src/import/source/server-connection.ts';
 import { ImportTally } from '../../src/import/tally.ts';
 import { TargetDatabaseChecker } from '../../src/import/target/target-database-checker.ts';
@@ -18,8 +19,8 @@ const KEY: RdbKey = { db: 0, name: Buffer.from('key'), expiresAtMs: undefined };
 const BYTES = Buffer.from('x');
 const END: RdbEvent = { kind: 'end' };
 
-function filterInto(sink: KeySink, tally = new ImportTally(assert.fail)): KeyFilter {
-  return new KeyFilter(sink, tally, new DatabaseMap(new Map(), undefined), 1024);
+function filterInto(sink: KeySink, tally = new ImportTally(assert.fail), repeats?: RepeatedKeys): KeyFilter {
+  return new KeyFilter(sink, tally, new DatabaseMap(new Map(), undefined), 1024, repeats);
 }
 
 async function* sourceOf(events: readonly RdbEvent[], failure?: Error): AsyncGenerator<readonly RdbEvent[]> {
@@ -63,6 +64,17 @@ test('a function library that occurs twice in the source is imported again only 
   const events = [one, one, two].map((code): RdbEvent => ({ kind: 'library', code: Buffer.from(code) }));
   await filterInto({ ...DISCARDING_SINK, library }).run(sourceOf(events));
   assert.deepEqual(passed, [one, two]);
+});
+
+test('a key that expires after the checking pass still hides its earlier value', async (context) => {
+  const now = context.mock.method(Date, 'now', () => 1000);
+  const events = [KEY, { ...KEY, expiresAtMs: 2000 }].map((key): RdbEvent => ({ kind: 'string', key, value: BYTES }));
+  const [repeats, tally] = [new RepeatedKeys(() => true), new ImportTally(assert.fail)];
+  await filterInto(DISCARDING_SINK, undefined, repeats).run(sourceOf(events));
+  repeats.seal();
+  now.mock.mockImplementation(() => 3000);
+  await filterInto(DISCARDING_SINK, tally, repeats).run(sourceOf(events));
+  assert.deepEqual([tally.keys, tally.expired], [0, 1]);
 });
 
 /** Returns the differences between the keys and an empty target, and the number of keys that the target should have. */

@@ -91,6 +91,7 @@ async function importedContents(
   const contents = await readDatabaseContents(client);
   for (const { value } of contents.values()) {
     if (typeof value !== 'object' || !('groups' in value)) continue;
+    if (!hasCounters) Object.assign(value, { entriesAdded: '', maxDeletedId: '' });
     for (const group of value.groups.values()) {
       if (!hasCounters) Object.assign(group, { entriesRead: null });
       for (const consumer of group.consumers.values()) Object.assign(consumer, { seenAtMs: '' });

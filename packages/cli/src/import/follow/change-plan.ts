@@ -9,6 +9,7 @@
  * each key in the target is either correct, or missing because it has expired.
  */
 import { upperCaseArgument } from '../reply-fields.ts';
+import { withoutTrimLimit } from '../stream-options.ts';
 import type { CommandArgument } from '../target/command-buffer.ts';
 
 export interface SourceDbAndKey {
@@ -38,7 +39,7 @@ const ONE_KEY = new Set(
     'LPUSH RPUSH LPUSHX RPUSHX LPOP RPOP LSET LINSERT LREM LTRIM',
     'SADD SREM',
     'ZADD ZINCRBY ZREM ZPOPMIN ZPOPMAX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX',
-    'XADD XDEL XDELEX XTRIM XACK XACKDEL XCLAIM XSETID',
+    'XDEL XDELEX XACK XACKDEL XCLAIM XSETID',
   ].flatMap((line) => line.split(' ')),
 );
 const TWO_KEYS = new Set(['LMOVE', 'RPOPLPUSH', 'SMOVE']);
@@ -64,6 +65,9 @@ export function planCommandReplay(
   if (TWO_KEYS.has(name)) return [{ keys: [keyAt(1), keyAt(2)], words: args, needsEffect: true }];
   if (COPY_FIRST_KEY.has(name)) return [{ keys: [keyAt(1)] }];
   switch (name) {
+    case 'XADD':
+    case 'XTRIM':
+      return [{ keys: [keyAt(1)], words: withoutTrimLimit(args) }];
     case 'XGROUP':
       return [{ keys: [keyAt(2)], words: args }];
     case 'SET':

@@ -21,8 +21,8 @@ const AOF_BASE_NAME = /\.\d+\.base\.aof$/;
 
 export class FileSource implements ImportSource {
   readonly databases: readonly [] = [];
-  /** Set once a JSON Lines file has been read, because that format may contain a key more than once. */
-  mayRepeatKeys = false;
+  /** True for several inputs, and once a JSON Lines file has been opened, which may contain a key more than once. */
+  mayRepeatKeys: boolean;
   readonly #inputs: readonly Input[];
   /** Append-only files are replayed once, and their result serves every pass. */
   readonly #replays = new Map<Input, AofReplay>();
@@ -32,6 +32,7 @@ export class FileSource implements ImportSource {
 
   constructor(inputs: readonly Input[]) {
     this.#inputs = inputs;
+    this.mayRepeatKeys = inputs.length > 1;
   }
 
   get isRereadable(): boolean {

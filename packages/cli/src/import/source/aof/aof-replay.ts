@@ -16,14 +16,16 @@ import { CollectionCommands } from '../../collection-commands.ts';
 import { ImportError } from '../../import-error.ts';
 import { functionLibraryLabel } from '../../import-text.ts';
 import { upperCaseArgument } from '../../reply-fields.ts';
+import { withoutIdempotence, withoutTrimLimit } from '../../stream-options.ts';
 import type { CommandArgument, CommandWriter } from '../../target/command-buffer.ts';
 import type { FileContent } from '../file-format.ts';
 import { parseRdbChunk, type RdbEventBatches } from '../source.ts';
 import {
+  changesNoValue,
   COMMANDS_LEFT_OUT,
   commandsForClaim,
+  flushedSlotsOf,
   withDurationFrom,
-  withoutIdempotence,
   type Words,
 } from './logged-commands.ts';
 import { ReplayStore } from './replay-store.ts';
@@ -198,7 +200,10 @@ export class AofReplay {
     const leftOut = COMMANDS_LEFT_OUT.get(name);
     if (leftOut !== undefined) return this.omit(leftOut);
     if (isOversized) return this.#fail(this.#db, args, 'an argument exceeds 32 MiB');
-    if (name === 'SELECT') this.#db = databaseOf(args[1]);
+    if (changesNoValue(name, args)) return;
+    const flushedSlots = flushedSlotsOf(name, args);
+    if (flushedSlots !== undefined) await store.flushSlots(flushedSlots);
+    else if (name === 'SELECT') this.#db = databaseOf(args[1]);
     else if (name === 'SWAPDB') store.swap(databaseOf(args[1]), databaseOf(args[2]));
     else if (name === 'FLUSHALL') for (const db of store.sourceDatabases) await this.#run(db, ['FLUSHDB']);
     else if (name === 'XCLAIM') for (const words of commandsForClaim(args)) await this.#run(this.#db, words);
@@ -207,10 +212,11 @@ export class AofReplay {
 
   #adapted(name: string, args: Words): Words {
     if (name === 'EVAL' || name === 'EVALSHA') this.#hasRunScripts = true;
-    if (name === 'XADD') {
+    if (name === 'RESTORE-ASKING') return this.#adapted('RESTORE', args.with(0, 'RESTORE'));
+    if (name === 'XADD' || name === 'XTRIM') {
       const words = withoutIdempotence(args);
       if (words !== args) this.omit(COMMANDS_LEFT_OUT.get('XIDMPRECORD') as string);
-      return words;
+      return withoutTrimLimit(words);
     }
     if (name !== 'MOVE' && name !== 'COPY') return withDurationFrom(this.#nowMs, name, args);
     const isDatabase = (at: number): boolean =>

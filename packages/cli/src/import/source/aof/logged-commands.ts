@@ -7,6 +7,11 @@ import type { CommandArgument } from '../../target/command-buffer.ts';
 
 export type Words = readonly CommandArgument[];
 
+export interface SlotRange {
+  readonly first: number;
+  readonly last: number;
+}
+
 /** Commands that only affect data that Torc cannot store. Each maps to a description of that data for the report. */
 export const COMMANDS_LEFT_OUT: ReadonlyMap<string, string> = new Map([
   ['XCFGSET', 'the IDs by which XADD IDMP detects duplicates'],
@@ -22,20 +27,6 @@ const DURATION_UNITS: ReadonlyMap<string, number> = new Map(
 const OPTION_UNITS: ReadonlyMap<string, number> = new Map(Object.entries({ EX: 1000, PX: 1 }));
 /** The index of the first option, for commands that take EX and PX. */
 const FIRST_OPTIONS: ReadonlyMap<string, number> = new Map(Object.entries({ SET: 3, GETEX: 2, HSETEX: 2, HGETEX: 2 }));
-/** The number of arguments of each XADD option, not counting the `=` or `~` that may follow MAXLEN and MINID. */
-const XADD_OPTIONS: ReadonlyMap<string, number> = new Map(
-  Object.entries({
-    NOMKSTREAM: 0,
-    KEEPREF: 0,
-    DELREF: 0,
-    ACKED: 0,
-    MAXLEN: 1,
-    MINID: 1,
-    LIMIT: 1,
-    IDMPAUTO: 1,
-    IDMP: 2,
-  }),
-);
 const NEVER_IDLE_MS = String(Number.MAX_SAFE_INTEGER);
 
 /**
@@ -59,15 +50,25 @@ export function withDurationFrom(nowMs: number, name: string, words: Words): Wor
   return words.with(at, String(BigInt(amount) + BigInt(Math.ceil((nowMs - REPLAY_CLOCK_MS) / unitMs))));
 }
 
-/** Removes the IDMP or IDMPAUTO option from an XADD. Returns `words` itself if there is none. */
-export function withoutIdempotence(words: Words): Words {
-  for (let at = 2; ; ) {
-    const option = upperCaseArgument(words[at]);
-    const count = XADD_OPTIONS.get(option);
-    if (count === undefined) return words;
-    if (option.startsWith('IDMP')) return words.toSpliced(at, 1 + count);
-    at += 1 + count + Number(/^[=~]$/.test(upperCaseArgument(words[at + 1])));
-  }
+/**
+ * Whether a command changes no value: PFDEBUG converts the encoding of a HyperLogLog, and Valkey logs CLUSTER SYNCSLOTS
+ * around the keys of a slot migration. The end of a failed migration is not included, so it is reported.
+ */
+export function changesNoValue(name: string, words: Words): boolean {
+  if (name !== 'CLUSTER') return name === 'PFDEBUG';
+  return /^SYNCSLOTS (ESTABLISH|FINISH STATE SUCCESS)/.test(words.slice(1, 5).map(upperCaseArgument).join(' '));
+}
+
+/**
+ * Returns the slots whose keys a command deletes, or `undefined` for any other command. Redis logs
+ * `TRIMSLOTS RANGES count first last ...` after a slot migration, and Valkey has `CLUSTER FLUSHSLOT slot`.
+ */
+export function flushedSlotsOf(name: string, words: Words): readonly SlotRange[] | undefined {
+  const slotAt = (at: number): number => Number(upperCaseArgument(words[at]));
+  if (name === 'CLUSTER' && upperCaseArgument(words[1]) === 'FLUSHSLOT') return [{ first: slotAt(2), last: slotAt(2) }];
+  if (name !== 'TRIMSLOTS') return undefined;
+  const count = (words.length - 3) >> 1;
+  return Array.from({ length: count }, (_, index) => ({ first: slotAt(3 + 2 * index), last: slotAt(4 + 2 * index) }));
 }
 
 /**

@@ -7,6 +7,7 @@
  * writes are marked in turn. The markers that remain at the end are reported as skipped keys.
  */
 import { randomBytes } from 'node:crypto';
+import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { KeyValueParseEvent, RdbEvent, RdbKey } from '@torc/rdb/events';
 import { REDIS_7_4_RDB_VERSION } from '@torc/rdb/format';
 import { ValueReader } from '@torc/rdb/read/value-reader';
@@ -16,7 +17,7 @@ import { ImportError } from '../../import-error.ts';
 import { itemsOf, textOfReply } from '../../reply-fields.ts';
 import type { CommandArgument } from '../../target/command-buffer.ts';
 import type { RdbEventBatches } from '../source.ts';
-import type { Words } from './logged-commands.ts';
+import type { SlotRange, Words } from './logged-commands.ts';
 
 const DISK_ERRORS = new Set(['DISKFULL', 'IOERR', 'DAMAGED', 'STOPPED', 'OOM']);
 const DISK_ADVICE = 'set TMPDIR to a directory with room for twice the data';
@@ -85,6 +86,18 @@ export class ReplayStore {
     return (await this.run(db, ['XGROUP', 'CREATECONSUMER', name, group, Buffer.from(detail)])) === 1;
   }
 
+  /** Deletes the keys of these cluster slots in all databases. */
+  async flushSlots(ranges: readonly SlotRange[]): Promise<void> {
+    for await (const { db, names } of this.#keyPages()) {
+      const flushed = names.filter((name) => {
+        const slot = slotOf(ringPositionOf(name, 0, name.length));
+        return ranges.some(({ first, last }) => first <= slot && slot <= last);
+      });
+      for (const name of flushed) await this.#ask(db, ['DEL', name]);
+      await this.sync();
+    }
+  }
+
   async sync(): Promise<void> {
     if (!(await this.#node.sync())) throw new ImportError(`the temporary store cannot be written: ${DISK_ADVICE}`);
   }
@@ -93,18 +106,22 @@ export class ReplayStore {
   async *read(): RdbEventBatches {
     const libraries = itemsOf(await this.#ask(0, ['FUNCTION', 'LIST', 'WITHCODE']));
     yield libraries.map((fields): RdbEvent => ({ kind: 'library', code: itemsOf(fields).at(-1) as Uint8Array }));
-    for (const db of this.sourceDatabases) {
-      let cursor = '0';
-      do {
-        const [next, names] = itemsOf(await this.#ask(db, ['TORC.SCAN', cursor, 'COUNT', PAGE_KEYS]));
-        for (const name of itemsOf(names)) yield* this.#readKey(db, name as Uint8Array);
-        cursor = textOfReply(next);
-      } while (cursor !== '0');
-    }
+    for await (const { db, names } of this.#keyPages()) for (const name of names) yield* this.#readKey(db, name);
   }
 
   close(): Promise<void> {
     return this.#node.close();
+  }
+
+  async *#keyPages(): AsyncGenerator<{ readonly db: number; readonly names: readonly Uint8Array[] }> {
+    for (const db of this.sourceDatabases) {
+      let cursor = '0';
+      do {
+        const [next, names] = itemsOf(await this.#ask(db, ['TORC.SCAN', cursor, 'COUNT', PAGE_KEYS]));
+        yield { db, names: itemsOf(names) as readonly Uint8Array[] };
+        cursor = textOfReply(next);
+      } while (cursor !== '0');
+    }
   }
 
   async *#readKey(db: number, name: Uint8Array): RdbEventBatches {
