@@ -15,7 +15,7 @@ process.on('exit', () => rmSync(root, { recursive: true, force: true }));
 export type AwsVariables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Replaces all `AWS_*` variables of this process, which child processes inherit. All AWS services are redirected to
+ * Replaces all `AWS_*` and proxy variables of this process, which child processes inherit. All AWS services are redirected to
  * `endpoint`, which must be a server of the test. Returns the folder with the files `config` and `credentials`.
  */
 export function isolateAws(endpoint: string, variables: AwsVariables = {}, config = ''): string {
@@ -35,7 +35,7 @@ export function isolateAws(endpoint: string, variables: AwsVariables = {}, confi
     assert.match(chosen[name] ?? '', /^https?:\/\/(127\.0\.0\.1|localhost):\d+$/, `${name} must be on loopback`);
   }
   assert.ok(!('AWS_CONTAINER_CREDENTIALS_RELATIVE_URI' in chosen), 'a relative URI leads to the real service');
-  for (const name of Object.keys(env)) if (name.startsWith('AWS_')) delete env[name];
+  for (const name of Object.keys(env)) if (/^(AWS_|(https?|no)_proxy$)/i.test(name)) delete env[name];
   for (const [name, value] of Object.entries(chosen)) if (value !== undefined) env[name] = value;
   return folder;
 }

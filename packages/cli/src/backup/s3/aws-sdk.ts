@@ -32,15 +32,17 @@ export interface Credentials {
   readonly expiration?: Date | undefined;
 }
 
-/** The settings of a profile. A nested one has a name such as `s3.addressing_style`. */
-export type Profile = Readonly<Record<string, string | undefined>>;
+/** The settings of a profile or a `services` section. A nested one has a name such as `s3.addressing_style`. */
+export type ConfigSection = Readonly<Record<string, string | undefined>>;
+/** Profiles are listed by their names, and `services` sections as `services.NAME`. */
+export type ConfigSections = Readonly<Record<string, ConfigSection | undefined>>;
 
 export interface BucketOptions {
   readonly bucket: string;
   readonly region: string;
-  /** Default: the profile's endpoint if `usesProfile`, or else Amazon's. */
+  /** Default: Amazon's. */
   readonly endpoint: string | undefined;
-  readonly usesProfile: boolean;
+  readonly profileName: string | undefined;
   readonly isPathStyle: boolean;
   readonly credentials: Credentials;
   readonly transport: Transport;
@@ -54,9 +56,9 @@ export interface ListingPage {
   readonly nextToken: string | undefined;
 }
 
-/** Reads a profile from AWS's config and credentials files. */
-export async function readProfile(name: string): Promise<Profile | undefined> {
-  return (await parseKnownFiles({ ignoreCache: true }))[name];
+/** Reads AWS's config and credentials files. */
+export function readConfigSections(): Promise<ConfigSections> {
+  return parseKnownFiles({ ignoreCache: true });
 }
 
 /**
@@ -65,7 +67,7 @@ export async function readProfile(name: string): Promise<Profile | undefined> {
  * `onSkipped`.
  */
 export function credentialChain(
-  region: string,
+  { region, profileName }: Pick<BucketOptions, 'region' | 'profileName'>,
   transport: Transport,
   onSkipped: (reason: string) => void,
   warn: (text: string) => void,
@@ -75,9 +77,10 @@ export function credentialChain(
     if (reason !== undefined) onSkipped(reason);
   };
   return defaultProvider({
+    ...profileOption(profileName),
     ignoreCache: true,
     logger: { debug, info: () => {}, warn, error: () => {} },
-    clientConfig: { ...CLIENT_DEFAULTS, requestHandler: requestHandler(transport, () => {}) },
+    clientConfig: { ...CLIENT_DEFAULTS, ...profileOption(profileName), requestHandler: requestHandler(transport, () => {}) },
     parentClientConfig: { region },
   });
 }
@@ -91,7 +94,7 @@ export class Bucket {
     bucket,
     region,
     endpoint,
-    usesProfile,
+    profileName,
     isPathStyle,
     credentials,
     transport,
@@ -103,7 +106,9 @@ export class Bucket {
     this.#client = new S3Client({
       ...CLIENT_DEFAULTS,
       ...(endpoint === undefined ? {} : { endpoint, useFipsEndpoint: false, useDualstackEndpoint: false }),
-      ignoreConfiguredEndpointUrls: !usesProfile,
+      ...profileOption(profileName),
+      // `readS3Settings` has already chosen among them.
+      ignoreConfiguredEndpointUrls: true,
       region: isFreeFormRegion ? 'us-east-1' : region,
       forcePathStyle: isPathStyle,
       credentials: { accessKeyId, secretAccessKey, ...(sessionToken === undefined ? {} : { sessionToken }) },
@@ -148,6 +153,11 @@ export class Bucket {
     const command = new DeleteObjectCommand({ Bucket: this.#name, Key: key });
     return (await this.#client.send(command, optionsOf(limits))).DeleteMarker === true;
   }
+}
+
+/** The SDK itself does not know AWS_DEFAULT_PROFILE. */
+function profileOption(profile: string | undefined): { readonly profile?: string } {
+  return profile === undefined ? {} : { profile };
 }
 
 /**

@@ -41,7 +41,7 @@ export class S3Target implements BackupTarget {
   private constructor(location: string, settings: S3Settings, { note, timing = RETRY_TIMING }: S3TargetOptions) {
     this.location = location;
     this.#settings = settings;
-    this.#transport = createTransport(settings.ca);
+    this.#transport = createTransport(settings.ca, settings.proxies);
     this.#credentials = new CredentialSource(settings, this.#transport, note);
     this.#retrier = new RequestRetrier(timing, note);
     this.#isPathStyle = settings.addressing !== 'virtual';
@@ -137,8 +137,8 @@ export class S3Target implements BackupTarget {
     const [transport, isPathStyle] = [this.#transport, this.#isPathStyle];
     const identity = [credentials.accessKeyId, credentials.sessionToken, isPathStyle].join();
     if (this.#client?.identity !== identity) {
-      const { bucket, region, endpoint, usesProfile } = this.#settings;
-      const options = { bucket, region, endpoint, usesProfile, isPathStyle, credentials, transport, checkReply };
+      const { bucket, region, endpoint, profileName } = this.#settings;
+      const options = { bucket, region, endpoint, profileName, isPathStyle, credentials, transport, checkReply };
       this.#client = { identity, bucket: new Bucket(options) };
     }
     return this.#client.bucket;

@@ -3,7 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { env } from 'node:process';
 import { InvalidArgumentError } from 'commander';
 import { errorCodeOf } from '@torc/server/process/error-code';
-import { type Credentials, readProfile } from './aws-sdk.ts';
+import { type ConfigSection, type ConfigSections, type Credentials, readConfigSections } from './aws-sdk.ts';
+import type { ProxySettings } from './proxy.ts';
 
 export type Addressing = 'path' | 'virtual';
 
@@ -12,6 +13,7 @@ export interface S3Settings {
   /** Empty, or ending in a slash. */
   readonly prefix: string;
   readonly region: string;
+  /** Undefined for Amazon S3. */
   readonly endpoint: string | undefined;
   /** Default: `path`, until the store refuses it. */
   readonly addressing: Addressing | undefined;
@@ -21,10 +23,9 @@ export interface S3Settings {
    * The access keys from the environment. They take precedence over AWS_PROFILE, as in the AWS CLI (unlike the SDK).
    */
   readonly keys: Credentials | undefined;
-  /**
-   * Whether a profile applies. With keys in the environment, the default one does not: it may be for another account.
-   */
-  readonly usesProfile: boolean;
+  /** The profile that the environment names, if it names one. */
+  readonly profileName: string | undefined;
+  readonly proxies: ProxySettings;
 }
 
 /** Rejects with an `InvalidArgumentError` if the location or a setting is invalid. */
@@ -33,11 +34,14 @@ export async function readS3Settings(location: string, addressing: Addressing | 
   if (!/^[\w.-]+$/.test(bucket) || [bucket, ...folders].some((segment) => /^\.\.?$/.test(segment))) {
     throw new InvalidArgumentError('invalid S3 location: expected s3://bucket or s3://bucket/prefix');
   }
-  const [keys, profileName] = [keysInEnvironment(), variable('AWS_PROFILE')];
-  const usesProfile = keys === undefined || profileName !== undefined;
-  const profile = usesProfile ? await readProfile(profileName ?? 'default') : undefined;
-  // The SDK would silently fall back to the machine's role, which is not the identity that the user asked for.
-  if (profile === undefined && profileName !== undefined && keys === undefined) {
+  const keys = keysInEnvironment();
+  const profileName = variable('AWS_PROFILE') ?? variable('AWS_DEFAULT_PROFILE');
+  const sections = await readConfigSections();
+  const profile = sections[profileName ?? 'default'];
+  const endpoint = configuredEndpoint(profile ?? {}, sections);
+  // The SDK would silently fall back to the machine's role, or to Amazon's endpoint.
+  const needsProfile = keys === undefined || (endpoint === undefined && profileName !== 'default');
+  if (profile === undefined && profileName !== undefined && needsProfile) {
     throw new InvalidArgumentError(`there is no AWS profile "${profileName}": check AWS_PROFILE and AWS_CONFIG_FILE`);
   }
   const style = profile?.['s3.addressing_style'];
@@ -45,11 +49,16 @@ export async function readS3Settings(location: string, addressing: Addressing | 
     bucket,
     prefix: folders.map((folder) => `${folder}/`).join(''),
     region: variable('AWS_REGION') ?? variable('AWS_DEFAULT_REGION') ?? profile?.['region'] ?? 'us-east-1',
-    endpoint: endpointInEnvironment(),
+    endpoint,
     addressing: addressing ?? (style === 'path' || style === 'virtual' ? style : undefined),
     ca: await readCaBundle(variable('AWS_CA_BUNDLE') ?? profile?.['ca_bundle']),
     keys,
-    usesProfile,
+    profileName,
+    proxies: {
+      http: variable('http_proxy') ?? variable('HTTP_PROXY'),
+      https: variable('https_proxy') ?? variable('HTTPS_PROXY'),
+      exceptions: variable('no_proxy') ?? variable('NO_PROXY'),
+    },
   };
 }
 
@@ -62,11 +71,24 @@ function keysInEnvironment(): Credentials | undefined {
   return { accessKeyId, secretAccessKey, sessionToken: variable('AWS_SESSION_TOKEN') };
 }
 
-function endpointInEnvironment(): string | undefined {
-  const endpoint = variable('AWS_ENDPOINT_URL_S3') ?? variable('AWS_ENDPOINT_URL');
-  if (endpoint === undefined) return undefined;
-  if (/^https?:\/\/[^/@]+\/*$/.test(endpoint) && URL.canParse(endpoint)) return new URL(endpoint).origin;
-  throw new InvalidArgumentError('invalid AWS_ENDPOINT_URL: expected https://host or http://host:port');
+function configuredEndpoint(profile: ConfigSection, sections: ConfigSections): string | undefined {
+  const ignores = variable('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS') ?? profile['ignore_configured_endpoint_urls'];
+  if (ignores?.toLowerCase() === 'true') return undefined;
+  for (const name of ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL']) {
+    const text = variable(name);
+    if (text !== undefined) return parseEndpoint(name, text);
+  }
+  const services = profile['services'] === undefined ? {} : sections[`services.${profile['services']}`];
+  if (services === undefined) {
+    throw new InvalidArgumentError(`the AWS config has no section [services ${profile['services']}]: check the profile`);
+  }
+  const text = services['s3.endpoint_url'] ?? profile['endpoint_url'];
+  return text === undefined ? undefined : parseEndpoint('endpoint_url in the AWS profile', text);
+}
+
+function parseEndpoint(setting: string, text: string): string {
+  if (/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/i.test(text) && URL.canParse(text)) return new URL(text).href.replace(/\/+$/, '');
+  throw new InvalidArgumentError(`invalid ${setting}: expected https://host or http://host:port, and optionally a path`);
 }
 
 async function readCaBundle(path: string | undefined): Promise<string | undefined> {

@@ -4,10 +4,11 @@
  */
 import { lookup } from 'node:dns';
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { request as httpsRequest, type RequestOptions } from 'node:https';
 import type { LookupFunction } from 'node:net';
 import { Readable } from 'node:stream';
 import { errorCodeOf } from '@torc/server/process/error-code';
+import { proxyFor, type ProxySettings, requestToProxy, TunnelAgent } from './proxy.ts';
 import { S3Error } from './s3-error.ts';
 
 export const IDLE_TIMEOUT_MS = 30_000;
@@ -48,31 +49,41 @@ type OptionalLimits = { readonly [Name in keyof AttemptLimits]: AttemptLimits[Na
 export type Transport = (request: HttpRequest, limits: OptionalLimits) => Promise<HttpReply>;
 
 /** `ca` replaces the trusted certificate authorities. A request does not keep the process alive. */
-export function createTransport(ca: string | undefined): Transport {
-  return (request, { signal, idleTimeoutMs = IDLE_TIMEOUT_MS }) => {
+export function createTransport(ca: string | undefined, proxies: ProxySettings): Transport {
+  let tunnels: TunnelAgent | undefined;
+  const open = (origin: URL, proxy: URL | undefined, options: RequestOptions): ClientRequest => {
+    if (origin.protocol === 'https:') {
+      const agent = proxy && (tunnels ??= new TunnelAgent(proxy, CONNECT_TIMEOUT_MS));
+      return httpsRequest(origin, { ...options, agent });
+    }
+    if (proxy === undefined) return httpRequest(origin, options);
+    return requestToProxy(proxy, { ...options, path: `${origin.origin}${options.path}` });
+  };
+  return async (request, { signal, idleTimeoutMs = IDLE_TIMEOUT_MS }) => {
     const { protocol, hostname, port, method, path, headers, body } = request;
-    const outgoing = (protocol === 'https:' ? httpsRequest : httpRequest)({
+    const origin = new URL(`${protocol}//${hostname}:${port ?? ''}`);
+    const proxy = proxyFor(origin, proxies);
+    const peer = proxy === undefined ? hostname : `${hostname} through the proxy ${proxy.host}`;
+    const outgoing = open(origin, proxy, {
       method,
-      port,
       path,
       headers,
       signal,
       ca,
-      host: hostname.replace(/^\[(.*)\]$/, '$1'),
       lookup: lookupWithLocalSubdomains,
       timeout: CONNECT_TIMEOUT_MS,
     });
     // Once the socket has connected, this idle timeout replaces the connect timeout.
     outgoing.setTimeout(idleTimeoutMs, () => {
       const problem = outgoing.socket?.connecting
-        ? `no connection to ${hostname} within ${CONNECT_TIMEOUT_MS / 1000} s`
-        : `${hostname} was silent for ${idleTimeoutMs / 1000} s`;
+        ? `no connection to ${peer} within ${CONNECT_TIMEOUT_MS / 1000} s`
+        : `${peer} was silent for ${idleTimeoutMs / 1000} s`;
       outgoing.destroy(new S3Error('stalled', problem));
     });
     outgoing.on('socket', (socket) => socket.unref());
     Readable.from(piecesOf(body)).pipe(outgoing);
     return replyTo(outgoing).catch((error: unknown) => {
-      throw error instanceof S3Error ? error : networkError(hostname, error as Error);
+      throw error instanceof S3Error ? error : networkError(peer, error as Error);
     });
   };
 }
@@ -96,10 +107,10 @@ function replyTo(outgoing: ClientRequest): Promise<HttpReply> {
   });
 }
 
-function networkError(hostname: string, error: Error): S3Error {
+function networkError(peer: string, error: Error): S3Error {
   const code = errorCodeOf(error) ?? '';
   // If several addresses were tried, Node.js throws an AggregateError, which has a code but no message.
-  const text = `the connection to ${hostname} failed: ${error.message.trim() || code}`;
+  const text = `the connection to ${peer} failed: ${error.message.trim() || code}`;
   if (!BAD_CERTIFICATE.test(code)) return new S3Error('no-reply', text);
   return new S3Error('refused', `${text}; check the endpoint, or set AWS_CA_BUNDLE to the file of its authority`);
 }

@@ -281,6 +281,17 @@ describe('the address of an S3 bucket', () => {
     assert.deepEqual(hosts(), ['localhost', 'localhost', 'bucket.localhost', 'bucket.localhost']);
   });
 
+  test("begins with the endpoint's path", async () => {
+    server.intercept = () => ({ status: 200, body: '' });
+    for (const style of ['path', 'virtual']) {
+      const variables = { ...STATIC_KEYS, AWS_ENDPOINT_URL_S3: `${byName}/storage/v1/` };
+      await reopen(variables, `[default]\ns3 =\n  addressing_style = ${style}\n`);
+      await requests.write();
+    }
+    const urls = server.requests.map(({ url }) => url);
+    assert.deepEqual(urls, ['/storage/v1/bucket/torc/folder/0', '/storage/v1/torc/folder/0']);
+  });
+
   test('has the style that the profile or the flag chooses', async () => {
     const variables = { ...STATIC_KEYS, AWS_PROFILE: 'default', AWS_ENDPOINT_URL_S3: byName };
     await reopen(variables, '[default]\ns3 =\n  addressing_style = virtual\n');
@@ -331,11 +342,8 @@ describe('S3 credentials', () => {
     assert.equal(await signature(), 'id auto token');
   });
 
-  test('in the environment are not combined with a profile unless AWS_PROFILE names it', async () => {
-    const config = '[default]\nregion = eu-west-2\n';
-    await reopen(STATIC_KEYS, `${config}ca_bundle = absent.pem\n`);
-    assert.equal(await signature(), 'id us-east-1');
-    await reopen({ ...STATIC_KEYS, AWS_PROFILE: 'default' }, config);
+  test("in the environment are combined with the default profile's other settings", async () => {
+    await reopen(STATIC_KEYS, PROFILES.replace('profile base', 'default'));
     assert.equal(await signature(), 'id eu-west-2');
   });
 
@@ -345,8 +353,10 @@ describe('S3 credentials', () => {
   });
 
   test('come from a profile, with its region', async () => {
-    await reopen({ AWS_PROFILE: 'base' }, PROFILES);
-    assert.equal(await signature(), 'base eu-west-2');
+    for (const name of ['AWS_PROFILE', 'AWS_DEFAULT_PROFILE']) {
+      await reopen({ [name]: 'base' }, PROFILES);
+      assert.equal(await signature(), 'base eu-west-2');
+    }
   });
 
   const roles: Record<string, () => Promise<void>> = {
@@ -356,6 +366,12 @@ describe('S3 credentials', () => {
     'the instance': () => reopen({ ...NO_CONTAINER, AWS_EC2_METADATA_DISABLED: 'false' }),
   };
   for (const [source, configure] of Object.entries(roles)) {
+    test(`come from ${source}, although its service is unavailable at first`, async () => {
+      await configure();
+      replyWith(...[503, 503, 429, 500, 503].map((status) => ({ status, body: 'Try again later' })));
+      assert.equal(await signature(), 'id-1 us-east-1 token-1');
+    });
+
     test(`come from ${source}, and are renewed before they expire`, async () => {
       await configure();
       server.credentialLifetimeMs = 30_000;

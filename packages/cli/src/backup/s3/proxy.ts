@@ -1,0 +1,90 @@
+/**
+ * Reaches an object store through the proxy that HTTP_PROXY, HTTPS_PROXY and NO_PROXY choose, as the AWS CLI does.
+ * Node.js 20 has no support for proxies.
+ */
+import { type ClientRequest, request as httpRequest } from 'node:http';
+import { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
+import { BlockList, isIP, isIPv6 } from 'node:net';
+import { unescape } from 'node:querystring';
+import type { Duplex } from 'node:stream';
+import { errorKindOf, S3Error } from './s3-error.ts';
+
+/** The values of the three variables. */
+export interface ProxySettings {
+  readonly http: string | undefined;
+  readonly https: string | undefined;
+  readonly exceptions: string | undefined;
+}
+
+/** Returns `undefined` for a direct connection. Throws an `S3Error` if the proxy that applies is invalid. */
+export function proxyFor(origin: URL, { http, https, exceptions = '' }: ProxySettings): URL | undefined {
+  const [name, text] = origin.protocol === 'https:' ? ['HTTPS_PROXY', https] : ['HTTP_PROXY', http];
+  const patterns = exceptions.toLowerCase().match(/[^\s,]+/g) ?? [];
+  if (text === undefined || patterns.some((pattern) => matches(origin, pattern))) return undefined;
+  const url = text.includes('://') ? text : `http://${text}`;
+  if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
+  // The value is not shown, because it may contain a password.
+  throw new S3Error('refused', `invalid ${name}: use http://host:port or https://host:port, or set NO_PROXY`);
+}
+
+/** Sends a request to the proxy itself, with the user and the password of its URL. */
+export function requestToProxy(proxy: URL, options: RequestOptions): ClientRequest {
+  const host = bareHostOf(proxy);
+  const send = proxy.protocol === 'https:' ? httpsRequest : httpRequest;
+  // Without `servername`, Node.js would compare the proxy's certificate with the Host header, which names the store.
+  const request = send({ ...options, host, port: proxy.port, servername: isIP(host) === 0 ? host : '' });
+  const login = Buffer.from(unescape(`${proxy.username}:${proxy.password}`)).toString('base64');
+  return proxy.username === '' ? request : request.setHeader('proxy-authorization', `Basic ${login}`);
+}
+
+/** Opens TLS connections through CONNECT tunnels, and keeps them for later requests. */
+export class TunnelAgent extends Agent {
+  readonly #proxy: URL;
+
+  /** `timeoutMs` limits the wait for a tunnel, and the time for which an idle one is kept. */
+  constructor(proxy: URL, timeoutMs: number) {
+    super({ keepAlive: true, timeout: timeoutMs });
+    this.#proxy = proxy;
+  }
+
+  override createConnection(options: RequestOptions, done?: (error: Error | null, socket: Duplex) => void): undefined {
+    const { host, port, ca, timeout } = options;
+    const path = `${isIPv6(host ?? '') ? `[${host}]` : host}:${port}`;
+    const request = requestToProxy(this.#proxy, { method: 'CONNECT', path, headers: { host: path }, ca, timeout });
+    request.on('socket', (socket) => socket.unref());
+    request.on('timeout', () => request.destroy(new S3Error('stalled', `the proxy ${this.#proxy.host} is silent`)));
+    request.on('error', (error) => done?.(error, request.socket as Duplex));
+    request.on('connect', ({ statusCode = 0, statusMessage }, socket) => {
+      const overTunnel = { ...options, socket: socket.setTimeout(0) };
+      if (statusCode >= 200 && statusCode < 300) return done?.(null, super.createConnection(overTunnel) as Duplex);
+      const kind = errorKindOf(statusCode, undefined) === 'transient' ? 'no-reply' : 'refused';
+      const problem = `the proxy ${this.#proxy.host} answered ${statusCode} ${statusMessage} for ${path}`;
+      done?.(new S3Error(kind, `${problem}; check HTTPS_PROXY and NO_PROXY`), socket.destroy());
+    });
+    request.end();
+  }
+}
+
+/** Returns the host name, without the brackets of an IPv6 address. */
+function bareHostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[(.*)\]$/, '$1');
+}
+
+/** A pattern is `*`, a subnet, or a host with an optional port. A host includes its subdomains. */
+function matches(origin: URL, pattern: string): boolean {
+  const host = bareHostOf(origin);
+  const [, network, bits] = /^(.+)\/(\d+)$/.exec(pattern) ?? [];
+  if (network !== undefined) return isInSubnet(host, network, Number(bits));
+  const port = origin.port || (origin.protocol === 'https:' ? '443' : '80');
+  const suffix = pattern.replace(/^\*?\.?/, '.');
+  const names = [host, origin.hostname, `${origin.hostname}:${port}`];
+  return pattern === '*' || names.some((name) => `.${name}`.endsWith(suffix));
+}
+
+function isInSubnet(host: string, network: string, bits: number): boolean {
+  const [family, maxBits] = isIPv6(host) ? (['ipv6', 128] as const) : (['ipv4', 32] as const);
+  if (isIP(host) === 0 || isIP(host) !== isIP(network) || bits > maxBits) return false;
+  const subnet = new BlockList();
+  subnet.addSubnet(network, bits, family);
+  return subnet.check(host, family);
+}
