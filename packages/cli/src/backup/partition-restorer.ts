@@ -5,7 +5,15 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ringPositionOf } from '@torc/base/position';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
-import { encodeSiblings, isLastBackupEntryOfKey, MAX_ENTRY_SIBLINGS, PAGED_COLLECTION_ENTRY_KIND, readSiblings, SIBLINGS_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
+import {
+  encodeSiblings,
+  isLastBackupEntryOfKey,
+  MAX_ENTRY_SIBLINGS,
+  PAGED_COLLECTION_ENTRY_KIND,
+  readSiblings,
+  SIBLINGS_ENTRY_KIND,
+  writeEntry,
+} from '@torc/server/backup/entry';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import { quoteBytes } from '@torc/server/bytes-text';
 import { retry, RETRY_POLICIES } from '../retry.ts';

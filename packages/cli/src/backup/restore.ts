@@ -98,15 +98,14 @@ export class BackupRestorer {
       for (const problem of await budgets.finish(filled, () => this.#measure())) problems.add(problem);
       if (problems.size === 0) await this.#markAsSuccessor(plan);
       if (chosen === undefined) {
-        kept.libraries = await retryOnTransientBackupError(() =>
-          restoreFunctionLibraries(link, libraries, replaces),
-        );
+        kept.libraries = await retryOnTransientBackupError(() => restoreFunctionLibraries(link, libraries, replaces));
         kept.users = await retryOnTransientBackupError(() => restoreUsers(link, users));
       }
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
       const again = `--id ${id} ${replaces ? '--replace' : '--resume'}`;
-      const cause = error instanceof FullBudget ? await budgets.explainRejection(filled, await this.#measure()) : error.message;
+      const cause =
+        error instanceof FullBudget ? await budgets.explainRejection(filled, await this.#measure()) : error.message;
       throw new BackupError(`${cause}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
     }
     return { id, keys: sumBy(this.#databases, ({ keys }) => keys), kept, problems: [...problems], notes };

@@ -62,12 +62,9 @@ export class BudgetUsage {
     return evictionsIn([...latest, ...ended], databases).some(({ newestWriteMs }) => newestWriteMs >= beganMs);
   }
 
-  /** Like `fill`, for a load that has not been written. With `addsToData`, the present keys count too. */
-  expectedFill(load: LoadSize, addsToData: boolean): number {
-    return this.#highest((one) => {
-      const keptBytes = addsToData ? this.#liveBytes(this.#reports.first, one.actor) : 0;
-      return (keptBytes + this.#loadBytes(load, one.actor)) / Math.max(1, this.#limitOf(one));
-    });
+  /** Like `fill`, for the estimated size of a load alone. */
+  loadFill(load: LoadSize): number {
+    return this.#highest((one) => this.#loadBytes(load, one.actor) / Math.max(1, this.#limitOf(one)));
   }
 
   /** Names the budget that would hold the load beside the earlier data, and the command that sets it. */
@@ -85,7 +82,7 @@ export class BudgetUsage {
     const limitBytes = Math.min(...latest.map((one) => this.#limitOf(one)));
     if (limitBytes < (maxBytes || Infinity))
       return `${need}, but the free disk space allows only ${sizeText(limitBytes)}: enlarge the disk`;
-    if (neededBytes <= limitBytes) return `${need}, which the target has by now`;
+    if (neededBytes <= limitBytes) return `${need}, which the target has`;
     const [name, command] =
       db === null
         ? ['maxmemory', `CONFIG SET maxmemory ${size}`]

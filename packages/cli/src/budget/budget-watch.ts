@@ -54,9 +54,10 @@ export class BudgetWatch {
   /** Returns a problem for each budget that is clearly too small for a load that has not been written. */
   predict(load: LoadSize): string[] {
     return this.#usagesOf([...load.bytes.keys()]).flatMap((usage) => {
-      if (usage.expectedFill(load, !usage.evicts && !this.#options.replaces) > ESTIMATE_TOLERANCE)
+      const keptFill = usage.evicts || this.#options.replaces ? 0 : usage.fill;
+      if (usage.loadFill(load) / ESTIMATE_TOLERANCE + keptFill > 1)
         return [`the keys would not fit; ${usage.advice(load)}`];
-      if (usage.expectedFill(load, true) > 1 / ESTIMATE_TOLERANCE)
+      if (usage.loadFill(load) * ESTIMATE_TOLERANCE + usage.fill > 1)
         this.#options.note(`note: the keys may not fit; ${usage.advice(load)}`);
       return [];
     });
@@ -90,7 +91,7 @@ export class BudgetWatch {
   async explainRejection(databases: readonly number[], load: LoadSize): Promise<string> {
     await this.#refresh();
     const usages = this.#usagesOf([...databases, ...load.bytes.keys()]);
-    const full = usages.filter((usage) => usage.fill > 1 || usage.expectedFill(load, true) > 1);
+    const full = usages.filter((usage) => usage.fill > NEARLY_FULL || usage.loadFill(load) > 1);
     const advice = full.map((usage) => usage.advice(load)).join('; ') || 'raise it, or delete other keys';
     return `the target rejects writes with OOM, because its budget is full; ${advice}`;
   }

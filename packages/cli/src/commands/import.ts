@@ -95,13 +95,15 @@ async function runImport(texts: readonly string[], flags: ImportFlags): Promise<
     const isOfFile = source instanceof FileSource && error instanceof CodecError;
     const message = stripControlCharacters(isOfFile ? source.describe(error) : error.message);
     process.stderr.write(`torc: ${message}\n`);
-    if (run.isPartial) {
-      const remedy = flags.follow ? 'empty its databases with FLUSHDB first' : 'add --replace';
-      process.stderr.write(`torc: the keys imported so far remain in the target; to import again, ${remedy}\n`);
-    }
     if (flags.json) printJson({ error: message, dryRun: flags.dryRun, ...run.tally.summary() });
     return EXIT_FAILED;
   } finally {
+    if (run.isPartial) {
+      // --replace builds collections beside their old values, for which a tight budget has no room.
+      const mustEmpty = flags.follow || (run.exceedsBudget && !flags.replace);
+      const remedy = mustEmpty ? 'empty its databases with FLUSHDB first' : 'add --replace';
+      process.stderr.write(`torc: the keys imported so far remain in the target; to import again, ${remedy}\n`);
+    }
     target?.close();
     if (source instanceof FileSource) await source.close();
   }

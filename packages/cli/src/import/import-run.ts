@@ -33,14 +33,18 @@ export interface ImportOptions {
 const REPLACE_ADVICE =
   'add --replace to overwrite keys of the same name, or choose another database with --map; --verify --dry-run only compares';
 const FOLLOW_ADVICE = '--follow needs it empty, so empty it with FLUSHDB, or choose another database with --map';
-const OUTDATED_KEY = 'it has an earlier value, although its last occurrence is expired or empty: delete it, or import files instead of a pipe';
-const TOO_MANY_REPEATS = 'note: there are too many expired keys to track; if some also occur earlier in the files, they have the earlier value';
+const OUTDATED_KEY =
+  'it has an earlier value, although its last occurrence is expired or empty: delete it, or import files instead of a pipe';
+const TOO_MANY_REPEATS =
+  'note: there are too many expired keys to track; if some also occur earlier in the files, they have the earlier value';
 
 export class ImportRun {
   /** The counts of the import or dry run so far. They are also needed after a failure. */
   readonly tally: ImportTally = new ImportTally((line) => this.note(line));
   /** Set if `--follow` used keyspace notifications. They can miss changes, so the result must be verified. */
   needsVerification = false;
+  /** Set if the target has evicted or rejected keys for lack of room. */
+  exceedsBudget = false;
   readonly #options: ImportOptions;
   #repeats: RepeatedKeys | undefined;
   /** The databases that the import has written to. */
@@ -53,7 +57,7 @@ export class ImportRun {
     this.#options = options;
   }
 
-  /** After a failure: whether the target may have been left with a part of the source. */
+  /** At the end: whether the target may have been left with a part of the source. */
   get isPartial(): boolean {
     return !this.#isImported && (this.#filter?.hasPassedKeys ?? false);
   }
@@ -192,11 +196,14 @@ export class ImportRun {
       const result = await work(async () => {
         if (await budgets.hasLostKeys([...databases.claimed])) throw new ImportError((await losses()).join('; '));
       });
-      for (const problem of await losses()) this.tally.report(undefined, problem);
-      this.#isImported = true;
+      const problems = await losses();
+      for (const problem of problems) this.tally.report(undefined, problem);
+      this.exceedsBudget = problems.length > 0;
+      this.#isImported = !this.exceedsBudget;
       return result;
     } catch (error) {
       if (!(error instanceof FullBudgetError)) throw error;
+      this.exceedsBudget = true;
       throw new ImportError(await budgets.explainRejection([...databases.claimed], filter.size));
     }
   }

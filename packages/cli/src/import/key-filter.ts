@@ -8,7 +8,13 @@ import { LoadSize, type MeasuredCollection, storedBytesOf } from '../budget/load
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
 import { FullBudgetError } from './import-error.ts';
-import { type BackpressurePromise, DISCARDING_SINK, type KeySink, type KeyToImport, MAX_KEY_BYTES } from './key-sink.ts';
+import {
+  type BackpressurePromise,
+  DISCARDING_SINK,
+  type KeySink,
+  type KeyToImport,
+  MAX_KEY_BYTES,
+} from './key-sink.ts';
 import type { RepeatedKeys } from './repeated-keys.ts';
 import { ImportTally } from './tally.ts';
 
@@ -39,6 +45,8 @@ export class KeyFilter {
   #hasContent = false;
   /** The current collection, for `size`. Unlike `#open`, it stays set if the target fails to store the collection. */
   #measured: MeasuredCollection | undefined;
+  /** Once this is set, keys are only measured, and every run fails. */
+  #rejection: FullBudgetError | undefined;
 
   constructor(
     sink: KeySink,
@@ -65,7 +73,6 @@ export class KeyFilter {
    */
   async run(source: AsyncIterable<Iterable<RdbEvent>>): Promise<void> {
     let isInSink = false;
-    let rejection: FullBudgetError | undefined;
     try {
       for await (const events of source) {
         for (const event of events) {
@@ -74,7 +81,7 @@ export class KeyFilter {
           isInSink = true;
           await wait.catch((error: unknown) => {
             if (!(error instanceof FullBudgetError)) throw error;
-            rejection = error;
+            this.#rejection = error;
             this.#tally.note("the target's budget is full: reading the rest of the source only to measure it");
             [this.#sink, this.#tally] = [DISCARDING_SINK, new ImportTally(() => {})];
           });
@@ -89,7 +96,7 @@ export class KeyFilter {
         await this.#sink.drain();
       }
     }
-    if (rejection !== undefined) throw rejection;
+    if (this.#rejection !== undefined) throw this.#rejection;
   }
 
   #accept(event: RdbEvent): BackpressurePromise {

@@ -35,7 +35,7 @@ export class RepeatedKeys {
   }
 
   /** Call once at the end of each occurrence. */
-  record(key: KeyToImport, state: keyof typeof MAX_BYTES): void {
+  record(key: KeyToImport, state: 'present' | 'absent'): void {
     if (this.#isSealed || !this.#mayRepeat() || !this.#addToFilter(key)) return;
     const [id, isAbsent] = [keyId(key), state === 'absent'];
     if (!this.#last.has(id)) {

@@ -41,7 +41,10 @@ test('a restore keeps up to 1,024 siblings of a key, and reports the older ones'
     const parts = ((await link.ask(['TORC.GET', `cart:${count}`])) as unknown[]).flat(3);
     const texts = parts.filter((part) => part instanceof Uint8Array).map((part) => Buffer.from(part).toString());
     const newestFirst = arrayOf(Math.min(count, 1024), (index) => `v${count - 1 - index}`);
-    assert.deepEqual(texts.filter((text) => /^v\d+$/.test(text)), newestFirst);
+    assert.deepEqual(
+      texts.filter((text) => /^v\d+$/.test(text)),
+      newestFirst,
+    );
   }
   assert.match([...job.problems].join(), /^db 1, key "cart:1030": only the newest 1024 of its 1030 siblings[^,]*$/);
   await assert.rejects(link.ask(['TORC.PUT', 'cart:101', 'another', 'CONTEXT', '01']), /limit of 100 siblings/);

@@ -57,6 +57,7 @@ describe('bulk loads into a budget', { timeout: 480_000, skip: redisServerMissin
     assert.match(await exitsWith(1, `${importLine} --dry-run`), /would not fit; .* CONFIG SET maxmemory 3mb/);
     const err = await exitsWith(1, importLine);
     assert.match(err, EVICTED);
+    assert.match(err, /to import again, empty its databases/);
     const missing = SET_COUNT - Number(await run(port, 'DBSIZE'));
     assert.ok(err.includes(`evicted ${missing.toLocaleString('en')} keys`), err);
     await run(port, 'CONFIG SET maxmemory 3mb', 'FLUSHALL');
@@ -67,14 +68,20 @@ describe('bulk loads into a budget', { timeout: 480_000, skip: redisServerMissin
     await reset(port, '1mb', 'volatile-lru');
     const value = 'x'.repeat(1000);
     await sendCommands(port, ['SELECT', '1'], ...arrayOf(950, (index) => ['SETEX', `old:${index}`, '9999', value]));
-    saveLines('new.jsonl', arrayOf(200, (index) => ({ key: `new:${index}`, value })));
+    saveLines(
+      'new.jsonl',
+      arrayOf(200, (index) => ({ key: `new:${index}`, value })),
+    );
     assert.match(await exitsWith(0, 'torc import new.jsonl --replace --verify'), /evicted \d+ other keys/);
   });
 
   test('after OOM, an import from a pipe measures the rest of its input', async () => {
     await reset(port, '1mb', 'noeviction');
     const items = arrayOf(300, (index) => String(index).padEnd(100, '-'));
-    saveLines('large.jsonl', arrayOf(300, (index) => ({ key: `list:${index}`, type: 'list', value: items })));
+    saveLines(
+      'large.jsonl',
+      arrayOf(300, (index) => ({ key: `list:${index}`, type: 'list', value: items })),
+    );
     const err = await exitsWith(1, 'cat large.jsonl | torc import -');
     assert.match(err, /rejects writes with OOM.* CONFIG SET maxmemory 14mb/);
   });

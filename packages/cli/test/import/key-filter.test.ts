@@ -5,6 +5,7 @@ import type { RdbEvent, RdbKey } from '@torc/rdb/events';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { DatabaseMap } from '../../src/import/database-map.ts';
+import { FullBudgetError } from '../../src/import/import-error.ts';
 import { KeyFilter } from '../../src/import/key-filter.ts';
 import { DISCARDING_SINK, type KeySink } from '../../src/import/key-sink.ts';
 import { KeyVerifier } from '../../src/import/key-verifier.ts';
@@ -55,6 +56,14 @@ test('a collection cut off by a lost connection is not aborted again when the im
   await assert.rejects(filter.run(sourceOf(start, new SourceConnectionError('lost'))), SourceConnectionError);
   await filter.run(sourceOf([{ kind: 'string', key: KEY, value: BYTES }]));
   assert.equal(abort.mock.callCount(), 1);
+});
+
+test('a full budget is still reported if the source is lost while its rest is measured', async () => {
+  const sink = { ...DISCARDING_SINK, string: () => Promise.reject(new FullBudgetError('OOM')) };
+  const filter = filterInto(sink, new ImportTally(() => {}));
+  const events: RdbEvent[] = [{ kind: 'string', key: KEY, value: BYTES }];
+  await assert.rejects(filter.run(sourceOf(events, new SourceConnectionError('lost'))), SourceConnectionError);
+  await assert.rejects(filter.run(sourceOf(events)), FullBudgetError);
 });
 
 test('a function library that occurs twice in the source is imported again only if its code differs', async () => {

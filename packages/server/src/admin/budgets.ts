@@ -1,7 +1,6 @@
 /** TORC.BUDGETS: every member's account of its budgets and evictions. The field names are public API. */
 import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import type { BudgetReport } from '@torc/node/eviction/budget-report';
-import type { MemberHealthReport } from '../health/member-report.ts';
 import type { ServerCommandCall, ServerCommandTableRow } from './server-info.ts';
 
 export type { ReportedBudget } from '@torc/node/eviction/budget-report';
@@ -16,6 +15,12 @@ export interface BudgetSurvey {
   readonly members: readonly MemberBudgets[];
 }
 
+/** The fields of a `MemberHealthReport` that this command uses. */
+interface PeerReport {
+  readonly runId: string;
+  readonly details?: { readonly budgets?: BudgetReport };
+}
+
 export const torcBudgetsCommand: ServerCommandTableRow = {
   name: 'torc.budgets',
   flags: ['stale', 'no_multi', 'noscript'],
@@ -28,7 +33,7 @@ export const torcBudgetsCommand: ServerCommandTableRow = {
     const others = ring.members.filter(({ actor }) => actor !== ring.actor);
     for (const answer of await Promise.all(others.map(({ actor }) => ring.reports.ask(actor, true)))) {
       if (typeof answer === 'string') continue;
-      const { runId, details } = JSON.parse(new TextDecoder().decode(answer)) as MemberHealthReport;
+      const { runId, details } = JSON.parse(new TextDecoder().decode(answer)) as PeerReport;
       if (details?.budgets !== undefined) members.push({ runId, ...details.budgets });
     }
     return jsonOrErrorReply({ members } satisfies BudgetSurvey);

@@ -17,7 +17,13 @@ import { torcStatusCommand } from './status.ts';
 export const COMMANDS: CommandTable = new CommandTable([
   ...DATA_COMMANDS,
   ...ADMIN_COMMANDS,
-  ...defineCommandGroup('server', [torcBackupCommand, torcBudgetsCommand, torcMembershipChangeCommand, torcJoinCommand, torcStatusCommand]),
+  ...defineCommandGroup('server', [
+    torcBackupCommand,
+    torcBudgetsCommand,
+    torcMembershipChangeCommand,
+    torcJoinCommand,
+    torcStatusCommand,
+  ]),
 ]);
 
 const ON_SENTINEL_PORT =

@@ -80,7 +80,11 @@ export function credentialChain(
     ...profileOption(profileName),
     ignoreCache: true,
     logger: { debug, info: () => {}, warn, error: () => {} },
-    clientConfig: { ...CLIENT_DEFAULTS, ...profileOption(profileName), requestHandler: requestHandler(transport, () => {}) },
+    clientConfig: {
+      ...CLIENT_DEFAULTS,
+      ...profileOption(profileName),
+      requestHandler: requestHandler(transport, () => {}),
+    },
     parentClientConfig: { region },
   });
 }

@@ -80,15 +80,20 @@ function configuredEndpoint(profile: ConfigSection, sections: ConfigSections): s
   }
   const services = profile['services'] === undefined ? {} : sections[`services.${profile['services']}`];
   if (services === undefined) {
-    throw new InvalidArgumentError(`the AWS config has no section [services ${profile['services']}]: check the profile`);
+    throw new InvalidArgumentError(
+      `the AWS config has no section [services ${profile['services']}]: check the profile`,
+    );
   }
   const text = services['s3.endpoint_url'] ?? profile['endpoint_url'];
   return text === undefined ? undefined : parseEndpoint('endpoint_url in the AWS profile', text);
 }
 
 function parseEndpoint(setting: string, text: string): string {
-  if (/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/i.test(text) && URL.canParse(text)) return new URL(text).href.replace(/\/+$/, '');
-  throw new InvalidArgumentError(`invalid ${setting}: expected https://host or http://host:port, and optionally a path`);
+  if (/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/i.test(text) && URL.canParse(text))
+    return new URL(text).href.replace(/\/+$/, '');
+  throw new InvalidArgumentError(
+    `invalid ${setting}: expected https://host or http://host:port, and optionally a path`,
+  );
 }
 
 async function readCaBundle(path: string | undefined): Promise<string | undefined> {
