@@ -15,8 +15,9 @@ process.on('exit', () => rmSync(root, { recursive: true, force: true }));
 export type AwsVariables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Replaces all `AWS_*` and proxy variables of this process, which child processes inherit. All AWS services are redirected to
- * `endpoint`, which must be a server of the test. Returns the folder with the files `config` and `credentials`.
+ * Replaces all `AWS_*` and proxy variables of this process, which child processes inherit. All AWS services are
+ * redirected to `endpoint`, which must be a server of the test. Returns the folder with the files `config` and
+ * `credentials`.
  */
 export function isolateAws(endpoint: string, variables: AwsVariables = {}, config = ''): string {
   const folder = mkdtempSync(join(root, 'home-'));

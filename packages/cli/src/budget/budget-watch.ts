@@ -3,7 +3,8 @@
  * budget and evicts afterwards, so the replies to the writes do not tell.
  *
  * 1. The members' eviction totals are compared with those from before the first write.
- * 2. Eviction lags behind the writes, so the verdict waits until it has ended. Data still above the limit count as lost.
+ * 2. Eviction lags behind the writes, so the verdict waits until it has ended. Data still above the limit count as
+ *    lost.
  * 3. A member that fails takes its totals with it. A budget that is nearly full then counts as exceeded.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

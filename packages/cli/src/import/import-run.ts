@@ -182,8 +182,8 @@ export class ImportRun {
   }
 
   /**
-   * Runs `work`, which writes the keys, and then reports the budgets that have not kept them. `work` receives a function
-   * that rejects if keys have been evicted already.
+   * Runs `work`, which writes the keys, and then reports the budgets that have not kept them. `work` receives a
+   * function that rejects if keys have been evicted already.
    */
   async #write<Result>(
     { target, databases, filter }: Pick<FollowTarget, 'target' | 'databases' | 'filter'>,

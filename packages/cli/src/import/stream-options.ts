@@ -20,8 +20,8 @@ const ARGUMENT_COUNTS: ReadonlyMap<string, number> = new Map(
 );
 
 /**
- * Redis logs `MAXLEN ~ n LIMIT m` as `MAXLEN = length LIMIT m`, and ignores the LIMIT when it loads that. From a client,
- * both Redis and Torc reject LIMIT with `=`.
+ * Redis logs `MAXLEN ~ n LIMIT m` as `MAXLEN = length LIMIT m`, and ignores the LIMIT when it loads that. From a
+ * client, both Redis and Torc reject LIMIT with `=`.
  */
 export function withoutTrimLimit(words: Words): Words {
   return withoutOptions(words, ['LIMIT']);

@@ -44,7 +44,8 @@ describe('bulk loads into a budget', { timeout: 480_000, skip: redisServerMissin
     writeFileSync(join(place.folder, name), records.map((one) => `${JSON.stringify({ db: 1, ...one })}\n`).join(''));
 
   before(async () => {
-    [redis, port] = await Promise.all([RedisProcess.start(...SOURCE_FLAGS), place.node()]);
+    redis = await RedisProcess.start(...SOURCE_FLAGS);
+    port = await place.node();
     for (const to of [redis.port, port]) await sendCommands(to, ['SELECT', '1'], ...SETS);
     await run(redis.port, 'SAVE');
     await exitsWith(0, 'torc backup create backups');

@@ -1,4 +1,6 @@
-/** Tests which endpoint the environment and the profile choose. Some cases resolve to Amazon, so none sends a request. */
+/**
+ * Tests which endpoint the environment and the profile choose. Some cases resolve to Amazon, so none sends a request.
+ */
 import assert from 'node:assert/strict';
 import { env } from 'node:process';
 import { test } from 'node:test';
