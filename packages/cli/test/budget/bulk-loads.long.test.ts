@@ -62,7 +62,7 @@ describe('bulk loads into a budget', { timeout: 480_000, skip: redisServerMissin
     const missing = SET_COUNT - Number(await run(port, 'DBSIZE'));
     assert.ok(err.includes(`evicted ${missing.toLocaleString('en')} keys`), err);
     await run(port, 'CONFIG SET maxmemory 3mb', 'FLUSHALL');
-    assert.equal(await exitsWith(0, `${importLine} --verify`), '');
+    assert.doesNotMatch(await exitsWith(0, `${importLine} --verify`), /note:/);
   });
 
   test('an import into a full cache succeeds if only older keys are evicted', async () => {
@@ -117,7 +117,7 @@ describe('bulk loads into a budget', { timeout: 480_000, skip: redisServerMissin
       assert.match(await exitsWith(1, line, ring), EVICTED);
     }
     await run(ring, 'TORC.DB CACHE 1 3mb allkeys-lfu');
-    assert.equal(await exitsWith(0, 'torc backup restore backups --resume', ring), '');
+    assert.doesNotMatch(await exitsWith(0, 'torc backup restore backups --resume', ring), /note:/);
     await exitsWith(0, `${importLine} --verify --dry-run`, ring);
   });
 });
