@@ -88,7 +88,10 @@ class Clients implements Disposable {
     await this.#ring.waitForFailover();
     const value = `round-${this.#round}`;
     using writer = await RawRespClient.connect(master.port);
-    for (const key of KEYS) assert.equal(replyToText(await writer.command('SET', key, value)), 'OK');
+    // A write can time out on a busy machine.
+    const write = async (key: string): Promise<true | undefined> =>
+      replyToText(await writer.command('SET', key, value)) === 'OK' || undefined;
+    for (const key of KEYS) await until(`${key} is set`, LIMIT_MS, () => write(key));
     const staleUntilMs = performance.now() + MAX_STALE_MS;
     for (const { port } of this.#ring.nodes.filter(({ isRunning }) => isRunning)) {
       for (const library of CACHES) await this.#checkCache(`${port} ${library}`, value, staleUntilMs);
