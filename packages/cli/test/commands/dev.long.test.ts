@@ -170,7 +170,9 @@ async function lookAtIt(port: number): Promise<void> {
   assert.match(degraded.out, /problem: n2 is not responding \(nothing is listening on .*restart it/);
   await until('nothing else is wrong', () => {
     const { out } = torc('status', '--json', '--port', String(port));
-    return (JSON.parse(out) as { readonly problems: readonly string[] }).problems.length === 1;
+    const { problems } = JSON.parse(out) as { readonly problems: readonly string[] };
+    // A second problem about n2 appears after five seconds.
+    return problems.filter((problem) => !problem.startsWith('n2 has been unreachable')).length === 1;
   });
   const gone = torc('status', '--port', String(port + 1));
   assert.deepEqual([gone.code, gone.out], [2, '']);
