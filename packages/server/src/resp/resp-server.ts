@@ -188,7 +188,6 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
       ringHost: undefined,
       ...observers(options, () => this.info),
       ...modesOf(options, () => this.info),
-      expectsClusterClients: options.clusterEnabled === true,
       scripts: options.scripts ?? scriptsOf(node, clock, options),
       diskBytes: () => diskUsageBytes(options.directory),
       startedWallMs: node.wallMs(),
@@ -551,10 +550,16 @@ function tablesOf(options: RespServerOptions): Pick<ServerInfo, 'table' | 'senti
 }
 
 function modesOf(
-  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME, sentinelMinority = 'down' }: RedisEmulationOptions,
+  { clusterEnabled, sentinelName = DEFAULT_SENTINEL_NAME, sentinelMinority = 'down' }: RedisEmulationOptions,
   info: () => ServerInfo,
-): Pick<ServerInfo, 'clusterEnabled' | 'sentinelName' | 'sentinelMinority' | 'masterWatch'> {
-  return { clusterEnabled, sentinelName, sentinelMinority, masterWatch: new SentinelEventPublisher(info) };
+): Pick<ServerInfo, 'clusterEnabled' | 'expectsClusterClients' | 'sentinelName' | 'sentinelMinority' | 'masterWatch'> {
+  return {
+    clusterEnabled: clusterEnabled !== false,
+    expectsClusterClients: clusterEnabled === true,
+    sentinelName,
+    sentinelMinority,
+    masterWatch: new SentinelEventPublisher(info),
+  };
 }
 
 function scriptsOf(
