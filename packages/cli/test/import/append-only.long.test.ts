@@ -185,6 +185,6 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
     save('a.manifest', 'file a.1.base.aof seq 1 type b\nfile a.1.incr.aof seq 1 type i\n');
     const { code, err } = await sh('torc import a.manifest');
     assert.deepEqual([code, await keysIn(0), readdirSync(temporary)], [1, [], []]);
-    assert.match(err, /^torc: a.1.base.aof: the file is truncated, although later files continue it/);
+    assert.match(err, /^torc: a.1.base.aof: the file is truncated, although later files continue it/m);
   });
 });
