@@ -20,6 +20,15 @@ export function appendDumpTrailer(out: RdbOutput): Uint8Array {
   return out.written;
 }
 
+/** Returns the payload, or a copy with a checksum if it has zeros in place of one. */
+export function withDumpChecksum(payload: Uint8Array): Uint8Array {
+  const checksumAt = payload.length - CHECKSUM_BYTES;
+  if (checksumAt < 0 || payload.subarray(checksumAt).some((byte) => byte !== 0)) return payload;
+  const copy = new Uint8Array(payload);
+  copy.set(new Crc64().update(payload, 0, checksumAt).digest(), checksumAt);
+  return copy;
+}
+
 /** Returns `undefined` if the checksum is wrong. Unknown versions are accepted, because most only add new types. */
 export function parseDumpPayload(
   payload: Uint8Array,

@@ -238,7 +238,8 @@ export class KeyWriter implements KeySink {
         ? text === ALREADY_GONE && (isRetry || write.mayExpire === true)
         : isRetry && ALREADY_WRITTEN.test(text);
     const error = errors.length === 0 ? undefined : errors.find((one) => !isExpected(one));
-    if (error !== undefined) this.#tally.fail(key, `skipped: the target answered ${error.text}`);
+    if (error?.text === ALREADY_GONE) this.#tally.fail(key, EVICTED);
+    else if (error !== undefined) this.#tally.fail(key, `skipped: the target answered ${error.text}`);
     else if (wasEvicted(write, reply, isRetry)) this.#tally.fail(key, EVICTED);
     else if (key.type === 'stream' && hasEmptyClaim(reply) && !this.#withLostPending.has(key)) {
       this.#withLostPending.add(key);

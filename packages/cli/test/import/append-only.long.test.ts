@@ -148,7 +148,7 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
     assert.deepEqual(keys, [['copy', 'deleted', 'moved', 'own'], [], [], ['copied']]);
   });
 
-  test("the keys of slots that a cluster's node has given away or flushed are not imported", async () => {
+  test("a cluster node's file gives the keys of the slots that it has received, but not of those it has lost", async () => {
     // Redis 8.8 and Valkey 9.1 log these forms. The keys a, b and c are in the slots 15495, 3300 and 7365.
     save(
       'keys.aof',
@@ -156,10 +156,11 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
         'MSET a 1 b 1 c 1; RPUSH {b}list 1; TRIMSLOTS RANGES 2 0 9 3000 3300; CLUSTER FLUSHSLOT 7365',
         'CLUSTER SYNCSLOTS ESTABLISH SOURCE node NAME job SLOTSRANGE 3299 3301; SET {b}new 1',
         'CLUSTER SYNCSLOTS FINISH STATE SUCCESS NAME job MESSAGE ',
+        `RESTORE {b}restored 0 \x00\x01x\x0e\x00${'\x00'.repeat(8)} ABSTTL`,
       ),
     );
     const { code, err } = await sh('torc import keys.aof');
-    assert.deepEqual([code, await keysIn(0)], [0, ['a', '{b}new']], err);
+    assert.deepEqual([code, await keysIn(0)], [0, ['a', '{b}new', '{b}restored']], err);
   });
 
   test('an incomplete end, and the keys of commands that Torc lacks, are named and left out', async () => {

@@ -207,7 +207,7 @@ test('a temporary key that is gone before its RENAME is reported, unless it may 
     return problems.join();
   };
   const expiresAtMs = Number.MAX_SAFE_INTEGER;
-  assert.match(await problemsOf(hashWithFieldExpiry(undefined)), /"key": skipped: the target answered ERR no such key/);
+  assert.match(await problemsOf(hashWithFieldExpiry(undefined)), /"key": skipped: the target evicted/);
   assert.equal(await problemsOf(hashWithFieldExpiry(expiresAtMs)), '');
   const begin: RdbEvent = { kind: 'begin', key: { ...KEY, expiresAtMs }, type: 'hash' };
   assert.equal(await problemsOf(hashWithFieldExpiry(undefined).with(0, begin)), '');

@@ -21,6 +21,7 @@ import type { CommandArgument, CommandWriter } from '../../target/command-buffer
 import type { FileContent } from '../file-format.ts';
 import { parseRdbChunk, type RdbEventBatches } from '../source.ts';
 import {
+  asPlainRestore,
   changesNoValue,
   COMMANDS_LEFT_OUT,
   commandsForClaim,
@@ -212,7 +213,8 @@ export class AofReplay {
 
   #adapted(name: string, args: Words): Words {
     if (name === 'EVAL' || name === 'EVALSHA') this.#hasRunScripts = true;
-    if (name === 'RESTORE-ASKING') return this.#adapted('RESTORE', args.with(0, 'RESTORE'));
+    if (name === 'RESTORE' || name === 'RESTORE-ASKING')
+      return withDurationFrom(this.#nowMs, 'RESTORE', asPlainRestore(args));
     if (name === 'XADD' || name === 'XTRIM') {
       const words = withoutIdempotence(args);
       if (words !== args) this.omit(COMMANDS_LEFT_OUT.get('XIDMPRECORD') as string);

@@ -1,6 +1,7 @@
 /**
  * Rewrites commands of an append-only file to account for the replay node's frozen clock, and for Torc's differences.
  */
+import { withDumpChecksum } from '@torc/rdb/payload';
 import { REPLAY_CLOCK_MS } from '@torc/server/replay-node';
 import { upperCaseArgument } from '../../reply-fields.ts';
 import type { CommandArgument } from '../../target/command-buffer.ts';
@@ -48,6 +49,12 @@ export function withDurationFrom(nowMs: number, name: string, words: Words): Wor
   const amount = unitMs === undefined ? '' : upperCaseArgument(words[at]);
   if (unitMs === undefined || !/^[1-9]\d*$/.test(amount)) return words;
   return words.with(at, String(BigInt(amount) + BigInt(Math.ceil((nowMs - REPLAY_CLOCK_MS) / unitMs))));
+}
+
+/** A cluster's node logs a migrated key as RESTORE-ASKING, or as a RESTORE whose payload has no checksum. */
+export function asPlainRestore(words: Words): Words {
+  const payload = words[3];
+  return payload instanceof Uint8Array ? words.with(0, 'RESTORE').with(3, withDumpChecksum(payload)) : words;
 }
 
 /**
