@@ -100,7 +100,7 @@ test('a returning member gets the current sizes before it leads, and does not ev
   const liveBytesAt = ({ running }: SimMember): unknown => running.node.evictor.status().budgets[0]?.liveBytes;
   await sendPipeline(world, other, 'CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru', ...writes('k', 40));
   await world.pass(2000);
-  const cut = world.network.isolate([apart.host]);
+  const cut = world.network.isolate([apart.host], 'refuse');
   await world.pass(3000);
   await sendPipeline(world, other, 'FLUSHDB');
   await world.pass(2000);

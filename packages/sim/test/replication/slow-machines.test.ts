@@ -6,7 +6,7 @@ import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 for (const syncMs of [100, 300]) {
   test(`the surviving nodes elect a stable leader when each disk operation takes ${syncMs} ms`, async () => {
-    const ring = await TestCluster.start({ seed: 1, members: nodesInDc('a', 3), replicaCount: 3, partitionBits: 3 });
+    const ring = await TestCluster.start({ seed: 3, members: nodesInDc('a', 3), replicaCount: 3, partitionBits: 3 });
     await ring.write('a1', 'k', 'before', 'all');
     const leader = ring.leader('k') as string;
     const others = ring.replicas('k').filter((id) => id !== leader);
