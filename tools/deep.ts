@@ -1,6 +1,6 @@
 /**
  * `npm run test:deep`: the longest test run. It first runs every step of `npm test` with a fresh random seed, including
- * the whole deep tier. It then runs further checks, two at a time, including:
+ * the whole deep tier. It then runs further checks, including:
  * - Cluster simulations with 300 fresh seeds.
  * - The crash recovery test, with more crash points.
  * - The search for each deliberately planted bug, with more runs.
@@ -18,7 +18,7 @@ import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
 import { anyText, integer } from './flag-parsers.ts';
 import { freshSeed } from './sim/fresh-seed.ts';
 import { runCommand, stopAll } from './check/command.ts';
-import { schedule } from './check/schedule.ts';
+import { LANES, schedule } from './check/schedule.ts';
 import type { Step } from './check/step.ts';
 import { binFolder } from './root.ts';
 
@@ -101,7 +101,7 @@ process.once('SIGINT', () => {
 process.stdout.write(`first seed ${first} (npm run test:deep -- --seed ${first} repeats it)\n`);
 const began = performance.now();
 const finished = await schedule(steps, {
-  lanes: 2,
+  lanes: LANES,
   nowMs: () => performance.now(),
   onFinished: ({ step: { name }, result, seconds }) => {
     const isSkipped = result.ok && result.output.startsWith('skipped:');

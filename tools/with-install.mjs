@@ -11,24 +11,31 @@ import { existsSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { delimiter, dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { checkoutBundle } from './pack/checkout-bundle.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = join(root, 'node_modules', '.bin');
 const fromSource = ['--conditions=torc-src'];
-const cli = join('packages', 'cli', 'src', 'main.ts');
 
 const commands = {
   start: (args) => {
     process.env.TORC_HINTS ??= '1';
-    return onPinnedNode(cli, ['dev', '--data', './data', ...args]);
+    return torc(['dev', '--data', './data', ...args]);
   },
-  torc: (args) => onPinnedNode(cli, args),
+  torc,
   test: (args) => onPinnedNode(join('tools', 'check', 'main.ts'), args),
   build: (args) => [join(bin, 'tsc'), ['-b', ...args]],
-  run: ([file, ...args]) => (file === undefined ? undefined : onPinnedNode(file, args)),
-  example: ([name, ...args]) => (name === undefined ? undefined : onPinnedNode(join('examples', `${name}.ts`), args)),
+  run: ([file, ...args]) => onPinnedNode(file, args),
+  example: ([name, ...args]) => onPinnedNode(join('examples', `${name}.ts`), args),
   prepare: () => onPinnedNode(join('tools', 'pack', 'prepare.ts'), []),
 };
+
+function torc(args) {
+  const main = checkoutBundle();
+  // The cache is then deleted with its bundle.
+  process.env.NODE_COMPILE_CACHE ??= join(dirname(main), 'compile-cache');
+  return [join(bin, 'node'), [main, ...args]];
+}
 
 function onPinnedNode(file, args) {
   return [join(bin, 'node'), [...fromSource, file, ...args]];
@@ -105,19 +112,22 @@ function run([file, args]) {
 }
 
 const [name = '', ...args] = process.argv.slice(2);
-const command = Object.hasOwn(commands, name) ? commands[name](args) : undefined;
-if (command === undefined) {
+const lacksArgument = ['run', 'example'].includes(name) && args.length === 0;
+if (lacksArgument || !(name === 'bundle' || Object.hasOwn(commands, name))) {
   process.stderr.write(
-    'usage: node tools/with-install.mjs start|torc|test|build [ARGS], run FILE [ARGS], example NAME, or prepare\n',
+    'usage: node tools/with-install.mjs start|torc|test|build [ARGS], run FILE [ARGS], example NAME, bundle, or prepare\n',
   );
   process.exit(2);
 }
 if (name === 'prepare') {
   // npm runs `prepare` after every install. Skip it for our own install, which runs from source, and if there is no
   // compiler.
-  if (process.env.TORC_INSTALLS !== '1' && existsSync(join(bin, 'tsc')) && existsSync(join(bin, 'node'))) run(command);
+  if (process.env.TORC_INSTALLS !== '1' && existsSync(join(bin, 'tsc')) && existsSync(join(bin, 'node'))) {
+    run(commands.prepare());
+  }
 } else {
   const reason = reasonToInstall();
   if (reason !== undefined) install(reason);
-  run(command);
+  if (name === 'bundle') process.stdout.write(`${checkoutBundle()}\n`);
+  else run(commands[name](args));
 }

@@ -1,7 +1,7 @@
 /** Starts a ring of Torc nodes with sharded databases. All benchmarks that need a ring use it. */
+import { torcMainFile } from '@torc/testkit/processes/torc-command';
 import { join } from 'node:path';
 import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
-import { root } from '../root.ts';
 import { freePorts, type Program } from './server-process.ts';
 
 export const NODE_NAMES = nodeNames(3);
@@ -10,8 +10,9 @@ export function nodeNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `n${index + 1}`);
 }
 
-export function mainFileOf(checkout: string = root): string {
-  return join(checkout, 'packages', 'cli', 'src', 'main.ts');
+/** Returns this checkout's bundle, or the sources of another checkout. */
+export function mainFileOf(checkout?: string): string {
+  return checkout === undefined ? torcMainFile() : join(checkout, 'packages', 'cli', 'src', 'main.ts');
 }
 
 /**

@@ -53,11 +53,9 @@ export const KEEP_FLAG = booleanFlag('--keep', 'keep the loaded data in --dir, f
 
 export const PROFILE_FLAG = optionalFlag('--profile <folder>', 'folder for CPU profiles of Torc', absolutePath);
 
-export const TORC_FLAG = pathFlag('--torc <file>', "Torc's main file, to measure a build", 'packages/cli/src/main.ts');
-
-export const BUILT_TORC_FLAG = optionalFlag(
+export const TORC_FLAG = optionalFlag(
   '--torc <file>',
-  "Torc's main file (default: build this checkout, and run dist/torc/main.js)",
+  "Torc's main file (default: the bundle of this checkout)",
   absolutePath,
 );
 

@@ -1,7 +1,11 @@
 /** Tests the test runner itself: step selection, dependencies between steps, counting, and the summary line. */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
+import { loadFailures, saveFailures, stepsToRepeat } from './failures.ts';
 import { needsOwnProcess } from './own-process.ts';
 import reporter from './reporter.ts';
 import { schedule } from './schedule.ts';
@@ -73,6 +77,27 @@ describe('scheduling steps', () => {
     assert.match(done[1]?.result.output ?? '', /not run: a failed/);
   });
 
+  it('runs the preliminary steps first, and no others if one of them fails', async () => {
+    for (const ok of [true, false]) {
+      const log: string[] = [];
+      await schedule([step('tests', [], true, log), { ...step('lint', [], ok, log), isPreliminary: true }], options);
+      assert.deepEqual(log, ok ? ['+lint', '-lint', '+tests', '-tests'] : ['+lint', '-lint']);
+    }
+  });
+
+  it('repeats only the failed files of the failed steps, after their prerequisites', async (t) => {
+    const path = join(tmpdir(), `torc-failures-${process.pid}.json`);
+    t.after(() => rmSync(path));
+    const run = t.mock.fn<Step['run']>(() => Promise.resolve({ ok: false, output: '', failedFiles: ['x.test.ts'] }));
+    const all = [step('build'), step('lint'), { ...step('tests', ['build']), run }];
+    saveFailures(path, ['--long'], await schedule(all, options));
+
+    const repeated = stepsToRepeat(all, loadFailures(path));
+    await schedule(repeated, options);
+    assert.deepEqual(names(repeated), ['build', 'tests']);
+    assert.deepEqual(run.mock.calls[1]?.arguments, [['x.test.ts']]);
+  });
+
   it('a step that throws is a failed step', async () => {
     const broken: Step = { ...step('a'), run: () => Promise.reject(new Error('out of paper')) };
     const [done] = await schedule([broken], options);
@@ -107,6 +132,7 @@ describe("the reporter's JSON lines", () => {
     const report = readTestLines(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
     assert.deepEqual(report.tally, { passed: 1, failed: 1, skipped: ['x.test.ts: c (no redis)'] });
     assert.equal(report.failures, 'FAIL x.test.ts: b\n    Error: no\n      at x\n');
+    assert.deepEqual(report.failedFiles, ['x.test.ts']);
   });
 
   it('list the slowest file first, with the time of its hooks if that is known', () => {

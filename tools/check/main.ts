@@ -1,13 +1,14 @@
 /**
- * `npm test`. Runs the steps two at a time, and prints a line for each, the output of those that failed, and the
+ * `npm test`. Runs the steps in parallel, and prints a line for each, the output of those that failed, and the
  * totals. With CI=true a skipped test is a failure, because a skip in CI would go unnoticed.
  */
+import { loadFailures, saveFailures, stepsToRepeat } from './failures.ts';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../root.ts';
 import { stopAll } from './command.ts';
 import { type DeepTests, InvalidPart, parsePart, splitIntoParts } from './rotation.ts';
-import { schedule, type FinishedStep } from './schedule.ts';
-import { currentCommit, seedVariables } from './seeds.ts';
+import { LANES, schedule, type FinishedStep } from './schedule.ts';
 import { selectSteps, UnknownStep, stepsUpToTier, type Step } from './step.ts';
 import { deepTier, allSteps } from './steps.ts';
 import { emptyTestCounts, addTestCounts, summaryLine, type TestCounts } from './tally.ts';
@@ -20,17 +21,23 @@ npm test -- --deep              also run the long and the deep steps
 npm test -- --deep-part N       like --deep, with only part N of ${parts.length} of the deep steps, as CI does;
                                 a commit's hash in place of N chooses the part of that commit
 npm test -- --only tests,types  run only these steps and their prerequisites
+npm test -- --failed            repeat the steps and test files that failed in the last run
 npm test -- --verbose           also print the output of steps that passed, and the time of every test file
 npm test -- --list              list the steps
 `;
 
-const lanes = 2;
+const FAILURES_FILE = join(root, 'build/failures.json');
 
 /** The number of slowest files that are listed for a step of the long or deep tier. */
 const SLOWEST_FILES = 10;
 
 async function main(): Promise<number> {
+  const typed = process.argv.slice(2);
+  const failures = typed.includes('--failed') ? loadFailures(FAILURES_FILE) : undefined;
+  if (failures?.steps.length === 0) return print('no failure is recorded for the last run\n');
+  const args = [...(failures?.args ?? []), ...typed.filter((arg) => arg !== '--failed')];
   const { values } = parseArgs({
+    args,
     options: {
       only: { type: 'string' },
       long: { type: 'boolean', default: false },
@@ -56,9 +63,10 @@ async function main(): Promise<number> {
   const tier = values.deep || part !== undefined ? 'deep' : values.long ? 'long' : 'short';
   // In the longer test tiers, randomized tests run four times as many rounds by default.
   if (tier !== 'short') process.env['TORC_ROUNDS'] ??= '4';
-  Object.assign(process.env, seedVariables(process.env['TORC_SEED'], currentCommit(root)));
+  // With a fixed seed, a new failure comes from the change that is tested. `test:deep` passes a fresh one.
+  process.env['TORC_SEED'] ??= '1';
   const chosen = values.only === undefined ? stepsUpToTier(steps, tier) : selectSteps(steps, values.only.split(','));
-  return runGate(chosen, values.verbose);
+  return runGate(failures === undefined ? chosen : stepsToRepeat(chosen, failures), args, values.verbose);
 }
 
 function describePart(part: number, { files, seeds: { first, count } }: DeepTests): string {
@@ -67,12 +75,13 @@ function describePart(part: number, { files, seeds: { first, count } }: DeepTest
   return `part ${part} of ${parts.length} of the deep tier (\`${repeat}\` repeats it):\n${lines.join('')}`;
 }
 
-async function runGate(chosen: readonly Step[], verbose: boolean): Promise<number> {
+async function runGate(chosen: readonly Step[], args: readonly string[], verbose: boolean): Promise<number> {
   process.on('SIGINT', () => interrupted(130));
   process.on('SIGTERM', () => interrupted(143));
   const startMs = performance.now();
   const onFinished = (finished: FinishedStep): void => show(finished, verbose);
-  const finished = await schedule(chosen, { lanes, nowMs: () => performance.now(), onFinished });
+  const finished = await schedule(chosen, { lanes: LANES, nowMs: () => performance.now(), onFinished });
+  saveFailures(FAILURES_FILE, args, finished);
   const total = finished.map(({ result }) => countsOf(result)).reduce(addTestCounts, emptyTestCounts);
   const skipsFail = process.env['CI'] === 'true' && total.skipped.length > 0;
   if (total.skipped.length > 0) {

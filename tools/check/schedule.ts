@@ -3,7 +3,14 @@
  * free and its prerequisites have passed. A step with `isExclusive` occupies all slots. If a prerequisite fails, the
  * step is not run and counts as failed.
  */
+import { availableParallelism } from 'node:os';
 import type { Step, StepResult } from './step.ts';
+
+/**
+ * How many steps run at a time, and how many files of a step that starts processes. Such a file uses several cores, but
+ * also spends much of its time waiting.
+ */
+export const LANES: number = Math.max(2, Math.floor(availableParallelism() / 2));
 
 export interface FinishedStep {
   readonly step: Step;
@@ -31,8 +38,11 @@ export async function schedule(steps: readonly Step[], options: ScheduleOptions)
     options.onFinished(entry);
   };
   const active = new Map<Promise<void>, Step>();
+  const preliminary = steps.filter((step) => step.isPreliminary === true).map((step) => step.name);
+  const needsOf = ({ isPreliminary, needs }: Step): readonly string[] =>
+    isPreliminary === true ? needs : [...new Set([...preliminary, ...needs])];
   const mayStart = (step: Step): boolean =>
-    step.needs.every((need) => !present.has(need) || verdicts.has(need)) &&
+    needsOf(step).every((need) => !present.has(need) || verdicts.has(need)) &&
     [...active.values()].every((other) => other.isExclusive !== true && step.isExclusive !== true);
   const takeReady = (): Step | undefined => {
     const at = waiting.findIndex(mayStart);
@@ -46,7 +56,7 @@ export async function schedule(steps: readonly Step[], options: ScheduleOptions)
       await Promise.race(active.keys());
       continue;
     }
-    const broken = step.needs.filter((need) => verdicts.get(need) === false);
+    const broken = needsOf(step).filter((need) => verdicts.get(need) === false);
     if (broken.length > 0) {
       finish(step, { ok: false, output: `not run: ${broken.join(', ')} failed\n` }, 0);
       continue;

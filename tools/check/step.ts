@@ -9,6 +9,8 @@ export interface StepResult {
   readonly tally?: TestCounts;
   /** The slowest test files with their times, one line each, slowest first. */
   readonly slowest?: readonly string[];
+  /** The files with failed tests. Absent if a failure cannot be attributed to a file. */
+  readonly failedFiles?: readonly string[] | undefined;
 }
 
 /**
@@ -32,7 +34,10 @@ export interface Step {
   readonly tier?: Tier;
   /** If true, no other step runs at the same time. */
   readonly isExclusive?: boolean;
-  run(): Promise<StepResult>;
+  /** If true, the step runs before all other kinds, which are not run if it fails. */
+  readonly isPreliminary?: boolean;
+  /** `files` limits a step that runs tests to these files. */
+  run(files?: readonly string[]): Promise<StepResult>;
 }
 
 /** The steps of this tier and of the quicker ones. */

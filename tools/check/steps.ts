@@ -1,11 +1,10 @@
 /**
- * The steps of `npm test`, in scheduling order. Two steps run at a time, and slow ones come as early as their
+ * The steps of `npm test`, in scheduling order. Several run at a time, and slow ones come as early as their
  * prerequisites allow, so that no slow step is left running alone at the end.
  */
 import { join } from 'node:path';
 import { binFolder } from '../root.ts';
 import { layers } from '../layers/table.ts';
-import { bundleCli, BUNDLED_MAIN } from './bundle.ts';
 import { runCommand } from './command.ts';
 import { needsOwnProcess } from './own-process.ts';
 import type { DeepTests, SeedRange } from './rotation.ts';
@@ -29,12 +28,25 @@ const SIMULATED_SERVER_FOLDER = 'packages/server/test/simulated-server/';
 
 const DEEP_SEEDS: SeedRange = { first: 16, count: 55 };
 
+const STATIC_CHECKS: readonly Step[] = [
+  command('build', 'tsc -b: types of the sources, and their declarations', 'tsc', ['-b', '--pretty', 'false']),
+  command('lint', 'oxlint with type-aware rules', 'oxlint', ['--type-aware', '--deny-warnings']),
+  command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
+  script('tidy', 'style rules and layering', 'tools/tidy/main.ts'),
+  command('knip', 'unused files, exports, dependencies', 'knip', [
+    '--include-entry-exports',
+    '--no-progress',
+    '--no-config-hints',
+  ]),
+  command('format', 'biome format', 'biome', ['format', '--colors=off', '.']),
+  command('bundle', 'the shipped code, which tests with processes run', 'node', ['tools/with-install.mjs', 'bundle']),
+];
+
 const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
-  command('build', 'tsc -b: types of the sources, and dist', 'tsc', ['-b', '--pretty', 'false']),
+  ...STATIC_CHECKS.map((step) => ({ ...step, isPreliminary: true })),
   tests('tests:pure', 'packages without I/O, and the tools', [], () => pureTests('short')),
   tests('tests:shell', 'server, cli, package: tests that start processes', ['build'], shortShellTests),
   tests('tests:inner', 'server, cli, package: all other tests', ['build'], innerTests),
-  long({ name: 'bundle', about: 'the CLI in a form that starts quickly', needs: [], run: bundleCli }),
   long(tests('long:pure', 'long tests without I/O', [], () => pureTests('long'))),
   // This step is listed after `long:pure` so that it starts later, and is less likely to overlap with the step
   // `tests:shell`. The two steps both run rings of real processes, and would compete for CPU.
@@ -45,16 +57,7 @@ const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
   seeds('sim', { first: 1, count: 1 }),
   long(seeds('long:sim', { first: 2, count: 14 })),
   long(simulation('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known'])),
-  command('lint', 'oxlint with type-aware rules', 'oxlint', ['--type-aware', '--deny-warnings']),
-  command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
-  script('tidy', 'style rules and layering', 'tools/tidy/main.ts'),
-  command('knip', 'unused files, exports, dependencies', 'knip', [
-    '--include-entry-exports',
-    '--no-progress',
-    '--no-config-hints',
-  ]),
-  command('format', 'biome format', 'biome', ['format', '--colors=off', '.']),
-  { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
+  { name: 'smoke', about: "the bundle on the machine's own Node", needs: ['bundle'], run: runSmoke },
   exclusive(
     long(
       tests('long:alone', 'the demonstration of autoscaling', ['build'], () => inOwnProcesses([EXCLUSIVE_TEST_FILE])),
@@ -92,7 +95,7 @@ function command(name: string, about: string, file: string, args: readonly strin
 }
 
 function tests(name: string, about: string, needs: readonly string[], group: () => TestGroup): Step {
-  return { name, about, needs, run: () => runTests(group()) };
+  return { name, about, needs, run: (files) => runTests({ ...group(), ...(files && { files }) }) };
 }
 
 function script(name: string, about: string, file: string, args: readonly string[] = []): Step {
@@ -139,7 +142,7 @@ function longShellTests(): TestGroup {
   const files = shellFiles('long').filter(
     (file) => file !== EXCLUSIVE_TEST_FILE && !file.startsWith(SIMULATED_SERVER_FOLDER),
   );
-  return { ...inOwnProcesses(files), env: { TORC_TEST_BUNDLE: BUNDLED_MAIN } };
+  return inOwnProcesses(files);
 }
 
 function innerTests(): TestGroup {

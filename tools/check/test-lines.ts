@@ -12,6 +12,7 @@ export interface TestReport {
   readonly tally: TestCounts;
   /** Every failing test with its error, ready to print. */
   readonly failures: string;
+  readonly failedFiles: readonly string[];
   /** A line with the time of each file, slowest first. */
   readonly slowest: readonly string[];
 }
@@ -19,6 +20,7 @@ export interface TestReport {
 export function readTestLines(text: string): TestReport {
   let tally = emptyTestCounts;
   const failures: string[] = [];
+  const failedFiles = new Set<string>();
   const testsMs = new Map<string, number>();
   const filesMs = new Map<string, number>();
   for (const row of text.split('\n')) {
@@ -27,11 +29,13 @@ export function readTestLines(text: string): TestReport {
     tally = addTestCounts(tally, tallyOf(line));
     if (line.kind === 'pass') testsMs.set(line.file, (testsMs.get(line.file) ?? 0) + (line.ms ?? 0));
     if (line.kind === 'file') filesMs.set(line.file, line.ms);
-    if (line.kind === 'fail') failures.push(`FAIL ${line.file}: ${line.name}\n${indent(line.error)}`);
+    if (line.kind !== 'fail') continue;
+    failedFiles.add(line.file);
+    failures.push(`FAIL ${line.file}: ${line.name}\n${indent(line.error)}`);
   }
   const slowest = [...(filesMs.size > 0 ? filesMs : testsMs)].sort(([, a], [, b]) => b - a);
   const times = slowest.map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
-  return { tally, failures: failures.join('\n'), slowest: times };
+  return { tally, failures: failures.join('\n'), failedFiles: [...failedFiles], slowest: times };
 }
 
 function tallyOf(line: TestLine): TestCounts {

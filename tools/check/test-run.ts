@@ -7,6 +7,7 @@
  * The group fails if a test fails, if no test ran, or if the test runner exits with an error. The last can happen
  * without a failed test, after a crash or when a file cannot be loaded.
  */
+import { LANES } from './schedule.ts';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tmpdir } from 'node:os';
@@ -30,7 +31,9 @@ export async function runTests(group: TestGroup): Promise<StepResult> {
     const report = readTestLines(await readFile(lines, 'utf8').catch(() => ''));
     const { tally, slowest } = report;
     const output = `${report.failures}${done.output}`;
-    if (tally.failed > 0) return { ok: false, output, tally, slowest };
+    // A test that a shared suite defines reports the suite's file, which cannot be run by itself.
+    const failedFiles = report.failedFiles.every((file) => group.files.includes(file)) ? report.failedFiles : undefined;
+    if (tally.failed > 0) return { ok: false, output, tally, slowest, failedFiles };
     if (done.code !== 0) {
       const why = `no test failed, but the runner exited with code ${done.code}:\n`;
       return { ok: false, output: why + output, tally: { ...tally, failed: 1 } };
@@ -48,8 +51,7 @@ function argumentsFor(group: TestGroup, lines: string): string[] {
   return [
     ...flags,
     '--test',
-    // Run two files at a time, because tests that start processes spend most of their time waiting.
-    '--test-concurrency=2',
+    `--test-concurrency=${LANES}`,
     '--test-reporter=./tools/check/reporter.ts',
     `--test-reporter-destination=${lines}`,
     ...group.files,

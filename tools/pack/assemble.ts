@@ -1,28 +1,23 @@
 /**
- * Assembles the code of the published package. The @torc packages are not published separately: the built output of
- * those that `torc` needs is copied into one folder, and their imports are rewritten to relative paths. Any package
- * manager can install the result, since nothing has to be resolved under `@torc`.
+ * Assembles the code of the published package: the bundle, and the type declarations that its entry points need. The
+ * @torc packages are not published separately, so their imports in the declarations are rewritten to relative paths.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
-import { assetsFromEsbuildResult, bundleOptions } from '@torc/dashboard/bundle';
-import { buildSync } from 'esbuild';
 import { binFolder, root } from '../root.ts';
-import { filesUnder } from '../source/files.ts';
-import { embedAwsSdk } from './aws-bundle.ts';
 import { torcDependenciesOf, type Manifest } from './manifest.ts';
 
 export function build(): void {
   execFileSync(join(binFolder, 'tsc'), ['-b'], { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] });
 }
 
-/** Empties `folder`, and copies each package into a subfolder. Programs import `torc/library.js`. */
+/** Empties and fills `folder`. Programs import `torc/library.js`. */
 export function assemble(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
-  for (const { name } of bundledPackages()) copyBuilt(name.replace('@torc/', ''), folder);
-  embedPage(join(folder, 'dashboard'));
-  embedAwsSdk(folder);
+  const args = ['--conditions=torc-src', join(root, 'tools/pack/bundle-into.ts'), join(folder, 'torc')];
+  execFileSync(join(binFolder, 'node'), args, { stdio: ['ignore', 'inherit', 'inherit'] });
+  copyDeclarations(folder);
 }
 
 /** `torc` and every @torc package that it needs. */
@@ -42,31 +37,22 @@ export function readManifest(folder: string): Manifest {
   return JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8')) as Manifest;
 }
 
-/** Replaces the browser's modules and the code that bundles them with the finished files of the live page. */
-function embedPage(folder: string): void {
-  for (const name of ['browser', 'bundle.js']) rmSync(join(folder, name), { recursive: true });
-  const assets = JSON.stringify(assetsFromEsbuildResult(buildSync(bundleOptions())), null, 2);
-  writeFileSync(join(folder, 'assets.js'), `export async function loadAssets() {\n  return ${assets};\n}\n`);
-}
-
-/** Copies a package's dist folder, except for stale output whose source file no longer exists. */
-function copyBuilt(name: string, folder: string): void {
-  const sources = filesUnder(`packages/${name}/src`, '.ts');
-  if (sources.length === 0) throw new Error(`packages/${name}/src is empty: there is nothing to pack`);
-  for (const source of sources) {
-    const stem = source.slice(`packages/${name}/src/`.length).replace(/\.ts$/, '');
-    for (const ending of ['.js', '.d.ts']) {
-      const text = readFileSync(join(root, 'packages', name, 'dist', stem + ending), 'utf8');
-      const path = posix.join(name, stem + ending);
-      mkdirSync(dirname(join(folder, path)), { recursive: true });
-      writeFileSync(join(folder, path), withRelativeImports(text, path));
+function copyDeclarations(folder: string): void {
+  // The loop also visits the paths that it adds.
+  const paths = new Set(['torc/library.d.ts', 'torc/client.d.ts']);
+  for (const path of paths) {
+    const text = withRelativeImports(readFileSync(join(root, 'packages', path.replace('/', '/dist/')), 'utf8'), path);
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+    for (const [, stem] of text.matchAll(/(?:from |import[ (])['"](\.[^'"]+)\.[jt]s['"]/g)) {
+      paths.add(posix.join(posix.dirname(path), `${stem}.d.ts`));
     }
   }
 }
 
 /**
  * Rewrites the `@torc/...` imports of the file at `path` to relative paths. For example, in `cli/commands/get.js`,
- * `'@torc/base/record/visibility'` becomes `'../../base/record/fate.js'`.
+ * `'@torc/base/record/visibility'` becomes `'../../base/record/visibility.js'`.
  */
 export function withRelativeImports(text: string, path: string): string {
   return text.replaceAll(/(['"])@torc\/([a-z]+\/[^'"]+)\1/g, (_, quote: string, module: string) => {

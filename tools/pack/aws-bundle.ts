@@ -2,16 +2,15 @@
  * Bundles the parts of the AWS SDK that backups use. Installed from npm, the SDK has thousands of files, and its
  * version ranges would pull in later releases that drop Node.js 20. The bundle pins the tested versions.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { root } from '../root.ts';
 
-const MODULE = 'cli/backup/s3/aws-sdk.js';
 const SOURCE = 'packages/cli/src/backup/s3/aws-sdk.ts';
 
-/** Replaces the module that imports the SDK in `folder`, which has the assembled packages. */
-export function embedAwsSdk(folder: string): void {
+/** Returns the code of the module that imports the SDK, with the SDK and its licences. */
+export function bundleAwsSdk(): string {
   const { outputFiles, metafile } = buildSync({
     absWorkingDir: root,
     entryPoints: [SOURCE],
@@ -27,7 +26,7 @@ export function embedAwsSdk(folder: string): void {
   });
   const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
   const packages = inputs.flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []);
-  writeFileSync(join(folder, MODULE), `/*!\n${notices([...new Set(packages)].sort())}\n*/\n${outputFiles[0]?.text}`);
+  return `/*!\n${notices([...new Set(packages)].sort())}\n*/\n${outputFiles[0]?.text}`;
 }
 
 /** Lists the bundled packages, and each distinct licence text once. Some of AWS's packages have no licence file. */

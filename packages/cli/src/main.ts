@@ -2,8 +2,9 @@
  * The entry point of the CLI. Importing this file parses the arguments, runs the command and sets the exit code. The
  * codes are listed in `exit-codes.ts`.
  */
+import { withCompileCache } from '@torc/server/process/compile-cache';
 import { argv, env, exitCode, stderr } from 'node:process';
-import { CommanderError } from 'commander';
+import { type Command, CommanderError } from 'commander';
 import { stopYoungGenerationGrowth } from '@torc/server/process/heap-flags';
 import { relaunchWithV8Flags } from '@torc/server/process/relaunch';
 import { setExitCode } from './exit.ts';
@@ -22,7 +23,8 @@ if (typed[0] === 'start') {
 }
 handleOutputErrors(typed[0]);
 try {
-  const program = await torcProgram(argv[1] ?? '', typed[0]);
+  const load = (): Promise<Command> => torcProgram(argv[1] ?? '', typed[0]);
+  const program = await (typed[0] === 'start' ? withCompileCache(load) : load());
   await program.parseAsync(typed, { from: 'user' });
 } catch (error) {
   const problem = moduleLoadErrorMessage(error);

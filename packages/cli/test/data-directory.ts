@@ -1,4 +1,5 @@
 /** Builds a data directory on the real disk from storage components, and runs the CLI on it. */
+import { torcArgs } from '@torc/testkit/processes/torc-command';
 import { execFile } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -28,7 +29,7 @@ export interface CliResult {
 }
 
 export function runTorc(...args: string[]): Promise<CliResult> {
-  const all = ['--conditions=torc-src', 'packages/cli/src/main.ts', ...args];
+  const all = torcArgs(...args);
   return new Promise((resolve) => {
     execFile(process.execPath, all, { cwd: checkout, encoding: 'utf8' }, (error, stdout, stderr) => {
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr });

@@ -1,6 +1,6 @@
 /**
- * Provides the files of the page. In a checkout they are bundled on demand, so that `npm start` needs no build. In the
- * published package, `tools/pack/assemble.ts` replaces this module with one that contains the finished files.
+ * Provides the files of the page. When Torc runs from source, they are built on demand. `tools/pack/bundle.ts` replaces
+ * this module with one that contains the finished files.
  */
 import { type Assets, assetsFromEsbuildResult, bundleOptions } from './bundle.ts';
 

@@ -17,9 +17,6 @@ import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-cl
 import { ErrorReply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until, pollNumberUntil } from '@torc/testkit/until';
-import { runTorcFromSources } from '@torc/testkit/processes/torc-command';
-
-runTorcFromSources();
 
 const MiB = 1024 * 1024;
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));

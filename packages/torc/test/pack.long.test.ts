@@ -38,6 +38,18 @@ if (TorcError !== ClientError) throw new Error('two kinds of TorcError');
 await connect({ nodes: ['127.0.0.1:1'] }).catch((error) => console.log('client', error.code));
 `;
 
+/** Prints the name of a class and a stack trace, which the bundler must keep readable. */
+const TRACE = `
+import { cluster, Torc } from 'torc';
+
+console.log(Torc.name);
+try {
+  await cluster({ nodes: 1000 });
+} catch (error) {
+  console.log(error.stack);
+}
+`;
+
 /** A program that exercises the package's types, including misuses that the compiler must reject. */
 const TYPED = `
 import { cluster, open, UnknownOutcome, type Cluster, type Torc } from 'torc';
@@ -104,7 +116,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     for (const wanted of ['package.json', 'README.md', 'LICENSE', 'dist/torc/main.js', 'dist/torc/client.d.ts']) {
       assert.ok(paths.includes(`package/${wanted}`), `${wanted} is not in the tarball`);
     }
-    const allowed = /^package\/(package\.json|README\.md|LICENSE|dist\/.+\.(js|d\.ts))$/;
+    const allowed = /^package\/(package\.json|README\.md|LICENSE|dist\/.+\.(js|js\.map|d\.ts))$/;
     assert.deepEqual(
       paths.filter((path) => !allowed.test(path)),
       [],
@@ -112,7 +124,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   });
 
   it('contains the licence of the bundled AWS SDK', async () => {
-    const line = `tar -xzOf '${tarball}' package/dist/cli/backup/s3/aws-sdk.js | sed -n '1,/^\\*\\/$/p'`;
+    const line = `tar -xzOf '${tarball}' package/dist/torc/aws-sdk.js | sed -n '1,/^\\*\\/$/p'`;
     const header = await runOutsideCheckout(folder, 'sh', '-c', line);
     assert.match(header, /^@aws-sdk\/client-s3 \S+ \(Apache-2\.0\)$.*^\s*TERMS AND CONDITIONS FOR USE/ms);
   });
@@ -125,6 +137,9 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await writeFile(join(directory, 'more.mjs'), MORE);
     assert.equal(await runOutsideCheckout(directory, oldest, 'more.mjs'), 'cluster v\nclient unavailable\n');
     await listsBackupsWithRole(directory);
+    await writeFile(join(directory, 'trace.mjs'), TRACE);
+    const trace = await runOutsideCheckout(directory, oldest, '--enable-source-maps', 'trace.mjs');
+    assert.match(trace, /^Torc\n.* at .*packages\/torc\/src\/cluster\/[\w-]+\.ts:\d+/s);
 
     await writeFile(join(directory, 'use.mts'), TYPED);
     for (const compiler of COMPILERS) {

@@ -3,6 +3,7 @@
  * their commands must work when run in a temporary directory.
  */
 import assert from 'node:assert/strict';
+import { torcArgs } from '@torc/testkit/processes/torc-command';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
@@ -126,8 +127,7 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
 describe('the systemd unit', () => {
   it('runs `torc start`, and every TORC_* environment variable in it matches a command-line option', () => {
     assert.match(unit, /^ExecStart=\/usr\/local\/bin\/torc start \$TORC_FLAGS$/m);
-    const main = join(root, 'packages/cli/src/main.ts');
-    const help = execFileSync(process.execPath, ['--conditions=torc-src', main, 'start', '--help'], {
+    const help = execFileSync(process.execPath, torcArgs('start', '--help'), {
       encoding: 'utf8',
     });
     const named = [...unit.matchAll(/\b(TORC_[A-Z_]+)\b/g)].map(([, name = '']) => name);

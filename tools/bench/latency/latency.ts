@@ -2,8 +2,8 @@
  * `npm run bench -- latency`: latency percentiles at a fixed request rate. The report goes to stdout, each round to
  * stderr as it ends, and all of both to a JSON file.
  */
+import { mainFileOf } from '../ring.ts';
 import { join } from 'node:path';
-import { buildTorc } from '../built-torc.ts';
 import { Dataset } from '../dataset.ts';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
@@ -19,7 +19,7 @@ export async function benchLatency(options: LatencyOptions): Promise<void> {
   const { programs, rate, connections, keys, valueBytes } = options;
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot, programs.redis);
-  const builds = { current: (): string => options.torcMain ?? buildTorc(), baseline: options.baseline };
+  const builds = { current: (): string => options.torcMain ?? mainFileOf(), baseline: options.baseline };
   const { contenders, software, skipped } = findContenders(options.servers, programs, builds);
   for (const line of skipped) process.stdout.write(`${line}\n`);
   const shape = { dataset: new Dataset(keys, valueBytes), connections, rate };

@@ -3,7 +3,7 @@ import { defineCommand, flag, helpList, optionalFlag, type OptionsOf } from '../
 import { absolutePath, decimal, integer, subsetOf } from '../../flag-parsers.ts';
 import { redisPrograms } from '../redis-programs.ts';
 import {
-  BUILT_TORC_FLAG,
+  TORC_FLAG,
   KVROCKS_FLAG,
   outputFlags,
   quickFlag,
@@ -44,7 +44,7 @@ export const LATENCY_COMMAND = defineCommand({
     connections: flag('--connections <n>', 'number of connections', integer(1, 1000), '48'),
     keys: flag('--keys <n>', 'number of keys', integer(1, 100_000_000), '500000'),
     valueBytes: valueBytesFlag(16, 1024 * 1024),
-    torcMain: BUILT_TORC_FLAG,
+    torcMain: TORC_FLAG,
     baseline: optionalFlag('--baseline <file>', 'main file of another build of Torc, to run as well', absolutePath),
     redis: REDIS_FLAGS.redis,
     kvrocks: KVROCKS_FLAG,

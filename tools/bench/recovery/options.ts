@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- recovery`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { decimal, integer } from '../../flag-parsers.ts';
-import { KEEP_FLAG, outputFlags, pathFlag, roundsFlag, subsetFlag, valueBytesFlag } from '../shared-flags.ts';
+import { KEEP_FLAG, outputFlags, roundsFlag, subsetFlag, valueBytesFlag, TORC_FLAG } from '../shared-flags.ts';
 
 export const RECOVERY_COMMAND = defineCommand({
   name: 'recovery',
@@ -18,7 +18,7 @@ export const RECOVERY_COMMAND = defineCommand({
     rewrites: flag('--rewrites <n>', 'writes to each missed key', integer(1, 1000), '4'),
     rounds: roundsFlag(3),
     parts: subsetFlag('--only <list>', 'parts to run; fill only prepares data for --keep', ['fill', 'crash', 'return']),
-    torcMain: pathFlag('--torc <file>', "Torc's main file; sources would slow each start", 'packages/cli/dist/main.js'),
+    torcMain: TORC_FLAG,
     keeps: KEEP_FLAG,
     ...outputFlags('recovery'),
   },

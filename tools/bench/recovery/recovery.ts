@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { fillRing } from '../grow/clients.ts';
 import { describeMachine } from '../machine.ts';
-import { NODE_NAMES, ringNodeCommands } from '../ring.ts';
+import { NODE_NAMES, ringNodeCommands, mainFileOf } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type Program, type ServerProcess, startServer, totalCpuMs } from '../server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
@@ -60,7 +60,11 @@ class Ring {
   }
 
   /** Creates a ring and fills it with data. Its nodes are stopped when this resolves. */
-  static async filled(parent: string, megabytes: number, { torcMain, valueBytes }: RecoveryOptions): Promise<Ring> {
+  static async filled(
+    parent: string,
+    megabytes: number,
+    { torcMain = mainFileOf(), valueBytes }: RecoveryOptions,
+  ): Promise<Ring> {
     const count = Math.ceil((megabytes * 1e6) / (valueBytes + ENTRY_BYTES));
     const folder = join(parent, `recovery-${count}-${valueBytes}`);
     const ring = new Ring(torcMain, folder, await ringNodeCommands(folder, torcMain), { count, valueBytes });
@@ -107,7 +111,6 @@ class Ring {
 }
 
 export async function benchRecovery(options: RecoveryOptions): Promise<void> {
-  if (!existsSync(options.torcMain)) throw new Error(`${options.torcMain} is missing: run npm run build`);
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
   const parent = options.keeps ? options.dataFolder : dataRoot;

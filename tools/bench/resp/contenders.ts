@@ -5,6 +5,7 @@
  * Redis gets its best case: no snapshots and no AOF rewrite during the run. Torc runs with its defaults: writes are
  * durable before they are acknowledged, and flushes and compactions are included.
  */
+import { mainFileOf } from '../ring.ts';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeCertificates } from '../certificates.ts';
@@ -81,7 +82,7 @@ export interface StartOptions {
   readonly dataRoot: string;
   readonly valueBytes: number;
   /** Torc's main file; `.ts` runs from source. */
-  readonly torcMain: string;
+  readonly torcMain: string | undefined;
   readonly programs: RedisPrograms;
 }
 
@@ -94,9 +95,10 @@ export async function startContender(options: StartOptions): Promise<ServerProce
   const { name, valueBytes } = options;
   const folder = join(options.dataRoot, name);
   mkdirSync(folder, { recursive: true });
-  if (name === 'torc') return startTorc(options.torcMain, folder);
+  if (name === 'torc') return startTorc(options.torcMain ?? mainFileOf(), folder);
   if (name === 'floor') return startFloor(valueBytes);
-  if (name === 'torc-tls') return withTls(folder, (flags) => startTorc(options.torcMain, folder, flags));
+  if (name === 'torc-tls')
+    return withTls(folder, (flags) => startTorc(options.torcMain ?? mainFileOf(), folder, flags));
   const file = options.programs[productOf(name) as RedisProduct];
   if (productOf(name) === 'kvrocks') return startKvrocks(file, name === 'kvrocks-sync', folder);
   if (name === 'redis-always-tls') return withTls(folder, (flags) => startRedis(file, 'always', folder, flags));

@@ -33,7 +33,7 @@ export interface BenchPlan {
   readonly connections: number;
   readonly keys: number;
   readonly dataRoot: string;
-  readonly torcMain: string;
+  readonly torcMain: string | undefined;
   readonly programs: RedisPrograms;
   readonly say: (line: string) => void;
 }

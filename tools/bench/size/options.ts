@@ -2,7 +2,7 @@
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { anyText, integer, subsetOf } from '../../flag-parsers.ts';
 import { redisPrograms } from '../redis-programs.ts';
-import { BUILT_TORC_FLAG, KVROCKS_FLAG, outputFlags, quickFlag, secondsFlag } from '../shared-flags.ts';
+import { TORC_FLAG, KVROCKS_FLAG, outputFlags, quickFlag, secondsFlag } from '../shared-flags.ts';
 
 export const SIZE_COMMAND = defineCommand({
   name: 'size',
@@ -19,7 +19,7 @@ export const SIZE_COMMAND = defineCommand({
     memory: flag('--memory <size>', "the node's --memory", anyText, '1gb'),
     seconds: secondsFlag(10),
     quick: quickFlag({ keys: 500_000, seconds: 1 }),
-    torcMain: BUILT_TORC_FLAG,
+    torcMain: TORC_FLAG,
     kvrocks: KVROCKS_FLAG,
     ...outputFlags('size'),
   },

@@ -2,13 +2,13 @@
  * `npm run bench -- size`: whether one node keeps its speed as its data outgrows its memory. A run takes many minutes,
  * so every result is printed as soon as it is known.
  */
+import { mainFileOf } from '../ring.ts';
 import { execFile } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { buildTorc } from '../built-torc.ts';
 import { keyNameOf } from '../cluster/load-connection.ts';
 import { readResidentBytes } from '../counters.ts';
 import { Dataset } from '../dataset.ts';
@@ -70,7 +70,7 @@ function assertFreeSpace(folder: string, neededBytes: number): void {
 
 function storeOf(name: Store['name'], folder: string, { programs, torcMain, memory }: SizeOptions): Store {
   if (name !== 'torc') return { name, folder, start: () => startKvrocks(programs.kvrocks, false, folder) };
-  const main = torcMain ?? buildTorc();
+  const main = torcMain ?? mainFileOf();
   const start = async (): Promise<MeasuredServer> => {
     const metricsPort = await freePort();
     const flags = ['--memory', memory, '--metrics-port', String(metricsPort)];

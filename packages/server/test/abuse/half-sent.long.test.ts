@@ -11,9 +11,6 @@ import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
-import { runTorcFromSources } from '@torc/testkit/processes/torc-command';
-
-runTorcFromSources();
 
 const MIB = 1024 * 1024;
 const SILENT = 30;

@@ -14,9 +14,6 @@ import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-cl
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { pollNumberUntil } from '@torc/testkit/until';
-import { runTorcFromSources } from '@torc/testkit/processes/torc-command';
-
-runTorcFromSources();
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -16,9 +16,6 @@ import { ErrorReply, replyToText, type Reply } from '@torc/testkit/clients/reply
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { runTorcFromSources } from '@torc/testkit/processes/torc-command';
-
-runTorcFromSources();
 
 const MIB = 1024 * 1024;
 const GREEDY = 20;

@@ -5,9 +5,6 @@ import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-cl
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { infoNumber } from '@torc/testkit/clients/info';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { runTorcFromSources } from '@torc/testkit/processes/torc-command';
-
-runTorcFromSources();
 
 const MIB = 1024 * 1024;
 

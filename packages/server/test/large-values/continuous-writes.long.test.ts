@@ -1,10 +1,7 @@
 /** A client that writes 16 MiB values without a pause disturbs neither the ring nor its other clients. */
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { runTorcFromSources } from '@torc/testkit/processes/torc-command';
 import { type ContinuousWrites, RingDisturbedError, writeContinuously } from './continuous-writes.ts';
-
-runTorcFromSources();
 
 /** A busy machine can stall any node, so a disturbed run is repeated. The deep test allows only one attempt. */
 const ATTEMPTS = 3;

@@ -9,9 +9,6 @@ import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-met
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { runTorcFromSources } from '@torc/testkit/processes/torc-command';
-
-runTorcFromSources();
 
 const options = { skip: skipUnlessTorc, timeout: 300_000 };
 const LIMIT_MS = 30_000;

@@ -1,27 +1,22 @@
-/**
- * Chooses the program that tests run as `torc`: the sources, or the bundle of them that TORC_TEST_BUNDLE names. The
- * gate sets that variable for the long tests, because a node starts in less than half the time from the bundle.
- */
+/** Builds the command line of `torc`. Tests and benchmarks run the bundle that is shipped, from the current sources. */
+import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-const SOURCES = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
+const NPM_SCRIPTS = fileURLToPath(new URL('../../../../tools/with-install.mjs', import.meta.url));
 
-let main = process.env['TORC_TEST_BUNDLE'] ?? SOURCES;
+let main: string | undefined;
 
-/** The arguments with which Node.js runs `torc ...args`. */
+/** Returns the path of the bundle's main file. After a change of the sources, the first call builds it. */
+export function torcMainFile(): string {
+  return (main ??= execFileSync(process.execPath, [NPM_SCRIPTS, 'bundle'], { encoding: 'utf8' }).trim());
+}
+
+/** The arguments with which Node.js runs `torc ...args`. The condition is for modules that a test preloads. */
 export function torcArgs(...args: readonly string[]): string[] {
-  return ['--conditions=torc-src', main, ...args];
+  return ['--conditions=torc-src', torcMainFile(), ...args];
 }
 
 /** A line for a shell script that runs `torc` with the script's arguments. */
 export function torcShellCommand(): string {
   return `exec ${[process.execPath, ...torcArgs()].map((word) => `'${word}'`).join(' ')} "$@"`;
-}
-
-/**
- * Makes this test file run the sources. Call it in a test of a node's memory growth, which depends on the size that the
- * heap has reached while the modules were loaded.
- */
-export function runTorcFromSources(): void {
-  main = SOURCES;
 }

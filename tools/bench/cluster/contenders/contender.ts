@@ -6,7 +6,7 @@ import type { LoadTarget } from '../load.ts';
 import { type ClusterWorkload, DEFAULT_NODES } from '../workloads.ts';
 
 export interface ContenderOptions {
-  readonly torcMain: string;
+  readonly torcMain: string | undefined;
   readonly profileFolder: string | undefined;
   readonly commit: string;
   readonly cassandraJars: string;

@@ -1,7 +1,7 @@
 /** Runs a Torc ring from this checkout with TLS, either only between its nodes or also for its clients. */
 import { readFileSync } from 'node:fs';
 import { makeCertificates } from '../../certificates.ts';
-import { NODE_NAMES, profileFlags, ringNodeCommands } from '../../ring.ts';
+import { NODE_NAMES, profileFlags, ringNodeCommands, mainFileOf } from '../../ring.ts';
 import { freePorts } from '../../server-process.ts';
 import { respConnectionOpener } from '../resp-connection.ts';
 import { type Cluster, type Contender, type ContenderOptions, hasThreeNodes } from './contender.ts';
@@ -23,7 +23,11 @@ export const torcTls: Contender = {
 
 async function startTlsRing(folder: string, options: ContenderOptions, forClients: boolean): Promise<Cluster> {
   const certificates = makeCertificates(folder, NODE_NAMES);
-  const programs = await ringNodeCommands(folder, options.torcMain, profileFlags(options.profileFolder));
+  const programs = await ringNodeCommands(
+    folder,
+    options.torcMain ?? mainFileOf(),
+    profileFlags(options.profileFolder),
+  );
   const tlsPorts = await freePorts(NODE_NAMES.length);
   const ring = await startRing(
     programs.map((program, at) => {

@@ -1,5 +1,5 @@
 /** Runs a Torc ring from this checkout in the cluster benchmark. */
-import { nodeNames, profileFlags, ringNodeCommands } from '../../ring.ts';
+import { nodeNames, profileFlags, ringNodeCommands, mainFileOf } from '../../ring.ts';
 import { type Program, startServer } from '../../server-process.ts';
 import { keyNameOf } from '../load-connection.ts';
 import { keysByLeader } from '../leaders.ts';
@@ -11,7 +11,7 @@ export const torc: Contender = {
   warmOperations: 1_500_000,
   takesPartIn: () => true,
   find: () => ({ software: `Node ${process.version}` }),
-  start: async (folder, { torcMain, profileFolder }, nodes) =>
+  start: async (folder, { torcMain = mainFileOf(), profileFolder }, nodes) =>
     startRing(await ringNodeCommands(folder, torcMain, profileFlags(profileFolder), nodeNames(nodes))),
 };
 

@@ -1,0 +1,29 @@
+/** Remembers the failed steps and test files of the last run, for `npm test -- --failed`. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { FinishedStep } from './schedule.ts';
+import { selectSteps, type Step } from './step.ts';
+
+export interface Failures {
+  /** The command line of the run, which determines the tier and so the size of the tests. */
+  readonly args: readonly string[];
+  /** Without `files`, the whole step has to run again. */
+  readonly steps: readonly { readonly name: string; readonly files?: readonly string[] | undefined }[];
+}
+
+export function saveFailures(path: string, args: readonly string[], finished: readonly FinishedStep[]): void {
+  const failed = finished.filter(({ result }) => !result.ok);
+  const steps = failed.map(({ step, result }) => ({ name: step.name, files: result.failedFiles }));
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, JSON.stringify({ args, steps } satisfies Failures));
+}
+
+export function loadFailures(path: string): Failures {
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Failures) : { args: [], steps: [] };
+}
+
+/** Returns the failed steps, limited to their failed files, and their prerequisites. */
+export function stepsToRepeat(all: readonly Step[], { steps }: Failures): readonly Step[] {
+  const files = new Map(steps.map((step) => [step.name, step.files]));
+  return selectSteps(all, [...files.keys()]).map((step) => ({ ...step, run: () => step.run(files.get(step.name)) }));
+}

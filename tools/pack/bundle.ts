@@ -1,0 +1,99 @@
+/**
+ * Bundles the sources into the JavaScript of the published package, because finding and loading each source module
+ * would take most of a start. Code that is imported dynamically gets chunks of its own. npm packages stay outside,
+ * except for the AWS SDK.
+ *
+ * The code is not minified, so stack traces name their functions even without `--enable-source-maps`.
+ */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { assetsFromEsbuildResult, bundleOptions } from '@torc/dashboard/bundle';
+import { build, type Plugin } from 'esbuild';
+import { root } from '../root.ts';
+import { bundleAwsSdk } from './aws-bundle.ts';
+
+/**
+ * The entry points of each kind of thread. Threads share no module instances, so they are bundled separately, which
+ * gives fewer chunks. Workers find their modules by `siblingModuleUrl`.
+ */
+const THREADS = [
+  ['torc/src/main.ts', 'torc/src/library.ts', 'torc/src/client.ts'],
+  ['server/src/ports/executor-worker-entry.ts', 'server/src/engine-jobs.ts'],
+  ['server/src/scripts/script-thread-entry.ts'],
+];
+
+const AWS_SDK = './aws-sdk.js';
+const LIVE_PAGE = './live-page.js';
+
+const PROGRAM = join(root, 'packages/cli/src/program.ts');
+
+/** The modules of all commands but those that load the server or a large dependency. */
+const SMALL_COMMANDS = /\.\/commands\/(?!(?:start|dev|bench)\.)[\w-]+\.ts/g;
+
+/** Writes all files into `folder`, without subfolders. */
+export async function bundle(folder: string): Promise<void> {
+  mkdirSync(folder, { recursive: true });
+  await Promise.all(THREADS.map((entries) => bundleThread(entries, folder)));
+  const assets = JSON.stringify(assetsFromEsbuildResult(await build(bundleOptions())), null, 2);
+  writeFileSync(join(folder, LIVE_PAGE), `export async function loadAssets() {\n  return ${assets};\n}\n`);
+  writeFileSync(join(folder, AWS_SDK), bundleAwsSdk());
+}
+
+async function bundleThread(entries: readonly string[], folder: string): Promise<void> {
+  const { outputFiles } = await build({
+    entryPoints: entries.map((file) => join(root, 'packages', file)),
+    entryNames: '[name]',
+    absWorkingDir: root,
+    // Source maps name their sources relative to this folder, so it must not depend on where the package is staged.
+    outdir: join(root, 'dist', 'torc'),
+    bundle: true,
+    splitting: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20.11',
+    conditions: ['torc-src'],
+    sourcemap: true,
+    sourcesContent: false,
+    write: false,
+    plugins: [externals, mergedCommands],
+  });
+  for (const { path, text } of outputFiles) {
+    const mode = text.startsWith('#!') ? 0o755 : 0o644;
+    writeFileSync(join(folder, basename(path)), withOriginalClassNames(text), { mode });
+  }
+}
+
+const externals: Plugin = {
+  name: 'externals',
+  setup(bundler) {
+    bundler.onResolve({ filter: /\/aws-sdk\.ts$/ }, () => ({ path: AWS_SDK, external: true }));
+    bundler.onResolve({ filter: /^@torc\/dashboard\/assets$/ }, () => ({ path: LIVE_PAGE, external: true }));
+    bundler.onResolve({ filter: /^[^./]/ }, ({ path }) =>
+      path.startsWith('@torc/') ? undefined : { path, external: true },
+    );
+  },
+};
+
+/** Loads the small commands together. With an entry point for each, their shared code is cut into over 100 chunks. */
+const mergedCommands: Plugin = {
+  name: 'merged-commands',
+  setup(bundler) {
+    const modules = new Set(readFileSync(PROGRAM, 'utf8').match(SMALL_COMMANDS));
+    bundler.onResolve({ filter: /^\.\/commands\// }, ({ importer, path }) =>
+      importer === PROGRAM && modules.has(path) ? { path: 'commands', namespace: 'merged' } : undefined,
+    );
+    bundler.onLoad({ filter: /^commands$/, namespace: 'merged' }, () => ({
+      contents: [...modules].map((path) => `export * from '${path}';`).join('\n'),
+      resolveDir: dirname(PROGRAM),
+    }));
+  },
+};
+
+/**
+ * esbuild renames a class that refers to itself, from `Torc` to `_Torc`, which programs would see. Its option
+ * `keepNames` would slow the creation of closures. A space replaces the underscore, so that source maps stay right.
+ */
+function withOriginalClassNames(code: string): string {
+  const renamed = new Set(code.match(/(?<== class )_[A-Z]\w*/g));
+  return code.replaceAll(/\b_[A-Z]\w*/g, (name) => (renamed.has(name) ? ` ${name.slice(1)}` : name));
+}
