@@ -294,8 +294,11 @@ export class Users implements UserStore {
       const { edits, imported = this.#stored.imported } = plan();
       if (edits.size === 0) return [];
       const document = this.#withEdits(edits);
-      // An edit of `default` must take effect here too, so it ends the withholding.
-      const stored = edits.has(DEFAULT_USER) ? { document, imported } : { ...this.#withDocument(document), imported };
+      // An edit of `default` must take effect here too, so it ends the withholding. The other local users are then
+      // shared, because they may be the only ones who can log in.
+      const stored = edits.has(DEFAULT_USER)
+        ? { document: mergeUsers(document, localUsersOf(this.#stored, this.#configured)), imported }
+        : { ...this.#withDocument(document), imported };
       await this.#write(stored);
       this.#notifyWatchers(this.#updateAccounts(stored), 'here');
       return [...edits.keys()];

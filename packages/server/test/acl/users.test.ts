@@ -234,14 +234,15 @@ test('a node that joins an open ring keeps its password to itself, until the rin
   }
 });
 
-test('withheld users reach the ring when the node founds it, on ACL LOAD, and when its settings change', async () => {
+test('withheld users reach the ring when the node founds it, loads them, edits default or changes its settings', async () => {
   using files = new TempSecretFiles();
   const lines = 'user default off\nuser admin on >a ~* +@all\n';
-  for (const way of ['founding', 'load', 'restart']) {
+  for (const way of ['founding', 'load', 'edit', 'restart']) {
     const [member, directory] = [await new Directory().start(), new Directory()];
     let users = await directory.start({ aclFile: files.write('acl', lines), isNewMember: true });
     if (way === 'founding') await users.shareConfigured();
     else if (way === 'load') await users.load();
+    else if (way === 'edit') await users.setUser('default', ['-@all']);
     else users = await directory.start({ aclFile: files.write('acl', `${lines}user app on >b\n`) });
     await tell(users, member);
     assert.deepEqual([member.needsPassword, accepts(member, 'admin', 'a')], [true, true], way);
