@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_EVICTION } from '@torc/base/ports/transport';
 import { wallMsFromStamp } from '@torc/base/record/dot';
+import { readLocalRecord } from '../src/cluster/buckets.ts';
+import { flushAndCompactAllMembers } from '../src/cluster/convergence.ts';
 import { CacheHistory } from '../src/cluster/eviction/cache-history.ts';
 import type { SimMember } from '../src/cluster/sim-member.ts';
 import { sendPipeline } from '../src/workloads/list-client.ts';
@@ -155,6 +157,36 @@ for (const removal of [
     cut.heal();
     await world.pass(5000);
     assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after'), ['1', '1']);
+  });
+}
+
+for (const [policy, outcome, expected] of [
+  ['allkeys-lfu', 'undoes no delete', 'null'],
+  ['noeviction', 'undoes only a delete whose tombstone was already purged', 'old'],
+]) {
+  test(`after a change from allkeys-lru to ${policy}, a late hint ${outcome}`, async () => {
+    const { world } = createSmallRingFixture(1, 'deleted', RING);
+    const [first, second, apart] = world.members as [SimMember, SimMember, SimMember];
+    await world.start();
+    await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
+    const cut = world.network.isolate([apart.host]);
+    await world.pass(3000);
+    assert.deepEqual(await sendPipeline(world, apart, 'SET before old', 'SET after old'), ['OK', 'OK']);
+    await world.pass(3000);
+    assert.deepEqual(await sendPipeline(world, first, 'SET before new', 'DEL before'), ['OK', '1']);
+    const isPurged = (): boolean =>
+      [first, second].every(({ running }) => readLocalRecord(running.node, { db: 0, key: 'before' }) === undefined);
+    for (let round = 0; round < 40 && !isPurged(); round += 1) {
+      await sendPipeline(world, first, ...writes(`k${round}.`, 100));
+      await world.pass(2500);
+      await flushAndCompactAllMembers(world);
+    }
+    assert.ok(isPurged());
+    await sendPipeline(world, first, `CONFIG SET maxmemory 0 maxmemory-policy ${policy}`, 'SET after new', 'DEL after');
+    await flushAndCompactAllMembers(world);
+    cut.heal();
+    await world.pass(5000);
+    assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after'), [expected, 'null']);
   });
 }
 

@@ -8,7 +8,7 @@
  * 3. A hint that is older than the horizon is merged as a tombstone, as if it had been written and evicted at once. It
  *    therefore cannot resurrect a key whose tombstone has been purged.
  * 4. Once the policy is removed, the horizon has no effect. A timestamp cannot prove that a hint was written under the
- *    policy, because its node's clock may be slow.
+ *    policy, because its node's clock may be slow. A late hint can then resurrect a key whose tombstone was purged.
  */
 import { runInBackground } from '@torc/storage/background-errors';
 import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget';
