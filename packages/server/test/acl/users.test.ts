@@ -234,7 +234,7 @@ test('a node that joins an open ring keeps its password to itself, until the rin
   }
 });
 
-test('withheld users reach the ring when the node founds it, loads them, edits default or changes its settings', async () => {
+test('withheld users reach the ring on founding, ACL LOAD, an edit of default or a change of settings', async () => {
   using files = new TempSecretFiles();
   const lines = 'user default off\nuser admin on >a ~* +@all\n';
   for (const way of ['founding', 'load', 'edit', 'restart']) {
