@@ -21,9 +21,10 @@ export function admitWithinBudget({ args, db, keyspace, node, session, transacti
 
 /** Throws a `Refusal` if the command would add data to a full database: its own, or the destination of COPY or MOVE. */
 export function requireBudget(evictor: Evictor, command: Command, args: CommandArgs, db: number): void {
-  // TORC.BACKUP RESTORE writes to any database, whichever is selected, and checks their budgets itself.
-  if (command.needsRoom && command.name !== 'torc.backup|restore') evictor.requireRoom(db);
-  const databases = command.keySpecs.length > 0 ? command.databases?.(args, db) : undefined;
-  if (databases === undefined || databases === 'all') return;
+  const databases = command.databases?.(args, db);
+  // A command that may write to any database, whichever is selected, must check their budgets itself.
+  if (databases === 'all') return;
+  if (command.needsRoom) evictor.requireRoom(db);
+  if (databases === undefined || command.keySpecs.length === 0) return;
   for (const other of databases) if (!evictor.shareBudget(db, other)) evictor.requireRoom(other);
 }
