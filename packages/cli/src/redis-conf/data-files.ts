@@ -11,6 +11,7 @@ import { isWildcardAddress } from '@torc/server/net/endpoint';
 import { fallbackOnSystemError } from '@torc/server/process/error-code';
 import type { ServeOptions } from '@torc/server/server';
 import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
+import { newestOf } from '../file-times.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import type { StartPlan } from '../settings/start-plan.ts';
 
@@ -92,26 +93,13 @@ function isAppendOnly(values: ReadonlyMap<string, string>): boolean {
 
 /** Redis may have run with other settings than those given here, because of its flags or CONFIG SET. */
 function outdatedDataWarning({ path, isConfigured }: DataFile, paths: readonly string[]): string | undefined {
-  const newest = paths.reduce((best, other) => (modifiedMs(other) > modifiedMs(best) ? other : best), path);
+  const newest = newestOf([path, ...paths]);
   if (!isConfigured) {
     const newer = newest === path ? '' : `, and ${newest} is newer`;
     return `Redis would not load ${path} with these settings${newer}: check that the data is current before you import it`;
   }
   if (newest === path) return undefined;
   return `${newest} is newer than ${path}, which Redis would load with these settings: if Redis ran with another appendonly setting or file name, import the newer one instead`;
-}
-
-/** For a directory, returns the latest time of its files, because appending to a file does not modify the directory. */
-function modifiedMs(path: string): number {
-  const files = fallbackOnSystemError([path], () => readdirSync(path).map((name) => join(path, name)));
-  return files.reduce(
-    (latest, file) =>
-      Math.max(
-        latest,
-        fallbackOnSystemError(0, () => statSync(file).mtimeMs),
-      ),
-    0,
-  );
 }
 
 function hasContent(path: string): boolean {

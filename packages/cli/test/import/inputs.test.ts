@@ -1,6 +1,6 @@
 /** Tests how an import finds its files, recognizes their formats, and decides that a switch is safe. */
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -68,6 +68,44 @@ test('a directory without a manifest gives its one append-only or RDB file', (co
 test('a manifest in a subdirectory of another name is preferred to the snapshot, too', (context) => {
   const resolve = withFiles(context, { 'dump.rdb': '', 'log/a.manifest': 'file a.aof seq 1 type b', 'log/a.aof': '' });
   assert.deepEqual(resolve('.'), ['a.aof']);
+});
+
+test('a snapshot is read if it was taken after the last append, and other newer files cause a warning', (context) => {
+  const folder = mkdtempSync(join(tmpdir(), 'torc-inputs-'));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const write = (path: string, modifiedSeconds: number, content = ''): void => {
+    writeFileSync(join(folder, path), content, 'latin1');
+    utimesSync(join(folder, path), modifiedSeconds, modifiedSeconds);
+  };
+  const takenAt = (seconds: number): string => `REDIS0011\xfa\x05ctime\xc2${String.fromCharCode(seconds)}\0\0\0`;
+  const choice = (path = '.'): string => {
+    const notes: string[] = [];
+    const [input] = resolveInputs([join(folder, path)], (line) => notes.push(line));
+    return [input?.files.at(-1)?.path, ...notes].join(' | ').replaceAll(`${folder}/`, '');
+  };
+  write('appendonly.aof', 10);
+  write('dump.rdb', 20, takenAt(20));
+  assert.match(choice(), /^dump\.rdb \| warning: .* newer than appendonly\.aof/);
+
+  mkdirSync(join(folder, 'log'));
+  write('log/a.manifest', 11, 'file a.rdb seq 1 type b\nfile a.aof seq 1 type i');
+  write('log/a.rdb', 12);
+  write('log/a.aof', 13);
+  assert.match(choice(), /^dump\.rdb \| warning: .* newer than log\/a\.manifest/);
+  assert.equal(choice('log'), 'log/a.aof');
+  write('log/a.aof', 30);
+  assert.match(choice(), /^log\/a\.aof \| note: /);
+
+  // An archive from another time zone shifts the times of all files, and a copy gives them new ones.
+  write('dump.rdb', 20, takenAt(90));
+  assert.match(choice(), /^log\/a\.aof \| note: /);
+  write('dump.rdb', 40, takenAt(20));
+  assert.match(choice(), /^log\/a\.aof \| warning: .* dump\.rdb is newer/);
+
+  write('other.rdb', 50, takenAt(50));
+  assert.match(choice(), /^log\/a\.aof \| warning: .* other\.rdb is newer/);
+  write('appendonly.aof', 60);
+  assert.match(choice(), /^log\/a\.aof \| warning: .* appendonly\.aof is newer/);
 });
 
 test('a manifest is refused if a file is missing, or lies outside of its directory', (context) => {

@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
+import { modifiedMs, newestOf, snapshotTakenMs } from '../../file-times.ts';
 import { stripControlCharacters } from '../import-error.ts';
 
 export const STANDARD_INPUT = '-';
@@ -59,7 +60,7 @@ function fileAt(path: string): InputFile {
   return { path, sizeBytes: stats?.isFile() === true ? stats.size : undefined };
 }
 
-/** Chooses the file to import from a directory. Append-only files are preferred to a snapshot, as in Redis. */
+/** Chooses the file to import from a directory. */
 function fileIn(directory: string, note: (line: string) => void): string {
   const paths = entriesOf(directory);
   const ending = (suffix: string, among = paths): string[] =>
@@ -75,11 +76,28 @@ function fileIn(directory: string, note: (line: string) => void): string {
       `the directory ${directory} has ${basename(path)} and others of its kind: name the files to import`,
     );
   }
-  const snapshot = join(directory, 'dump.rdb');
-  if (!path.endsWith('.rdb') && paths.includes(snapshot)) {
-    note(stripControlCharacters(`note: reading ${path}; if Redis ran without appendonly, name ${snapshot} instead`));
+  if (path.endsWith('.rdb')) return path;
+  return logOrSnapshot(path, choices.flat(), (line) => note(stripControlCharacters(line)));
+}
+
+/**
+ * Redis's settings are unknown here, so the append-only `log` may be a leftover. It is preferred to the other
+ * `candidates`, unless `dump.rdb` was taken after its last write. Modification times alone cannot prove that, because a
+ * copy has new ones. A snapshot with another name may belong to another server.
+ */
+function logOrSnapshot(log: string, candidates: readonly string[], note: (line: string) => void): string {
+  const lastWritten = newestOf([log, ...(log.endsWith(MANIFEST) ? pathsInManifest(log) : [])]);
+  const newest = newestOf([lastWritten, ...candidates]);
+  const snapshot = candidates.find((path) => basename(path) === 'dump.rdb');
+  if (newest === snapshot && snapshotTakenMs(snapshot) > modifiedMs(lastWritten)) {
+    note(`warning: reading ${snapshot}, which is newer than ${log}; to import the older file, name it instead`);
+    return snapshot;
   }
-  return path;
+  if (newest !== lastWritten)
+    note(`warning: reading ${log}, but ${newest} is newer; if Redis would load the newer file, name it instead`);
+  else if (snapshot !== undefined)
+    note(`note: reading ${log}; if Redis ran without appendonly, name ${snapshot} instead`);
+  return log;
 }
 
 /**
