@@ -19,7 +19,7 @@ import {
 } from '../redis-conf/image-variables.ts';
 import { expandIncludes, readRedisConf } from '../redis-conf/reader.ts';
 import { type RedisConfig, translateDirectives } from '../redis-conf/translate.ts';
-import { withRedisUsers } from '../redis-conf/users.ts';
+import { replacedUsersWarnings, withRedisUsers } from '../redis-conf/users.ts';
 import { checkStartConfig } from '../settings/config-check.ts';
 import { readConfigFile } from '../settings/config-file.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
@@ -176,19 +176,18 @@ export function readStartConfig(
     warnings.push(
       `other users can see ${flag} in ps while the node starts: put passwords into a file or the environment`,
     );
-  const file = new Map([...toml, ...redis.file]);
-  const sources = { flags: givenFlags(command, ALL_SETTINGS), redisFlags: redis.flags, environment, file };
+  const flags = givenFlags(command, ALL_SETTINGS);
+  const sources = { flags, redisFlags: redis.flags, environment, redisFile: redis.file, file: toml };
   const limitBytes = memoryLimitBytes();
   const given = resolveWithinMemoryLimit(ALL_SETTINGS, sources, limitBytes);
-  warnings.push(...memoryLimitWarnings(given.options, limitBytes));
+  warnings.push(...memoryLimitWarnings(given.options, limitBytes), ...replacedUsersWarnings(sources));
   const warn = (warning: string): void => void warnings.push(warning);
-  const { resolved, options } =
-    redisConf === undefined
-      ? withImagePassword(given, environment, warn)
-      : withRedisDefaults(withImagePassword(withRedisUsers(given, redis, warn), environment, warn), warn);
+  const withUsers = withRedisUsers(given, redis, redisConf !== undefined, warn);
+  const withPassword = withImagePassword(withUsers, environment, warn);
+  const { resolved, options } = redisConf === undefined ? withPassword : withRedisDefaults(withPassword, warn);
   if (
     redisConf === undefined &&
-    options.requirepass !== given.options.requirepass &&
+    options.requirepass !== withUsers.options.requirepass &&
     sourceOf(given, 'bind') === 'default'
   )
     warn(

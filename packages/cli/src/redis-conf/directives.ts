@@ -94,12 +94,12 @@ const APPLIED: readonly AppliedRow[] = [
   applied('timeout', 'timeout'),
   applied('tcp-keepalive', 'tcp-keepalive'),
   applied('requirepass', 'requirepass', {
-    note: 'In the file, a line for the user `default` overrides it, unless that has `nopass`.',
+    note: 'Rules for the user `default` override it, unless they have `nopass`. This includes the flag, beside a redis.conf or `--user`.',
   }),
   applied('user', 'users', { note: 'Users are [stored](acl.md), so changes by `ACL SETUSER` survive a restart.' }),
   applied('aclfile', 'aclfile', { isPath: true }),
   applied('rename-command', 'disable-commands', {
-    note: 'Only with `""` as the new name. Instead of a secret name, give the command to one [user](acl.md).',
+    note: 'Only with `""` as the new name. The disabled commands of all sources add up. Instead of a secret name, give the command to one [user](acl.md).',
   }),
   applied('acllog-max-len', 'acllog-max-len', capped(runtimeConfigBounds('acllog-max-len')[1], String)),
   applied('enable-debug-command', 'enable-debug-command', {

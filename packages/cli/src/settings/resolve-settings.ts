@@ -21,6 +21,8 @@ export interface RawSettingsBySource {
   /** Settings given by flags of redis-server, such as `--dir` for `data`. Torc's own flags take precedence. */
   readonly redisFlags?: ReadonlyMap<string, ConfigEntry>;
   readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Settings given by a redis.conf, which takes precedence over the TOML `file`. */
+  readonly redisFile?: ReadonlyMap<string, ConfigEntry>;
   readonly file: ReadonlyMap<string, ConfigEntry>;
 }
 
@@ -59,25 +61,36 @@ export function sourceOf({ resolved }: ResolvedSettings, name: string): SettingS
   return resolved.find(({ setting }) => setting.name === name)?.source;
 }
 
-/**
- * Returns a setting's value from the first source that has one: flag, environment, file, default. An empty environment
- * variable counts as unset.
- */
-function find(
+/** Returns the values that the sources give a setting, in order of precedence. An empty variable counts as unset. */
+export function givenValues(
   setting: Setting,
-  { flags, redisFlags, environment, file }: RawSettingsBySource,
-  before: StartOptions,
-): ResolvedSetting {
-  const { name, defaultValue } = setting;
+  { flags, redisFlags, environment, redisFile, file }: RawSettingsBySource,
+): readonly ResolvedSetting[] {
+  const { name, normalize } = setting;
+  const from = (source: SettingSource, entry: ConfigEntry | undefined): ResolvedSetting[] =>
+    entry === undefined || entry.isPlaceholder === true
+      ? []
+      : [{ setting, source, text: normalize(entry.text), where: entry.where }];
   const flag = flags.get(name);
-  if (flag !== undefined) return { setting, text: setting.normalize(flag), source: 'flag', where: `--${name}` };
-  const alias = redisFlags?.get(name);
-  if (alias !== undefined) return { setting, text: setting.normalize(alias.text), source: 'flag', where: alias.where };
-  const variable = setting.normalize(environment[environmentVariableOf(name)] ?? '');
-  if (variable !== '') return { setting, text: variable, source: 'environment', where: environmentVariableOf(name) };
-  const entry = file.get(name);
-  if (entry !== undefined && entry.isPlaceholder !== true)
-    return { setting, source: 'file', text: setting.normalize(entry.text), where: entry.where };
-  const text = typeof defaultValue === 'object' ? defaultValue.from(before) : defaultValue;
-  return { setting, text, source: 'default', where: 'default' };
+  const variable = environmentVariableOf(name);
+  return [
+    ...from('flag', flag === undefined ? undefined : { text: flag, where: `--${name}` }),
+    ...from('flag', redisFlags?.get(name)),
+    ...from('environment', { text: environment[variable] ?? '', where: variable }).filter(({ text }) => text !== ''),
+    ...from('file', redisFile?.get(name)),
+    ...from('file', file.get(name)),
+  ];
+}
+
+function find(setting: Setting, given: RawSettingsBySource, before: StartOptions): ResolvedSetting {
+  const { defaultValue, isCumulative } = setting;
+  const values = givenValues(setting, given);
+  const [first] = values;
+  if (first === undefined) {
+    const text = typeof defaultValue === 'object' ? defaultValue.from(before) : defaultValue;
+    return { setting, text, source: 'default', where: 'default' };
+  }
+  if (isCumulative !== true) return first;
+  const items = new Set(values.flatMap(({ text }) => text?.match(/[^\s,]+/g) ?? []));
+  return { ...first, text: [...items].join(), where: values.map(({ where }) => where).join(' and ') };
 }

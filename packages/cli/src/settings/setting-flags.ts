@@ -13,6 +13,7 @@ export function optionsOf({
   about,
   defaultValue,
   choices,
+  isCumulative,
   normalize,
   read,
 }: Setting): readonly Option[] {
@@ -21,9 +22,9 @@ export function optionsOf({
   const option = new Option(`--${name} <${valueName}>`, about).default(says, says);
   if (choices !== undefined) option.choices(choices);
   return [
-    option.argParser((text) => {
+    option.argParser((text, earlier: string | undefined) => {
       read(normalize(text));
-      return text;
+      return isCumulative === true && earlier !== undefined ? `${normalize(earlier)},${normalize(text)}` : text;
     }),
   ];
 }

@@ -70,6 +70,8 @@ export interface Setting {
    * and `--print-config` shows it as a comment.
    */
   readonly hasImplicitDefault?: boolean;
+  /** Marks a list of restrictions. The values of all sources and of repeated flags add up, so that none is dropped. */
+  readonly isCumulative?: boolean;
   /** Normalizes the user's input to the form that `read` accepts. */
   readonly normalize: (typed: string) => string;
   /** Parses the value. Throws an `InvalidArgumentError` that describes the valid values. */

@@ -40,11 +40,14 @@ export const USER_SETTINGS: readonly Setting[] = [
     mapSettingToServerOption('aclFile'),
   ),
   secretSetting('users', 'the lines of an ACL file, instead of --aclfile', mapSettingToServerOption('userLines')),
-  listSetting(
-    'disable-commands',
-    'commands that no user or script can run, such as flushall,keys; use the same value on all nodes',
-    disabledCommands,
-  ),
+  {
+    ...listSetting(
+      'disable-commands',
+      'commands that no user or script can run, such as flushall,keys; use the same value on all nodes',
+      disabledCommands,
+    ),
+    isCumulative: true,
+  },
 ];
 
 /** Validates the ACL file or the users. Throws a `SettingsError` that lists the invalid lines. */
@@ -80,7 +83,7 @@ function disabledCommands(list: string): StartOptions {
   const names = list.toLowerCase().match(/[^\s,]+/g) ?? [];
   const unknown = names.find((name) => !isKnownCommand(name));
   if (unknown !== undefined) throw new InvalidArgumentError(`there is no command ${unknown}.`);
-  return { disabledCommands: names };
+  return { disabledCommands: [...new Set(names)] };
 }
 
 function passwordIn(path: string): string {

@@ -209,6 +209,21 @@ test('rename-command with an empty name disables commands, including those that 
   assert.deepEqual(options.disabledCommands, ['flushall', 'psync', 'keys']);
 });
 
+test('the disabled commands of all sources add up', () => {
+  const files = [
+    write('redis.conf', 'rename-command KEYS ""'),
+    '--config',
+    write('torc.toml', 'disable-commands = ["save"]'),
+  ];
+  const disabledBy = (flags: readonly string[], environment = {}): string | undefined =>
+    configOf([...files, ...flags], environment)
+      .plan.start.options.disabledCommands?.toSorted()
+      .join();
+  assert.equal(disabledBy([]), 'keys,save');
+  assert.equal(disabledBy(['--disable-commands', 'eval', '--disable-commands', 'sort']), 'eval,keys,save,sort');
+  assert.equal(disabledBy(['--rename-command', 'eval', ''], { TORC_DISABLE_COMMANDS: 'sort' }), 'eval,keys,save,sort');
+});
+
 test('a missing dir causes a warning, as do directives that keep the data of Redis off the disk', () => {
   const warningsOf = (text: string, ...flags: string[]): string =>
     fromFile(`bind 127.0.0.1\n${text}`, ...flags).warnings.join();
@@ -327,6 +342,29 @@ describe('the password of the default user', () => {
       assert.match(config.warnings.join(), /line 1: requirepass is ignored/);
     }
     assert.deepEqual(fromFile('requirepass new\nuser default on >new').warnings, []);
+  });
+
+  test("comes from its rules rather than from --requirepass on Redis's command line", () => {
+    for (const args of [
+      [write('redis.conf', 'user default on >new')],
+      [write('empty.conf', ''), '--aclfile', write('new.acl', 'user default on >new')],
+      ['--user', 'default', 'on', '>new'],
+    ]) {
+      const config = configOf([...args, '--requirepass', 'old']);
+      assert.deepEqual(accepted(config), ['new']);
+      assert.match(config.warnings.join(), /--requirepass: requirepass is ignored/);
+    }
+    assert.deepEqual(accepted(fromFile('user default on nopass', '--requirepass', 'old')), ['old']);
+    assert.equal(optionsOf('user default on >new', '--requirepass', 'new').requirepass, 'new');
+  });
+
+  test("causes a warning if one of Torc's own settings replaces it", () => {
+    const config = configOf(['--aclfile', write('new.acl', 'user default on >new'), '--requirepass', 'old']);
+    assert.deepEqual(accepted(config), ['old']);
+    assert.match(config.warnings.join(), /--requirepass replaces the passwords/);
+    const file = write('redis.conf', 'user default on >new');
+    assert.match(configOf([file], { TORC_USERS: 'user a on >old' }).warnings.join(), /line 1: .*TORC_USERS replaces/);
+    assert.doesNotMatch(configOf([file, '--user', 'a', 'on', '>old']).warnings.join(), /replaces/);
   });
 
   test("comes from requirepass if the users set none, or if it is one of Torc's own settings", () => {

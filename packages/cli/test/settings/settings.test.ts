@@ -108,8 +108,11 @@ describe('every setting', () => {
     test(`${name}: a flag overrides the environment, which overrides the file and the default`, () => {
       const value = other(name, typeof defaultValue === 'object' ? defaultValue.description : defaultValue);
       const given: Places = { file: `${name} = ${tomlType === 'switch' ? value : JSON.stringify(value)}` };
+      // A cumulative setting lists all its sources, in order of precedence.
       const source = (places: Places): string =>
-        resolved(places).resolved.find(({ setting }) => setting.name === name)?.where ?? '';
+        resolved(places)
+          .resolved.find(({ setting }) => setting.name === name)
+          ?.where.split(' and ')[0] ?? '';
       assert.equal(source({}), 'default');
       assert.equal(source(given), 'torc.toml, line 1');
       assert.equal(
