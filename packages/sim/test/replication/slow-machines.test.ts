@@ -4,15 +4,26 @@ import { test } from 'node:test';
 import { AdaptiveTimeout } from '@torc/cluster/replication/adaptive-timeout';
 import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
-for (const syncMs of [100, 300]) {
+/**
+ * `blockMs` is the duration of a blocking disk call after the election. A flush makes about 20 of those in a row, so at
+ * 150 ms each, a write that coincides with it would time out. Both seeds fail if timeouts do not adapt.
+ */
+const SLOW_DISKS = [
+  { seed: 1, syncMs: 100, blockMs: 50 },
+  { seed: 2, syncMs: 300, blockMs: 0 },
+];
+
+for (const { seed, syncMs, blockMs } of SLOW_DISKS) {
   test(`the surviving nodes elect a stable leader when each disk operation takes ${syncMs} ms`, async () => {
-    const ring = await TestCluster.start({ seed: 3, members: nodesInDc('a', 3), replicaCount: 3, partitionBits: 3 });
+    const ring = await TestCluster.start({ seed, members: nodesInDc('a', 3), replicaCount: 3, partitionBits: 3 });
     await ring.write('a1', 'k', 'before', 'all');
     const leader = ring.leader('k') as string;
     const others = ring.replicas('k').filter((id) => id !== leader);
     for (const id of others) ring.sim(id).disk.faults.set({ nowMs: syncMs / 2, laterMs: [syncMs, syncMs] });
     ring.sim(leader).crash('process');
     await ring.world.pass(10_000);
+    assert.ok(others.includes(ring.leader('k') as string));
+    for (const id of others) ring.sim(id).disk.faults.set({ nowMs: blockMs, laterMs: [syncMs, syncMs] });
     const terms = (): number[] => others.map((id) => ring.node(id).leaders.counts.terms);
     const before = terms();
     for (const id of others) assert.equal((await ring.write(id, 'k', id, 'strict')).outcome, 'applied');
