@@ -21,7 +21,7 @@ const OVER_SLOTS: ReadonlySet<string> = new Set(['bitop', 'copy', 'msetnx', 'ren
 
 /** Commands whose replies depend on the number of nodes or on the receiving node. They are only checked for errors. */
 const ABOUT_NODES =
-  /^(cluster\|(info|nodes|shards|slots)|sentinel\|(ckquorum|replicas|sentinels|slaves)|torc\.(explain|put|resolve|siblings|slots)|wait)$/;
+  /^(cluster\|(info|nodes|shards|slots)|role|sentinel\|(ckquorum|replicas|sentinels|slaves)|torc\.(explain|put|resolve|siblings|slots)|wait)$/;
 
 /** Matches the duration that redis-cli prints after a reply that took half a second or more. */
 const TIME_TAKEN = /^\(\d+\.\d+s\)\n?/gm;

@@ -106,6 +106,13 @@ test('ROLE agrees with SENTINEL, and INFO says that every node accepts writes', 
   assert.match(String(await n3('INFO replication')), /role:master/);
 });
 
+test('ROLE says master to Lettuce on every node, so that it can write through any fixed address', async () => {
+  const n2 = (await SimRing.start(3)).pipeline('n2');
+  assert.match(await roleAt(n2), /^slave/);
+  await n2('CLIENT SETINFO lib-name Lettuce');
+  assert.equal(await roleAt(n2), 'master 0');
+});
+
 test('a minority reports the last agreed master and all replicas as down', async () => {
   const ring = await SimRing.start(5);
   ring.network.isolate(['n4', 'n5']);

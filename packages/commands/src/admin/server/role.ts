@@ -15,6 +15,8 @@ export const role: AdminCommandRow = {
   run(call): void {
     const { reply, ringHost, server, session } = call;
     if (session.isOnSentinelPort) return reply.value(['sentinel', [server.sentinelName]]);
+    // Lettuce sends ROLE only without Sentinel settings, and cannot write unless one of its addresses is a master.
+    if (session.libraryName.startsWith('Lettuce')) return reply.value(['master', 0, []]);
     // A member of 0.3 may name any node as the master.
     if (ringHost === undefined || ringHost.ring.sentinelMaster.usesLegacyRule) return reply.value(['master', 0, []]);
     const { master } = ringSnapshot(ringHost, server.sentinelMinority);
