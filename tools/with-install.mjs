@@ -120,7 +120,7 @@ if (lacksArgument || !(name === 'bundle' || Object.hasOwn(commands, name))) {
   process.exit(2);
 }
 if (name === 'prepare') {
-  // npm runs `prepare` after every install. Skip it for our own install, which runs from source, and if there is no
+  // npm runs `prepare` after every install. Skip it for our own install, which needs no `dist`, and if there is no
   // compiler.
   if (process.env.TORC_INSTALLS !== '1' && existsSync(join(bin, 'tsc')) && existsSync(join(bin, 'node'))) {
     run(commands.prepare());

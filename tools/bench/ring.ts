@@ -10,7 +10,7 @@ export function nodeNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `n${index + 1}`);
 }
 
-/** Returns this checkout's bundle, or the sources of another checkout. */
+/** Returns this checkout's bundle, or the sources of the given checkout. */
 export function mainFileOf(checkout?: string): string {
   return checkout === undefined ? torcMainFile() : join(checkout, 'packages', 'cli', 'src', 'main.ts');
 }

@@ -7,6 +7,7 @@ import { selectSteps, type Step } from './step.ts';
 export interface Failures {
   /** The command line of the run, which determines the tier and so the size of the tests. */
   readonly args: readonly string[];
+  readonly seed?: string | undefined;
   /** Without `files`, the whole step has to run again. */
   readonly steps: readonly { readonly name: string; readonly files?: readonly string[] | undefined }[];
 }
@@ -15,7 +16,7 @@ export function saveFailures(path: string, args: readonly string[], finished: re
   const failed = finished.filter(({ result }) => !result.ok);
   const steps = failed.map(({ step, result }) => ({ name: step.name, files: result.failedFiles }));
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, JSON.stringify({ args, steps } satisfies Failures));
+  writeFileSync(path, JSON.stringify({ args, seed: process.env['TORC_SEED'], steps } satisfies Failures));
 }
 
 export function loadFailures(path: string): Failures {

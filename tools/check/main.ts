@@ -34,7 +34,7 @@ const SLOWEST_FILES = 10;
 async function main(): Promise<number> {
   const typed = process.argv.slice(2);
   const failures = typed.includes('--failed') ? loadFailures(FAILURES_FILE) : undefined;
-  if (failures?.steps.length === 0) return print('no failure is recorded for the last run\n');
+  if (failures?.steps.length === 0) return print('no step failed in the last run that finished\n');
   const args = [...(failures?.args ?? []), ...typed.filter((arg) => arg !== '--failed')];
   const { values } = parseArgs({
     args,
@@ -64,7 +64,7 @@ async function main(): Promise<number> {
   // In the longer test tiers, randomized tests run four times as many rounds by default.
   if (tier !== 'short') process.env['TORC_ROUNDS'] ??= '4';
   // With a fixed seed, a new failure comes from the change that is tested. `test:deep` passes a fresh one.
-  process.env['TORC_SEED'] ??= '1';
+  process.env['TORC_SEED'] ??= failures?.seed ?? '1';
   const chosen = values.only === undefined ? stepsUpToTier(steps, tier) : selectSteps(steps, values.only.split(','));
   return runGate(failures === undefined ? chosen : stepsToRepeat(chosen, failures), args, values.verbose);
 }

@@ -9,7 +9,7 @@ export interface StepResult {
   readonly tally?: TestCounts;
   /** The slowest test files with their times, one line each, slowest first. */
   readonly slowest?: readonly string[];
-  /** The files with failed tests. Absent if a failure cannot be attributed to a file. */
+  /** The files with failed tests or without a result. Absent if a failure cannot be attributed to a file. */
   readonly failedFiles?: readonly string[] | undefined;
 }
 

@@ -13,6 +13,7 @@ export interface TestReport {
   /** Every failing test with its error, ready to print. */
   readonly failures: string;
   readonly failedFiles: readonly string[];
+  readonly reportedFiles: ReadonlySet<string>;
   /** A line with the time of each file, slowest first. */
   readonly slowest: readonly string[];
 }
@@ -21,11 +22,13 @@ export function readTestLines(text: string): TestReport {
   let tally = emptyTestCounts;
   const failures: string[] = [];
   const failedFiles = new Set<string>();
+  const reportedFiles = new Set<string>();
   const testsMs = new Map<string, number>();
   const filesMs = new Map<string, number>();
   for (const row of text.split('\n')) {
     if (row === '') continue;
     const line = JSON.parse(row) as TestLine;
+    reportedFiles.add(line.file);
     tally = addTestCounts(tally, tallyOf(line));
     if (line.kind === 'pass') testsMs.set(line.file, (testsMs.get(line.file) ?? 0) + (line.ms ?? 0));
     if (line.kind === 'file') filesMs.set(line.file, line.ms);
@@ -35,7 +38,7 @@ export function readTestLines(text: string): TestReport {
   }
   const slowest = [...(filesMs.size > 0 ? filesMs : testsMs)].sort(([, a], [, b]) => b - a);
   const times = slowest.map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
-  return { tally, failures: failures.join('\n'), failedFiles: [...failedFiles], slowest: times };
+  return { tally, failures: failures.join('\n'), failedFiles: [...failedFiles], reportedFiles, slowest: times };
 }
 
 function tallyOf(line: TestLine): TestCounts {

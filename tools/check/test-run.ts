@@ -31,8 +31,10 @@ export async function runTests(group: TestGroup): Promise<StepResult> {
     const report = readTestLines(await readFile(lines, 'utf8').catch(() => ''));
     const { tally, slowest } = report;
     const output = `${report.failures}${done.output}`;
-    // A test that a shared suite defines reports the suite's file, which cannot be run by itself.
-    const failedFiles = report.failedFiles.every((file) => group.files.includes(file)) ? report.failedFiles : undefined;
+    // A test of a shared suite reports the suite's file, and a crash leaves files without a result.
+    const isAttributable = report.failedFiles.every((file) => group.files.includes(file));
+    const unfinished = group.files.filter((file) => !report.reportedFiles.has(file));
+    const failedFiles = isAttributable ? [...report.failedFiles, ...unfinished] : undefined;
     if (tally.failed > 0) return { ok: false, output, tally, slowest, failedFiles };
     if (done.code !== 0) {
       const why = `no test failed, but the runner exited with code ${done.code}:\n`;

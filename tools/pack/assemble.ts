@@ -51,7 +51,7 @@ function copyDeclarations(folder: string): void {
 }
 
 /**
- * Rewrites the `@torc/...` imports of the file at `path` to relative paths. For example, in `cli/commands/get.js`,
+ * Rewrites the `@torc/...` imports of the file at `path` to relative paths. For example, in `cli/commands/get.d.ts`,
  * `'@torc/base/record/visibility'` becomes `'../../base/record/visibility.js'`.
  */
 export function withRelativeImports(text: string, path: string): string {

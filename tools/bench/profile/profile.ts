@@ -1,4 +1,5 @@
 /** `npm run bench -- profile`: the processor time of nodes under load, by area of the code. */
+import { root } from '../../root.ts';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../cluster/contenders/contender.ts';
@@ -14,6 +15,9 @@ import { freePort, startServer } from '../server-process.ts';
 import { machineText, rateText, renderTable } from '../text.ts';
 import { CODE_AREAS, percentByArea, type SampledFunction, parsePerfReport } from './areas.ts';
 import type { ProfileOptions, Setup } from './options.ts';
+
+/** Samples are attributed to packages by their paths, which the bundle does not have. */
+const SOURCES = mainFileOf(root);
 
 const SIZE = { keys: 100_000, connections: 50 };
 
@@ -49,12 +53,12 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
 }
 
 async function start(setup: Setup, folder: string): Promise<Cluster> {
-  if (setup !== 'lone') return startRing(await ringNodeCommands(folder, mainFileOf(), PERF_FLAGS));
+  if (setup !== 'lone') return startRing(await ringNodeCommands(folder, SOURCES, PERF_FLAGS));
   const port = await freePort();
   const args = [
     '--conditions=torc-src',
     ...PERF_FLAGS,
-    mainFileOf(),
+    SOURCES,
     'start',
     `--port=${port}`,
     '--data',

@@ -5,8 +5,8 @@
  *    atomically on their leader.
  * 2. Otherwise, if no key is watched and every command can run independently (`isSeparable`), each partition runs its
  *    own commands in order. Client libraries send bulk calls this way. It is not atomic, and the ring can be configured
- *    to reject it. Partitions that only delete or expire keys go last, and are skipped if a partition that adds data
- *    has exceeded a limit, so that a value that moves between two keys is not lost.
+ *    to reject it. If some partitions only delete or expire keys, those that add data go first. Unless they all
+ *    commit, the others are skipped, so that a value that moves between two keys is not lost.
  * 3. Commands without keys run on this node, after the leaders have replied. PUBLISH therefore sends its message
  *    after the commit. It is skipped unless every leader has confirmed its part.
  * 4. The commands of rules 2 and 3 cannot roll back the others, so their limits are checked before anything is sent.
@@ -53,6 +53,7 @@ import { OK_REPLY } from '../table/row.ts';
 import type { WatchedKey } from '../transaction.ts';
 
 const NOT_PUBLISHED = 'ERR the message was not sent, because a part of the transaction failed or may have failed';
+const NOT_SENT = 'UNAVAILABLE the command was not run, because a part of the transaction failed or may have failed';
 
 const NO_SINGLE_LEADER = `${EXEC_ABORT}ERR a queued command uses all keys of a database that has since been sharded, or a member runs an earlier release`;
 
@@ -156,24 +157,26 @@ class ForwardedExec {
       if (typeof parts === 'string') return this.#settle(refused);
       step.parts = parts;
     }
+    this.#sendAdditionsFirst([...groupsOf(this.#steps)]);
+  }
+
+  #sendAdditionsFirst(groups: readonly Group[]): void {
     const adding = rangeIdsOf(this.#steps.filter(({ command }) => command.needsRoom));
     const writing = rangeIdsOf(this.#steps.filter(({ command }) => command.writes));
-    const goesLast = ([rangeId]: Group): boolean => adding.size > 0 && writing.has(rangeId) && !adding.has(rangeId);
-    const groups = [...groupsOf(this.#steps)];
-    const last = groups.filter(goesLast);
     const results = new Map<number, LeaderResult>();
-    this.#collect(
-      groups.filter((group) => !goesLast(group)),
-      results,
-      () => {
-        const error = [...adding].map((rangeId) => results.get(rangeId)?.discardCause).find((one) => one !== undefined);
-        if (error === undefined) return this.#collect(last, results, () => this.#answerLater(results));
-        for (const [rangeId, group] of last) {
-          results.set(rangeId, { replies: group.map(() => error), messages: new Map(), isCommitted: false });
-        }
-        this.#answerLater(results);
-      },
-    );
+    const answer = (): void => this.#answerLater(results);
+    if (writing.size === adding.size) return this.#collect(groups, results, answer);
+    const first = groups.filter(([rangeId]) => adding.has(rangeId));
+    const rest = groups.filter(([rangeId]) => !adding.has(rangeId));
+    this.#collect(first, results, () => {
+      const failed = [...results.values()].find(({ isCommitted }) => !isCommitted);
+      if (failed === undefined) return this.#collect(rest, results, answer);
+      const error = failed.discardCause ?? encodeErrorReply(NOT_SENT);
+      for (const [rangeId, group] of rest) {
+        results.set(rangeId, { replies: group.map(() => error), messages: new Map(), isCommitted: false });
+      }
+      answer();
+    });
   }
 
   /** Sends the groups, and adds the results of their leaders to `results`. */

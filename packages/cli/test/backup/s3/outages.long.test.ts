@@ -115,7 +115,7 @@ test('TORC_S3_ADDRESSING chooses the address style, and missing credentials are 
 test('only a command with an S3 location loads the AWS SDK', async () => {
   const hook = `require('node:module').registerHooks({
     resolve(name, context, next) {
-      if (/^@(aws|smithy)/.test(name)) process.exit(77);
+      if (name.endsWith("/aws-sdk.js")) process.exit(77);
       return next(name, context);
     },
   });`;
