@@ -32,6 +32,9 @@ const CARRIED = COMMANDS.rows
   .filter(({ keys, name, onRing }) => (keys[0] > 0 || onRing !== undefined) && !/^(cluster|acl)\|/.test(name))
   .filter(({ name }) => !isTorcOnly(name));
 
+/** ROLE depends on which node is the Sentinel master; `sentinel/ring.test.ts` checks it. */
+const RANDOM_COMMANDS = RANDOM_RUN_COMMANDS.filter(({ name }) => name !== 'role');
+
 describe('a ring of three and redis-server give the same replies', {
   skip: skipUnlessTorc || redisServerMissing || redisCliMissing,
 }, () => {
@@ -66,7 +69,7 @@ describe('a ring of three and redis-server give the same replies', {
         await line.send([['FLUSHALL']]);
         line.socket.destroy();
       }
-      const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_RUN_COMMANDS, isTagged: true };
+      const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_COMMANDS, isTagged: true };
       const problems = await compareRandomCommands({
         ...between,
         seed: SEED,

@@ -1,5 +1,5 @@
 /**
- * Upgrades rings of releases 0.1 and 0.2 node by node, under the workloads of the fault-injection tests. They cover
+ * Upgrades rings of releases 0.1 to 0.3 node by node, under the workloads of the fault-injection tests. They cover
  * writes, deletes, counters, contexts, expiry and MULTI, and from 0.2 on also lists, blocking commands and scripts. No
  * acknowledged write may be lost, and the histories of ordered commands must be linearizable. TORC_SEED=N repeats the
  * commands.
@@ -28,6 +28,8 @@ import { until } from '@torc/testkit/until';
 const RELEASES = [
   { name: '0.1', commit: '1dd33f72', hasOnlyStrings: true },
   { name: '0.2', commit: 'd78ca06f', hasOnlyStrings: false },
+  // The checks need a leader on each member, and rings start unsharded since 0.3.
+  { name: '0.3', commit: '968d9d48', hasOnlyStrings: false, flags: ['--unsharded', 'none'] },
 ];
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
@@ -108,10 +110,10 @@ class Loads implements AsyncDisposable {
   }
 }
 
-/** Both old releases report the version 0.1.0. */
+/** Release 0.2 reports the version 0.1.0. */
 async function isUpgraded({ port }: TorcProcess): Promise<boolean> {
   using client = await RawRespClient.connect(port);
-  return !replyToText(await client.command('INFO', 'server')).includes('torc_version:0.1.0');
+  return !/torc_version:0\.[13]\.0/.test(replyToText(await client.command('INFO', 'server')));
 }
 
 /** A hash tag for each member, of a partition that it leads. A restarted member leads again after ten seconds. */
@@ -238,7 +240,7 @@ async function assertFunctions({ ports }: TorcRing, loaded: string[]): Promise<v
   for (const port of ports) for (const name of loaded) await untilReply(port, name, 'FCALL', name, '1', name);
 }
 
-for (const { name, commit, hasOnlyStrings } of RELEASES) {
+for (const { name, commit, hasOnlyStrings, flags = [] } of RELEASES) {
   const release = installEarlierRelease(commit);
 
   test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
@@ -247,7 +249,7 @@ for (const { name, commit, hasOnlyStrings } of RELEASES) {
   }, async (t) => {
     const place = new TorcShellSandbox();
     t.after(() => place.remove());
-    await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS);
+    await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS, ...flags);
     await using loads = new Loads(ring.ports, !hasOnlyStrings);
     const libraries: string[] = [];
     await loads.runStage();
