@@ -97,7 +97,7 @@ export interface JoinRingOptions {
   readonly functions?: SharedDocumentReplica;
   /** Whether a server will supply this node's reports through `RingMember.reports`. */
   readonly hasReports?: boolean;
-  /** Whether `NodeOptions.maxmemory` is only recorded, because this new member may be joining an existing ring. */
+  /** Set if this new member may be joining an existing ring, whose budget its `maxmemory` flags must not change. */
   readonly withholdsFlags?: boolean;
   readonly diskListener?: DiskHistoryListener | undefined;
   /** Creates the peer transport. The node closes it on shutdown. */

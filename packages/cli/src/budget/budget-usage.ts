@@ -55,7 +55,7 @@ export class BudgetUsage {
     return this.#increase(databases, ({ keys }) => keys);
   }
 
-  /** Whether these databases have lost a key that was written after the first reports. */
+  /** Whether these databases have evicted a key that was written since the members first reported their budgets. */
   hasEvictedNewKeys(databases: readonly number[]): boolean {
     const { first, latest, ended } = this.#reports;
     const beganMs = Math.floor(Math.min(...first.map(({ timeMs }) => timeMs)));

@@ -33,7 +33,7 @@ export interface ReportedBudget extends Budget {
 /** The part of a database that the reporting node leads. A share is a fraction of all ring positions. */
 export interface LedSize {
   readonly db: number;
-  /** The share whose size has been counted. */
+  /** The fraction of all ring positions for which this node has counted the live bytes. */
   readonly countedShare: number;
   readonly shares: ByReplica;
   readonly liveBytes: ByReplica;
