@@ -5,7 +5,7 @@
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
-import type { RingApi } from '@torc/node/admin/ring-api';
+import type { RingApi } from '@torc/node/ring-api';
 import type { RoutedRequest } from '@torc/node/request';
 import type { KeyLock, LockedKeySet } from '@torc/node/store/key-lock';
 import type { EngineKey } from '@torc/storage/key';

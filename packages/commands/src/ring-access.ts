@@ -1,5 +1,5 @@
 /** The interface through which commands access the ring, and the routing options. */
-import type { RingApi } from '@torc/node/admin/ring-api';
+import type { RingApi } from '@torc/node/ring-api';
 import type { RouterApi } from '@torc/node/request';
 
 /**

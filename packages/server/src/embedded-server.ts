@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '@torc/base/ports/clock';
 import type { ScriptingState } from '@torc/commands/scripting/scripts';
-import { RingApi } from '@torc/node/admin/ring-api';
+import { RingApi } from '@torc/node/ring-api';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { ServerRingAccess } from './admin/server-ring-access.ts';

@@ -1,7 +1,7 @@
 /** The parts that a server has only as a ring member: peer connections, member addresses and clock monitoring. */
 import type { MemberAddress } from '@torc/base/address';
-import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
-import { RingApi } from '@torc/node/admin/ring-api';
+import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
+import { RingApi } from '@torc/node/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { hintPolicyOf } from '@torc/node/hints/hint-policy';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';

@@ -5,8 +5,8 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
-import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
-import type { RingApi } from '@torc/node/admin/ring-api';
+import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
+import type { RingApi } from '@torc/node/ring-api';
 import { composeNode } from '@torc/node/compose';
 import type { JoinRingOptions } from '@torc/node/member';
 import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';

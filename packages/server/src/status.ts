@@ -3,8 +3,8 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
-import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/admin/change-results';
-import type { RingStatus } from '@torc/node/admin/ring-status';
+import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/membership/change-results';
+import type { RingStatus } from '@torc/node/status/ring-status';
 
 export type { MembershipChangeStatus, RefusedTopologyChange };
 export type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
@@ -15,11 +15,11 @@ export {
   indexInPlacementClass,
   type ShardingLayout,
   UNSHARDED_PLACEMENT_CLASS,
-} from '@torc/node/admin/database-api';
+} from '@torc/node/status/database-status';
 export { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
-export type { DcEvacuateFenceOrFailbackAction, DatacenterChangePlan, DcStatus } from '@torc/node/admin/dc-api';
-export type { QuiesceStatus } from '@torc/node/admin/quiesce-api';
-export type { TopologyHistory, VoterRecoveryReport } from '@torc/node/admin/topology-api';
+export type { DcEvacuateFenceOrFailbackAction, DatacenterChangePlan, DcStatus } from '@torc/node/moves/dc-api';
+export type { QuiesceStatus } from '@torc/node/balancing/quiesce-api';
+export type { TopologyHistory, VoterRecoveryReport } from '@torc/node/membership/topology-api';
 
 export interface EngineStatus {
   readonly keys: number;

@@ -6,15 +6,8 @@ import { shardingLayoutChangeProblems } from '@torc/server/health/database-text'
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/server/serve-defaults';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { sendAdminCommandForJson, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
-import {
-  checkDatabasesSafeToShard,
-  shardingWarnings,
-  shardingSafetyText,
-} from '../membership-changes/sharding-warnings.ts';
-import {
-  waitForShardingLayoutChanges,
-  pendingShardingLayoutChangeLines,
-} from '../membership-changes/wait-for-layouts.ts';
+import { checkDatabasesSafeToShard, shardingWarnings, shardingSafetyText } from '../layout/sharding-warnings.ts';
+import { waitForShardingLayoutChanges, pendingShardingLayoutChangeLines } from '../layout/wait-for-layouts.ts';
 import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { parseSize } from '../flags/flag-values.ts';

@@ -13,7 +13,7 @@ import {
   type Topology,
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
-import { planTargetReplicas } from './target-placement.ts';
+import { planTargetReplicas } from '../placement/target-placement.ts';
 import { MemberChangeRefusal, type MemberChangeRequest, placementGoalOf, startMemberChange } from './requests.ts';
 
 /**

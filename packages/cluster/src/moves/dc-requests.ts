@@ -7,7 +7,7 @@ import type { MemberChange } from '../topology/member-change.ts';
 import { outOfServiceDcs, membersInService, withDcOutOfServiceState } from '../topology/out-of-service.ts';
 import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
 import { type DataCentreFenceResult, fenceDataCentre } from './fence.ts';
-import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
+import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
 import { mergeMemberChanges, appendToMemberChangeLog } from './unfinished-member-changes.ts';
 import {
   type MemberChangeRequestOrigin,

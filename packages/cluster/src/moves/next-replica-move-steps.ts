@@ -23,7 +23,7 @@
  *    leader is active (`fence.ts`).
  */
 import { assert } from '@torc/base/assert';
-import { pendingShardingLayoutSwitchOf, hasShardingLayoutStagingClass } from '../topology/layout-changes.ts';
+import { pendingShardingLayoutSwitchOf, hasShardingLayoutStagingClass } from '../layout/change-state.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { needsUnanimousVote, type Member, type PartitionPlacement, type Topology } from '../topology/topology.ts';
 import {
@@ -31,7 +31,7 @@ import {
   replicaSpreadPenalty,
   type TargetPlacement,
   MIN_REPLICAS_TO_USE_SPARE_NODE,
-} from './target-placement.ts';
+} from '../placement/target-placement.ts';
 import { deadLeavingMembers, unfinishedMemberChanges, affectedMembersOf } from './unfinished-member-changes.ts';
 import type { MemberAvailability } from './availability-tracker.ts';
 

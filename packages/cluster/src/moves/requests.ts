@@ -16,7 +16,7 @@ import {
   type Topology,
   TopologyError,
 } from '../topology/topology.ts';
-import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
+import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
 import {
   mergeMemberChanges,
   leavingMemberOf,

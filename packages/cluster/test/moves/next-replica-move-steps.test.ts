@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { hasSpareNodes, targetPlacementOf } from '../../src/moves/target-placement.ts';
+import { hasSpareNodes, targetPlacementOf } from '../../src/placement/target-placement.ts';
 import {
   MAX_CONCURRENT_REPLICA_REBUILDS,
   nextReplicaMoveSteps,

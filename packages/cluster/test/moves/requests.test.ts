@@ -10,7 +10,7 @@ import { SimRandom } from '@torc/sim/random';
 import { nextMemberChangeCompletionStep } from '../../src/moves/change-completion.ts';
 import { planMemberChange, type DiskUsage } from '../../src/moves/change-plan.ts';
 import { planDcEvacuationFenceOrFailback, startDcEvacuationFenceOrFailback } from '../../src/moves/dc-requests.ts';
-import { targetPlacementOf } from '../../src/moves/target-placement.ts';
+import { targetPlacementOf } from '../../src/placement/target-placement.ts';
 import { nextReplicaMoveSteps } from '../../src/moves/next-replica-move-steps.ts';
 import { leavingMemberOf, unfinishedMemberChanges } from '../../src/moves/unfinished-member-changes.ts';
 import {

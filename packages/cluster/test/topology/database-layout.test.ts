@@ -11,8 +11,8 @@ import {
   withShardingLayoutChangeRequests,
   withShardingLayoutStagingClass,
   completeShardingLayoutSwitch,
-} from '../../src/moves/layout-steps.ts';
-import { withUnshardedPlacementClass } from '../../src/moves/unsharded-class.ts';
+} from '../../src/layout/steps.ts';
+import { withUnshardedPlacementClass } from '../../src/layout/unsharded-class.ts';
 import { hashRangeIdOf, partitionOfHashRange, childPartitionsOf } from '../../src/ring/doubling.ts';
 import { firstPartitionOfPlacementClass } from '../../src/ring/partition-number.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
@@ -27,7 +27,7 @@ import {
   lastShardingLayoutSwitchOf,
   shardingLayoutChangeRequestsOf,
   SHARDING_LAYOUT_STAGING_CLASS,
-} from '../../src/topology/layout-changes.ts';
+} from '../../src/layout/change-state.ts';
 import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
 const GIB = 2 ** 30;

@@ -1,7 +1,7 @@
 /** The interface through which administrative commands access the ring. */
 import type { MemberAddress } from '@torc/base/address';
 import { sha1Hex } from '@torc/base/sha1';
-import type { RingApi } from '@torc/node/admin/ring-api';
+import type { RingApi } from '@torc/node/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import type { RingAccess } from '../ring-access.ts';
 

@@ -1,5 +1,5 @@
 /** TORC.LEVEL, READONLY, READWRITE and ASKING: the consistency levels and the routing of a connection. */
-import { type Level, levelText } from '@torc/node/admin/ring-api';
+import { type Level, levelText } from '@torc/node/ring-api';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../errors.ts';

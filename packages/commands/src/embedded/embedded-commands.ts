@@ -5,7 +5,7 @@
 import { assert } from '@torc/base/assert';
 import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
-import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/admin/ring-api';
+import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/ring-api';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
 import { argsFromValues, type CommandArgValues } from '../args.ts';

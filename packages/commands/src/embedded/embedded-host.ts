@@ -1,5 +1,5 @@
 /** The services that commands need in an application that embeds a node. */
-import { RingApi } from '@torc/node/admin/ring-api';
+import { RingApi } from '@torc/node/ring-api';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';

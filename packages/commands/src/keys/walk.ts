@@ -1,6 +1,6 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { ringPositionOf } from '@torc/base/position';
-import { firstCursorAtRingPosition, type RejectedOutcome, type RingApi } from '@torc/node/admin/ring-api';
+import { firstCursorAtRingPosition, type RejectedOutcome, type RingApi } from '@torc/node/ring-api';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';

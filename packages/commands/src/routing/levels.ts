@@ -1,5 +1,5 @@
 /** Determines the consistency level of a call: its LEVEL option, or else the level of its connection. */
-import { type Level, LevelError, parseLevel } from '@torc/node/admin/ring-api';
+import { type Level, LevelError, parseLevel } from '@torc/node/ring-api';
 import { optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';

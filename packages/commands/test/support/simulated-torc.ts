@@ -1,11 +1,11 @@
 /** A standalone node or a ring of three, with the production RESP server, on simulated time, disks and sockets. */
 import assert from 'node:assert/strict';
-import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { DEFAULT_LIMITS, type NodeLimits } from '@torc/node/limits';
 import type { Socket } from 'node:net';
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
-import { RingApi } from '@torc/node/admin/ring-api';
+import { RingApi } from '@torc/node/ring-api';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';

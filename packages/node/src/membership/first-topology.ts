@@ -3,7 +3,7 @@
  * whatever the order in which the members are listed. Nodes that start together therefore all compute the same
  * topology, and form a single cluster.
  */
-import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
@@ -16,7 +16,7 @@ import {
   type NewMember,
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
-import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/topology/shard-on-growth';
+import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
 import { DEFAULT_PLACEMENT_CLASS, type Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
 

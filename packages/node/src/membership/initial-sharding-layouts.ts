@@ -2,7 +2,7 @@
  * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 is sharded
  * once the ring has more members than replicas.
  */
-import { AUTO_SHARDED_DATABASE } from '@torc/cluster/topology/shard-on-growth';
+import { AUTO_SHARDED_DATABASE } from '@torc/cluster/layout/shard-on-growth';
 import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
 import { DEFAULT_REPLICATION_FACTOR } from './first-topology.ts';
 

@@ -12,7 +12,7 @@ import {
   type TargetPlacement,
   targetPlacementCacheKey,
   targetPlacementOf,
-} from '@torc/cluster/moves/target-placement';
+} from '@torc/cluster/placement/target-placement';
 import {
   type SimulatorPlantedReplicaMoveBugs,
   MAX_CONCURRENT_REPLICA_REBUILDS,

@@ -19,7 +19,7 @@ import {
   partitionIndexesOfDatabase,
   type ShardingLayoutSwitch,
   type ShardingLayoutSwitchAttempt,
-} from '@torc/cluster/topology/layout-changes';
+} from '@torc/cluster/layout/change-state';
 import { hintStandInMembersOf } from '@torc/cluster/topology/stand-ins';
 import {
   memberOf,

@@ -6,7 +6,7 @@
  * 2. After a switch, the database's records are in no log of their new partitions, so no catch-up would restore them. A
  *    disk may keep its replicas only if it froze for that switch, and has dropped no damaged block since.
  */
-import type { ShardingLayoutSwitchAttempt } from '@torc/cluster/topology/layout-changes';
+import type { ShardingLayoutSwitchAttempt } from '@torc/cluster/layout/change-state';
 import type { Engine } from '@torc/storage/engine';
 import { STATE_SHARDING_LAYOUT_SWITCH_PROGRESS } from '@torc/storage/state-variable-ids';
 

@@ -16,7 +16,7 @@ import {
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
-import { lastShardingLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import { needsUnanimousVote, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
 import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';

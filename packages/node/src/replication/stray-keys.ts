@@ -8,7 +8,7 @@
  */
 import { DiskError } from '@torc/base/errors';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { lastShardingLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
 import { collectionPageBucketOf } from '@torc/storage/key';

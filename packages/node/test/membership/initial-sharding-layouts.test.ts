@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
-import { isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
+import { isShardOnGrowthEnabled } from '@torc/cluster/layout/shard-on-growth';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/node/membership/initial-sharding-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';

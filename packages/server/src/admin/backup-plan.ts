@@ -1,6 +1,6 @@
 /** The JSON reply of TORC.BACKUP PLAN: what a backup must read, and what a restore must know about its target. */
 import type { ConflictRule } from '@torc/base/record/visibility';
-import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@torc/node/admin/database-api';
+import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@torc/node/status/database-status';
 import type { TorcNode } from '@torc/node/node';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { type BackupPartition, backupPartitionOf } from '../backup/backup-partition.ts';

@@ -3,7 +3,7 @@ import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
-import { SHARDING_LAYOUTS } from '@torc/node/admin/database-api';
+import { SHARDING_LAYOUTS } from '@torc/node/status/database-status';
 import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
 import {
   type OperatorPinnedShardingLayouts,

@@ -9,7 +9,7 @@ import type {
   MemberChangeRequest,
   MembershipChangeStatus,
   RefusedTopologyChange,
-} from '@torc/node/admin/change-results';
+} from '@torc/node/membership/change-results';
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { queryJoinCandidate } from './query-join-candidate.ts';

@@ -10,7 +10,7 @@ import {
   REJOIN_ADVICE,
   requireNotRemovedFromRing,
 } from '@torc/node/membership/enrol';
-import type { RingApi, Topology } from '@torc/node/admin/ring-api';
+import type { RingApi, Topology } from '@torc/node/ring-api';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import { readIdentity } from '@torc/node/membership/identity-file';

@@ -13,10 +13,10 @@ import type {
   MemberChangeRequest,
   MembershipChangeStatus,
   RefusedTopologyChange,
-} from '@torc/node/admin/change-results';
-import { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES } from '@torc/node/admin/database-api';
-import type { RingApi } from '@torc/node/admin/ring-api';
-import { mayShardDatabaseOnNextJoin } from '@torc/node/admin/sharding-on-growth';
+} from '@torc/node/membership/change-results';
+import { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES } from '@torc/node/status/database-status';
+import type { RingApi } from '@torc/node/ring-api';
+import { mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { havePortConflict } from './bootstrap-registry.ts';

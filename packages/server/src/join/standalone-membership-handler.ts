@@ -4,8 +4,8 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
-import { planAddingNodeToStandalone } from '@torc/node/admin/first-addition';
-import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/admin/change-results';
+import { planAddingNodeToStandalone } from '@torc/node/moves/first-addition';
+import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/membership/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 import {
   type InitialShardingLayouts,

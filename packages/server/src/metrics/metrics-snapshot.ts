@@ -1,6 +1,6 @@
 /** The snapshot of statistics that all metrics of one scrape read. */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
-import type { RingApi, RingStats } from '@torc/node/admin/ring-api';
+import type { RingApi, RingStats } from '@torc/node/ring-api';
 import type { NodeStats, TorcNode } from '@torc/node/node';
 import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-variable-ids';
 import type { JobCountsAndDurations } from '../log/job-monitor.ts';

@@ -1,5 +1,5 @@
 /** Metrics of a ring member: its view of the other members, its replicas, request outcomes and queue sizes. */
-import { replicationBacklogCountsOf } from '@torc/node/admin/ring-status';
+import { replicationBacklogCountsOf } from '@torc/node/status/ring-status';
 import type { RequestOutcomeMetricLabel, ReadOrWrite } from '@torc/node/routing/request-counts';
 import { ERROR_PREFIX_BY_REJECTION_CODE } from '@torc/commands/render';
 import { type Metric, defineMetrics, type Sample, fillMissingCountsWithZero } from './metric.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RingApi } from '@torc/node/admin/ring-api';
+import { RingApi } from '@torc/node/ring-api';
 import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import { enrolDataDirectory } from '@torc/node/membership/enrol';

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, mock, test } from 'node:test';
 import type { ReplicaComparisonStats } from '@torc/node/anti-entropy/anti-entropy';
-import type { RingStats } from '@torc/node/admin/ring-api';
+import type { RingStats } from '@torc/node/ring-api';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { NodeStateLogger, type NodeStatsSource, type RingStateSource } from '../../src/log/node-state-logger.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { MemberAddress } from '@torc/base/address';
-import { RingApi } from '@torc/node/admin/ring-api';
+import { RingApi } from '@torc/node/ring-api';
 import { enrolDataDirectory } from '@torc/node/membership/enrol';
 import { composeNode } from '@torc/node/compose';
 import { NodeRuntime } from '../../src/runtime.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { RingApi } from '@torc/node/admin/ring-api';
+import { RingApi } from '@torc/node/ring-api';
 import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';

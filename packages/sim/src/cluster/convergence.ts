@@ -3,7 +3,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
-import { hasShardingLayoutStagingClass, shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { hasShardingLayoutStagingClass, shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { RingMember } from '@torc/node/member';
 import { formatDbAndKey, readLocalRecord, bytesToText, type DbAndKey } from './buckets.ts';

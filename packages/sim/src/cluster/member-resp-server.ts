@@ -5,7 +5,7 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Clock } from '@torc/base/ports/clock';
-import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/admin/ring-api';
+import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/ring-api';
 import type { RingMember } from '@torc/node/member';
 import { RespServer } from '@torc/server/resp/resp-server';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';

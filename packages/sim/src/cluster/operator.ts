@@ -4,8 +4,8 @@
  */
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
-import { MembershipApi } from '@torc/node/admin/membership-api';
-import type { MembershipChangeStatus, JoiningNode, RefusedTopologyChange } from '@torc/node/admin/change-results';
+import { MembershipApi } from '@torc/node/moves/membership-api';
+import type { MembershipChangeStatus, JoiningNode, RefusedTopologyChange } from '@torc/node/membership/change-results';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { MembershipChangeKind } from './fault-plan.ts';

@@ -22,7 +22,7 @@ import type { ReplicaStateForPartitionRecovery } from '@torc/cluster/replication
 import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
-import { lastShardingLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import { needsUnanimousVote, memberOf, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { Partitions } from '@torc/node/replication/partitions';

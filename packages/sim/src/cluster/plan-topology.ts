@@ -2,7 +2,7 @@
  * Builds the initial cluster topology for a simulation plan. All members are active, all replicas are placed and
  * complete, and there is one database of each kind.
  */
-import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import type { DcReplicaCount, Topology } from '@torc/cluster/topology/topology';
 import { cacheDatabaseOf, LWW_DB, CUSTOM_REPLICA_COUNT_DB, SIBLING_VALUES_DB } from './buckets.ts';

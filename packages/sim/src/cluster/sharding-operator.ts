@@ -1,8 +1,8 @@
 /** Simulates an operator who keeps asking for the other layout of database 0, and sometimes cancels the change. */
 import type { Timer } from '@torc/base/ports/clock';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
-import { DatabaseApi } from '@torc/node/admin/database-api';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
+import { DatabaseApi } from '@torc/node/layout/database-api';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';

@@ -11,8 +11,8 @@ import {
   type ShardingLayout,
   shardingLayoutOf,
 } from '@torc/cluster/topology/database-layout';
-import { DatabaseApi } from '@torc/node/admin/database-api';
-import { MembershipApi } from '@torc/node/admin/membership-api';
+import { DatabaseApi } from '@torc/node/layout/database-api';
+import { MembershipApi } from '@torc/node/moves/membership-api';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { isMemberFullyRecovered } from '../cluster/convergence.ts';
 import type { RequestResult, SimRequest } from '../cluster/requests.ts';

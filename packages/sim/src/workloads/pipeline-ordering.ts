@@ -9,8 +9,8 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { DatabaseApi } from '@torc/node/admin/database-api';
-import { MembershipApi } from '@torc/node/admin/membership-api';
+import { DatabaseApi } from '@torc/node/layout/database-api';
+import { MembershipApi } from '@torc/node/moves/membership-api';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import {
   checkPipelineOrder,

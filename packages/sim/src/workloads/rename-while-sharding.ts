@@ -4,8 +4,8 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
-import { DatabaseApi } from '@torc/node/admin/database-api';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
+import { DatabaseApi } from '@torc/node/layout/database-api';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';

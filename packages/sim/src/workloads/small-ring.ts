@@ -2,7 +2,7 @@
  * The ring used by the scripted checks for planted bugs: members `a1`, `a2`, … in one data centre, with three replicas
  * per partition.
  */
-import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { ClusterWorld, buildInitialTopology, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
 import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '../probe.ts';

@@ -5,7 +5,7 @@ import { asciiBytes, printableText } from '@torc/base/bytes';
 import { encodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { FollowerComparisonVerdict } from '@torc/node/anti-entropy/anti-entropy';
-import { ringStatus } from '@torc/node/admin/ring-status';
+import { ringStatus } from '@torc/node/status/ring-status';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { runMerkleCatchUpWorkload } from '../../src/workloads/merkle-catch-up.ts';

@@ -6,13 +6,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import { memberOf } from '@torc/cluster/topology/topology';
-import { MembershipApi } from '@torc/node/admin/membership-api';
+import { MembershipApi } from '@torc/node/moves/membership-api';
 import type {
   MemberChangeRequest,
   MembershipChangeStatus,
   JoiningNode,
   RefusedTopologyChange,
-} from '@torc/node/admin/change-results';
+} from '@torc/node/membership/change-results';
 import { isMemberFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
 import { nodesInDc, TestCluster, type TestClusterOptions, valuesOf } from './test-cluster.ts';

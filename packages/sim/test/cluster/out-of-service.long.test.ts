@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Level } from '@torc/base/consistency-level';
 import { Replica } from '@torc/cluster/replication/replica';
-import { DcApi } from '@torc/node/admin/dc-api';
-import { MembershipApi } from '@torc/node/admin/membership-api';
-import { QuiesceApi } from '@torc/node/admin/quiesce-api';
+import { DcApi } from '@torc/node/moves/dc-api';
+import { MembershipApi } from '@torc/node/moves/membership-api';
+import { QuiesceApi } from '@torc/node/balancing/quiesce-api';
 import {
   assertAllKeysRead,
   isCaughtUp,

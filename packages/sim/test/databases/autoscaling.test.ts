@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { DatabaseApi } from '@torc/node/admin/database-api';
-import { MembershipApi } from '@torc/node/admin/membership-api';
-import { ScalableRingAdapter } from '@torc/node/admin/scalable-ring-adapter';
+import { DatabaseApi } from '@torc/node/layout/database-api';
+import { MembershipApi } from '@torc/node/moves/membership-api';
+import { ScalableRingAdapter } from '@torc/node/autoscale/scalable-ring-adapter';
 import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';

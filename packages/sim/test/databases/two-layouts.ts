@@ -1,6 +1,6 @@
 /** A simulated ring whose database 0 is sharded and whose database 1 is unsharded. */
 import assert from 'node:assert/strict';
-import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ClusterWorld, buildInitialTopology } from '../../src/cluster/cluster-world.ts';

@@ -1,7 +1,7 @@
 /** Commands on all keys of an unsharded database, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RingApi } from '@torc/node/admin/ring-api';
+import { RingApi } from '@torc/node/ring-api';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';

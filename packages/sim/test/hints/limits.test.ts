@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { waitingHints } from '@torc/node/admin/hint-status';
+import { waitingHints } from '@torc/node/status/hint-status';
 import type { HintPolicy } from '@torc/node/hints/hint-policy';
 import { nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 

@@ -1,7 +1,7 @@
 /** Tests spares that take over the replicas of an absent member, and later return them. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { moveStatus } from '@torc/node/admin/move-status';
+import { moveStatus } from '@torc/node/status/move-status';
 import { flushAndCompactAllMembers, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { LWW_DB, nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 

@@ -10,7 +10,7 @@ import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import { enrolDataDirectory, type EnrolOptions } from '@torc/node/membership/enrol';
 import { composeNode } from '@torc/node/compose';
-import { isInSyncWithMembers } from '@torc/node/admin/readiness';
+import { isInSyncWithMembers } from '@torc/node/status/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';

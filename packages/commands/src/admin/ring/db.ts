@@ -1,5 +1,5 @@
 /** TORC.DB: the server side of `torc db`. */
-import { SHARDING_LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
+import { SHARDING_LAYOUTS, standaloneDatabases } from '@torc/node/status/database-status';
 import { type Budget, EVICTION_POLICIES, evictionPolicyNamed, parseRedisSize } from '@torc/node/eviction/budget';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';

@@ -1,7 +1,7 @@
 /** Lists the recorded uses that sharding would affect, without the keys that a user may not see. */
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import type { ReasonNotToShardDatabase } from '@torc/dashboard/model';
-import { unshardedDatabaseUsage } from '@torc/node/admin/database-api';
+import { unshardedDatabaseUsage } from '@torc/node/status/database-status';
 import type { MultiSlotCommandExample } from '@torc/node/databases/multi-slot-usage-record';
 import type { TorcNode } from '@torc/node/node';
 

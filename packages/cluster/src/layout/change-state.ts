@@ -1,0 +1,116 @@
+/**
+ * The state of the layout changes of databases with data, which the topology keeps in three labels
+ * (`docs/internals/databases.md`). A change consists of one or two *switches*. A switch assigns a database to another
+ * placement class whose partitions have the same replicas, so it moves no record.
+ */
+import { type ShardingLayout, SHARDING_LAYOUTS, shardingLayoutOf } from '../topology/database-layout.ts';
+import { labelOf } from '../topology/labels.ts';
+import {
+  type Label,
+  partitionCountOf,
+  type Topology,
+  TopologyError,
+  UNSHARDED_PLACEMENT_CLASS,
+} from '../topology/topology.ts';
+
+/**
+ * The placement class that holds one database while its replicas move between the two layouts. It exists only
+ * meanwhile. Its name sorts last, so that no other partition's number changes when it is added or removed.
+ */
+export const SHARDING_LAYOUT_STAGING_CLASS = 'unsharded.staging';
+
+const REQUESTS = 'layout-requests';
+const ATTEMPT = 'layout-attempt';
+const LAST_SWITCH = 'layout-switched';
+
+export interface ShardingLayoutChangeRequest {
+  readonly db: number;
+  readonly layout: ShardingLayout;
+}
+
+export interface ShardingLayoutSwitch {
+  readonly db: number;
+  /** The placement class to which the database is assigned. */
+  readonly to: string;
+}
+
+export interface ShardingLayoutSwitchAttempt extends ShardingLayoutSwitch {
+  /** The epoch at which the attempt began, which identifies it. Only the very next epoch may complete it. */
+  readonly epoch: number;
+}
+
+export interface ShardingLayoutChangeState {
+  /** The unfinished changes, in the order in which they are carried out. */
+  readonly requests: readonly ShardingLayoutChangeRequest[];
+  /** The running attempt, during which the database is paused. */
+  readonly attempt: ShardingLayoutSwitchAttempt | undefined;
+  /** The last attempt that succeeded. */
+  readonly lastSwitch: ShardingLayoutSwitchAttempt | undefined;
+}
+
+export function shardingLayoutChangeRequestsOf(topology: Topology): ShardingLayoutChangeRequest[] {
+  return (labelOf(topology, REQUESTS)?.split(' ') ?? []).map((text) => {
+    const [db, layout] = text.split('=');
+    return { db: Number(db), layout: SHARDING_LAYOUTS.find((one) => one === layout) ?? 'sharded' };
+  });
+}
+
+export function pendingShardingLayoutSwitchOf(topology: Topology): ShardingLayoutSwitchAttempt | undefined {
+  return parseAttempt(labelOf(topology, ATTEMPT));
+}
+
+export function lastShardingLayoutSwitchOf(topology: Topology): ShardingLayoutSwitchAttempt | undefined {
+  return parseAttempt(labelOf(topology, LAST_SWITCH));
+}
+
+/** Whether the database is unsharded, and a change to sharded has been requested. */
+export function isShardingRequested(topology: Topology, db: number): boolean {
+  const isWanted = shardingLayoutChangeRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
+  return isWanted && shardingLayoutOf(topology, db) === 'unsharded';
+}
+
+export function hasShardingLayoutStagingClass({ classes }: Topology): boolean {
+  return classes.at(-1)?.name === SHARDING_LAYOUT_STAGING_CLASS;
+}
+
+/** Returns the topology's labels with these parts of the state replaced. */
+export function labelsWithShardingLayoutChangeState(
+  topology: Topology,
+  change: Partial<ShardingLayoutChangeState>,
+): Label[] {
+  const { requests, attempt, lastSwitch }: ShardingLayoutChangeState = {
+    requests: shardingLayoutChangeRequestsOf(topology),
+    attempt: pendingShardingLayoutSwitchOf(topology),
+    lastSwitch: lastShardingLayoutSwitchOf(topology),
+    ...change,
+  };
+  const own = [
+    { key: REQUESTS, value: requests.map(({ db, layout }) => `${db}=${layout}`).join(' ') },
+    { key: ATTEMPT, value: attemptText(attempt) },
+    { key: LAST_SWITCH, value: attemptText(lastSwitch) },
+  ];
+  const others = (topology.labels ?? []).filter(({ key }) => !own.some((label) => label.key === key));
+  return [...others, ...own.filter(({ value }) => value !== '')].sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+export function placementClassOfDatabase({ buckets }: Topology, db: number): string {
+  const bucket = buckets.find((one) => one.db === db);
+  if (bucket === undefined) throw new TopologyError(`there is no database ${db}`);
+  return bucket.placementClass;
+}
+
+/** Returns the indexes of the partitions that hold the database if it belongs to this placement class. */
+export function partitionIndexesOfDatabase(topology: Topology, placementClass: string, db: number): number[] {
+  if (placementClass === UNSHARDED_PLACEMENT_CLASS) return [db];
+  return Array.from({ length: partitionCountOf(topology, placementClass) }, (_, index) => index);
+}
+
+function parseAttempt(text: string | undefined): ShardingLayoutSwitchAttempt | undefined {
+  if (text === undefined) return undefined;
+  const [epoch, db, to = ''] = text.split(' ');
+  return { epoch: Number(epoch), db: Number(db), to };
+}
+
+function attemptText(attempt: ShardingLayoutSwitchAttempt | undefined): string {
+  return attempt === undefined ? '' : `${attempt.epoch} ${attempt.db} ${attempt.to}`;
+}

@@ -1,0 +1,24 @@
+/**
+ * A ring whose operator has not chosen a layout for database 0 shards it once it has more members than replicas.
+ * A label marks such a ring, so the rings of earlier releases keep their layouts.
+ */
+import { labelOf, withLabel } from '../topology/labels.ts';
+import type { Label, Topology } from '../topology/topology.ts';
+
+export const AUTO_SHARDED_DATABASE = 0;
+
+export const SHARD_ON_GROWTH_LABEL: Label = { key: 'shard-on-growth', value: String(AUTO_SHARDED_DATABASE) };
+
+export function isShardOnGrowthEnabled(topology: Topology): boolean {
+  return labelOf(topology, SHARD_ON_GROWTH_LABEL.key) !== undefined;
+}
+
+/** Whether only an operator may change the database's layout. */
+export function isShardingLayoutChangeManualOnly(topology: Topology, db: number): boolean {
+  return db !== AUTO_SHARDED_DATABASE || !isShardOnGrowthEnabled(topology);
+}
+
+/** Returns the next topology, in which only an operator changes the layout, or `undefined` if that holds already. */
+export function withShardOnGrowthDisabled(topology: Topology): Topology | undefined {
+  return isShardOnGrowthEnabled(topology) ? withLabel(topology, SHARD_ON_GROWTH_LABEL.key, undefined) : undefined;
+}

@@ -1,0 +1,239 @@
+/**
+ * Computes the steps by which a database with data changes its layout (`docs/internals/databases.md`). Like the steps
+ * of moves they are a function of the topology, so any voter can continue another's work.
+ *
+ * ```
+ *   same replicas:   old class ───────────────────switch──────────────────▶ new class
+ *   otherwise:       old class ──switch──▶ staging class, which moves ──switch──▶ new class
+ * ```
+ *
+ * 1. A switch requires that, at every position, the old and the new partition have the same complete replicas.
+ * 2. A switch is the edit that directly follows the start of its attempt, so the members' reports describe the
+ *    placements that it replaces.
+ * 3. A switch, and the removal of the staging class, give every partition a placement number above all earlier ones. No
+ *    append that was built under the old assignment of keys is accepted under the new one.
+ */
+import { assert } from '@torc/base/assert';
+import { databasesClosedForShardingChange, shardingLayoutOf } from '../topology/database-layout.ts';
+import { withNextEpoch } from '../topology/edits.ts';
+import {
+  pendingShardingLayoutSwitchOf,
+  placementClassOfDatabase,
+  hasShardingLayoutStagingClass,
+  partitionIndexesOfDatabase,
+  labelsWithShardingLayoutChangeState,
+  type ShardingLayoutChangeRequest,
+  shardingLayoutChangeRequestsOf,
+  SHARDING_LAYOUT_STAGING_CLASS,
+  type ShardingLayoutSwitch,
+} from './change-state.ts';
+import {
+  placementClassNamed,
+  MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
+  type PlacementClassWithReplicas,
+  type PartitionPlacement,
+  type Topology,
+  TopologyError,
+  UNSHARDED_PLACEMENT_CLASS,
+} from '../topology/topology.ts';
+import { withUnshardedPlacementClass } from './unsharded-class.ts';
+
+/**
+ * - `switch`: attempt this switch.
+ * - `stage`: add the staging class for this database. Every member must have the current topology first, so that none
+ *   mistakes the class for an earlier one of the same name.
+ * - `edit`: propose this topology.
+ */
+export type ShardingLayoutChangeStep =
+  | ({ readonly kind: 'switch' | 'stage' } & ShardingLayoutSwitch)
+  | { readonly kind: 'edit'; readonly next: Topology };
+
+export interface ShardingLayoutChangeProgress {
+  /** The number of hash ranges whose replicas are already those of the requested layout. */
+  readonly placed: number;
+  readonly partitions: number;
+}
+
+/**
+ * Returns the next topology, in which these requests replace any earlier ones for their databases, or `undefined` if
+ * nothing would change. A request for the layout that a database already has cancels its change.
+ */
+export function withShardingLayoutChangeRequests(
+  topology: Topology,
+  wanted: readonly ShardingLayoutChangeRequest[],
+): Topology | undefined {
+  const earlier = shardingLayoutChangeRequestsOf(topology);
+  const all = [...new Map([...earlier, ...wanted].map((request) => [request.db, request])).values()];
+  const requests = all.filter(
+    (request) => finalClassOf(topology, request) !== placementClassOfDatabase(topology, request.db),
+  );
+  if (JSON.stringify(requests) === JSON.stringify(earlier)) return undefined;
+  const base = withUnshardedPlacementClass(topology);
+  const missing = requests.find(
+    ({ db }) => placementClassNamed(base, UNSHARDED_PLACEMENT_CLASS).placements[db] === undefined,
+  );
+  if (missing !== undefined) throw new TopologyError(`database ${missing.db} cannot be unsharded`);
+  const formatNumber = Math.max(base.formatNumber, MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES);
+  return withNextEpoch(base, {
+    formatNumber,
+    allowsCollections: true,
+    labels: labelsWithShardingLayoutChangeState(base, { requests }),
+  });
+}
+
+/** Returns the request that is being carried out. The others wait for it. */
+export function activeShardingLayoutChangeRequest(topology: Topology): ShardingLayoutChangeRequest | undefined {
+  const requests = shardingLayoutChangeRequestsOf(topology);
+  return (
+    requests.find(({ db }) => placementClassOfDatabase(topology, db) === SHARDING_LAYOUT_STAGING_CLASS) ?? requests[0]
+  );
+}
+
+/** Returns `undefined` if there is nothing to do, or if the change waits for replicas to move or to be rebuilt. */
+export function nextShardingLayoutChangeStep(topology: Topology): ShardingLayoutChangeStep | undefined {
+  if (databasesClosedForShardingChange(topology) !== undefined || pendingShardingLayoutSwitchOf(topology) !== undefined)
+    return undefined;
+  const request = activeShardingLayoutChangeRequest(topology);
+  if (request === undefined) {
+    if (!hasShardingLayoutStagingClass(topology)) return undefined;
+    return { kind: 'edit', next: withNextEpoch(topology, { classes: renumbered(topology).slice(0, -1) }) };
+  }
+  const { db } = request;
+  const [from, to] = [placementClassOfDatabase(topology, db), finalClassOf(topology, request)];
+  if (from === to) return { kind: 'edit', next: withShardingLayoutChangeRequests(topology, []) as Topology };
+  if (maySwitch(topology, { db, to })) return { kind: 'switch', db, to };
+  if (from === SHARDING_LAYOUT_STAGING_CLASS) return aimStaging(topology, db, to);
+  if (hasShardingLayoutStagingClass(topology)) {
+    const staging = { db, to: SHARDING_LAYOUT_STAGING_CLASS };
+    return maySwitch(topology, staging) ? { kind: 'switch', ...staging } : aimStaging(topology, db, from);
+  }
+  const targets = homesOf(topology, to, db);
+  if (homesOf(topology, from, db).every((home, index) => isSameSet(home, targets[index] ?? []))) return undefined;
+  return placementsOf(topology, from, db).every(isComplete) ? { kind: 'stage', db, to: from } : undefined;
+}
+
+/** Returns the next topology, with an empty staging class on the database's current replicas. */
+export function withShardingLayoutStagingClass(topology: Topology, db: number): Topology {
+  const from = placementClassOfDatabase(topology, db);
+  const { replicaCount, replicaCountByDc } = placementClassNamed(topology, from);
+  const number = nextPlacementNumber(topology);
+  const placements = placementsOf(topology, from, db).map(({ replicas }) => ({ number, replicas }));
+  const staging = {
+    name: SHARDING_LAYOUT_STAGING_CLASS,
+    replicaCount,
+    replicaCountByDc,
+    placements,
+    homes: homesOf(topology, from, db),
+  };
+  return withNextEpoch(topology, { classes: [...topology.classes, staging] });
+}
+
+/** Returns the next topology, which pauses the database. */
+export function beginShardingLayoutSwitch(topology: Topology, { db, to }: ShardingLayoutSwitch): Topology {
+  return withNextEpoch(topology, {
+    labels: labelsWithShardingLayoutChangeState(topology, { attempt: { epoch: topology.epoch + 1, db, to } }),
+  });
+}
+
+/** Returns the next topology, in which the database continues under its old layout. */
+export function abortShardingLayoutSwitch(topology: Topology): Topology {
+  return withNextEpoch(topology, { labels: labelsWithShardingLayoutChangeState(topology, { attempt: undefined }) });
+}
+
+/** Returns the next topology, which completes the running attempt. */
+export function completeShardingLayoutSwitch(topology: Topology): Topology {
+  const attempt = pendingShardingLayoutSwitchOf(topology);
+  assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
+  assert(maySwitch(topology, attempt), 'a switch moves no record');
+  const { db, to } = attempt;
+  const isLast = to !== SHARDING_LAYOUT_STAGING_CLASS;
+  const requests = shardingLayoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
+  return withNextEpoch(topology, {
+    buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
+    classes: renumbered(topology).filter(({ name }) => name !== SHARDING_LAYOUT_STAGING_CLASS || !isLast),
+    labels: labelsWithShardingLayoutChangeState(topology, { requests, attempt: undefined, lastSwitch: attempt }),
+  });
+}
+
+export function shardingLayoutChangeProgressOf(
+  topology: Topology,
+  request: ShardingLayoutChangeRequest,
+): ShardingLayoutChangeProgress {
+  const matches = matchesOf(topology, { db: request.db, to: finalClassOf(topology, request) });
+  return { placed: matches.filter(Boolean).length, partitions: matches.length };
+}
+
+/** Whether the database can change its layout without copying anything. */
+export function canChangeShardingLayoutWithoutCopying(
+  topology: Topology,
+  request: ShardingLayoutChangeRequest,
+): boolean {
+  return maySwitch(topology, { db: request.db, to: finalClassOf(topology, request) });
+}
+
+function finalClassOf(topology: Topology, { db, layout }: ShardingLayoutChangeRequest): string {
+  const now = placementClassOfDatabase(topology, db);
+  if (now !== SHARDING_LAYOUT_STAGING_CLASS && shardingLayoutOf(topology, db) === layout) return now;
+  return layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
+}
+
+function maySwitch(topology: Topology, change: ShardingLayoutSwitch): boolean {
+  return matchesOf(topology, change).every(Boolean);
+}
+
+/** For each hash range, whether the old and the new partition have the same complete replicas. */
+function matchesOf(topology: Topology, { db, to }: ShardingLayoutSwitch): boolean[] {
+  const targets = placementsOf(topology, to, db);
+  const actorsOf = ({ replicas }: PartitionPlacement): number[] => replicas.map(({ actor }) => actor);
+  return placementsOf(topology, placementClassOfDatabase(topology, db), db).map((source, index) => {
+    const target = targets[index] as PartitionPlacement;
+    return isComplete(source) && isComplete(target) && isSameSet(actorsOf(source), actorsOf(target));
+  });
+}
+
+/** Makes the staging partitions move to the homes of another class, unless they do already. */
+function aimStaging(topology: Topology, db: number, placementClass: string): ShardingLayoutChangeStep | undefined {
+  const homes = homesOf(topology, placementClass, db);
+  if (JSON.stringify(homes) === JSON.stringify(placementClassNamed(topology, SHARDING_LAYOUT_STAGING_CLASS).homes))
+    return undefined;
+  const classes = topology.classes.map((placed) =>
+    placed.name === SHARDING_LAYOUT_STAGING_CLASS ? { ...placed, homes } : placed,
+  );
+  return { kind: 'edit', next: withNextEpoch(topology, { classes }) };
+}
+
+function placementsOf(topology: Topology, placementClass: string, db: number): PartitionPlacement[] {
+  return byRange(topology, placementClass, db, placementClassNamed(topology, placementClass).placements);
+}
+
+function homesOf(topology: Topology, placementClass: string, db: number): (readonly number[])[] {
+  return byRange(topology, placementClass, db, placementClassNamed(topology, placementClass).homes ?? []);
+}
+
+/** Converts a list with one item for each partition of a class into one with an item for each hash range. */
+function byRange<T>(topology: Topology, placementClass: string, db: number, items: readonly T[]): T[] {
+  const isWhole = placementClass === UNSHARDED_PLACEMENT_CLASS;
+  return partitionIndexesOfDatabase(topology, SHARDING_LAYOUT_STAGING_CLASS, db).map(
+    (index) => items[isWhole ? db : index] as T,
+  );
+}
+
+function renumbered(topology: Topology): PlacementClassWithReplicas[] {
+  const number = nextPlacementNumber(topology);
+  return topology.classes.map((placed) => ({
+    ...placed,
+    placements: placed.placements.map((placement) => (placement.number === 0 ? placement : { ...placement, number })),
+  }));
+}
+
+function nextPlacementNumber({ classes }: Topology): number {
+  return classes.flatMap(({ placements }) => placements).reduce((max, { number }) => Math.max(max, number), 0) + 1;
+}
+
+function isComplete({ replicas }: PartitionPlacement): boolean {
+  return replicas.length > 0 && replicas.every((one) => one.counted && !one.rebuilding && one.survivor !== true);
+}
+
+function isSameSet(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((actor) => b.includes(actor));
+}

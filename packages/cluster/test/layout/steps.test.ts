@@ -1,0 +1,69 @@
+/** The steps by which a database with data changes its layout. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
+import {
+  nextShardingLayoutChangeStep,
+  beginShardingLayoutSwitch,
+  withShardingLayoutChangeRequests,
+  withShardingLayoutStagingClass,
+  completeShardingLayoutSwitch,
+} from '../../src/layout/steps.ts';
+import type { ShardingLayout } from '../../src/topology/database-layout.ts';
+import { withNextEpoch } from '../../src/topology/edits.ts';
+import {
+  hasShardingLayoutStagingClass,
+  isShardingRequested,
+  shardingLayoutChangeRequestsOf,
+  SHARDING_LAYOUT_STAGING_CLASS,
+} from '../../src/layout/change-state.ts';
+import { changeReplicas } from '../../src/topology/replica-edits.ts';
+import { type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
+
+const TO_UNSHARDED = { db: 0, to: UNSHARDED_PLACEMENT_CLASS };
+
+function ringOf(members: number): Topology {
+  return buildInitialTopology({
+    members: Array.from({ length: members }, (_, n) => ({ id: `n${n}`, host: `h${n}`, rack: 'r', dc: 'd', weight: 1 })),
+    partitionBits: 3,
+    classes: [{ name: 'default', replicaCount: 3, replicaCountByDc: [] }],
+    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'default' }],
+  });
+}
+
+function requested(topology: Topology, layout: ShardingLayout): Topology {
+  return withShardingLayoutChangeRequests(topology, [{ db: 0, layout }]) ?? assert.fail('the request changed nothing');
+}
+
+function numbersOf({ classes }: Topology): number[] {
+  return classes.flatMap(({ placements }) => placements.map(({ number }) => number));
+}
+
+test("unsharding a database takes one step if no data must move, and raises every replica set's version", () => {
+  const before = requested(ringOf(3), 'unsharded');
+  assert.deepEqual(nextShardingLayoutChangeStep(before), { kind: 'switch', ...TO_UNSHARDED });
+  const after = completeShardingLayoutSwitch(beginShardingLayoutSwitch(before, TO_UNSHARDED));
+  assert.deepEqual([shardingLayoutChangeRequestsOf(after), nextShardingLayoutChangeStep(after)], [[], undefined]);
+  assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
+  assert.deepEqual([isShardingRequested(after, 0), isShardingRequested(requested(after, 'sharded'), 0)], [false, true]);
+});
+
+test("switching a database's sharding layout fails if the topology was edited after the switch began", () => {
+  const attempt = beginShardingLayoutSwitch(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
+  assert.throws(() => completeShardingLayoutSwitch(withNextEpoch(attempt, {})), /directly follows/);
+});
+
+test('unsharding a database does not proceed while a replica is being rebuilt', () => {
+  const loss = { kind: 'rebuilding', placementClass: 'default', partition: 5, actor: 2 } as const;
+  assert.equal(nextShardingLayoutChangeStep(changeReplicas(requested(ringOf(3), 'unsharded'), [loss])), undefined);
+});
+
+test('unsharding a database onto other nodes creates a temporary replica placement, removed on cancellation', () => {
+  const before = requested(ringOf(5), 'unsharded');
+  assert.equal(nextShardingLayoutChangeStep(before)?.kind, 'stage');
+  const staging = withShardingLayoutStagingClass(before, 0);
+  assert.deepEqual(nextShardingLayoutChangeStep(staging), { kind: 'switch', db: 0, to: SHARDING_LAYOUT_STAGING_CLASS });
+  const step = nextShardingLayoutChangeStep(requested(staging, 'sharded'));
+  assert.ok(step?.kind === 'edit' && !hasShardingLayoutStagingClass(step.next));
+  assert.ok(Math.min(...numbersOf(step.next)) > Math.max(...numbersOf(staging)));
+});

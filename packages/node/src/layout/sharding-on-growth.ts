@@ -1,0 +1,78 @@
+/** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
+import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { type MemberChangePlan, planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
+import { shardingLayoutOf, withShardingLayout } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
+import { AUTO_SHARDED_DATABASE as DB, isShardOnGrowthEnabled } from '@torc/cluster/layout/shard-on-growth';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { assessShardingSafety } from './sharding-safety.ts';
+import { shardingMayBreakClients } from '../databases/multi-slot-usage-record.ts';
+import type { RingMember } from '../member.ts';
+import type { MemberChangeRequest } from '../membership/change-results.ts';
+
+export interface ShardOnGrowthDecision {
+  readonly shards: boolean;
+  /** These may quote clients' keys, so they must not be logged. */
+  readonly notes: readonly string[];
+}
+
+export const DECISION_NOT_TO_SHARD: ShardOnGrowthDecision = { shards: false, notes: [] };
+
+const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Its transactions and scripts then need their keys in one hash slot. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
+
+/** `added` is the number of members that the ring is about to gain. */
+export async function decideShardOnGrowth(member: RingMember, added: number): Promise<ShardOnGrowthDecision> {
+  if (!exceedsReplicaCount(member.ring.topology, added)) return DECISION_NOT_TO_SHARD;
+  const { warnings } = await assessShardingSafety(member.node, DB);
+  const obstacle = obstacleOf(member);
+  if (obstacle === undefined) return { shards: true, notes: [SHARDS, ...warnings] };
+  const stays = `database ${DB} stays unsharded, and gains nothing from the new node: ${obstacle}. You can shard it later with torc db shard ${DB}`;
+  return { shards: false, notes: [stays, ...warnings] };
+}
+
+/** Whether the addition of another member may shard database 0. */
+export function mayShardDatabaseOnNextJoin(topology: Topology): boolean {
+  return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, 1);
+}
+
+/** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
+function obstacleOf({ node, peers, ring }: RingMember): string | undefined {
+  if (!isShardOnGrowthEnabled(ring.topology)) return 'its layout is pinned';
+  const old = ring.others.find(
+    (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_SHARDING_LAYOUT_CHANGES),
+  );
+  if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
+  return shardingMayBreakClients(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
+}
+
+/** Like `planMemberChange`, for the topology that the decision leads to. */
+export function planMemberChangeWithSharding(
+  { shards, notes }: ShardOnGrowthDecision,
+  topology: Topology,
+  request: MemberChangeRequest,
+  diskUsages: ReadonlyMap<string, DiskUsage>,
+): MemberChangePlan {
+  const plan = shards
+    ? planMemberChange(withShardingLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
+    : planMemberChange(topology, request, diskUsages);
+  return { ...plan, epoch: topology.epoch, shards: shards ? [DB] : [], warnings: [...notes, ...plan.warnings] };
+}
+
+/** Whether database 0 is unsharded and not changing, and the ring would have more members than replicas. */
+function exceedsReplicaCount(topology: Topology, added: number): boolean {
+  const members = topology.members.filter(({ state }) => state !== 'leaving').length + added;
+  const isChanging = shardingLayoutChangeRequestsOf(topology).some(({ db }) => db === DB);
+  return (
+    shardingLayoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0)
+  );
+}
+
+function countedAsSharded(diskUsages: ReadonlyMap<string, DiskUsage>): Map<string, DiskUsage> {
+  return new Map(
+    Array.from(diskUsages, ([id, usage]) => {
+      const unshardedBytes = new Map(usage.unshardedBytes);
+      unshardedBytes.delete(DB);
+      return [id, { ...usage, unshardedBytes }];
+    }),
+  );
+}

@@ -1,0 +1,75 @@
+/** The results of membership and topology changes. They are plain JSON, and their field names are public. */
+import type { MemberChangePlan } from '@torc/cluster/moves/change-plan';
+import {
+  type MemberChangeRequest,
+  type JoiningNode,
+  type RefusalCode,
+  MemberChangeRefusal,
+} from '@torc/cluster/moves/requests';
+import type { MemberChange } from '@torc/cluster/topology/member-change';
+import { TopologyError } from '@torc/cluster/topology/topology';
+import type { TopologyChange } from './topology-change-proposer.ts';
+
+export type { MemberChangePlan, MemberChangeRequest, JoiningNode };
+
+export interface RefusedTopologyChange {
+  readonly refused: RefusalCode;
+  /** The reason for the rejection, with advice on what to do instead. */
+  readonly message: string;
+}
+
+export interface TopologyEditApi {
+  /** Proposes an edit, upgrading the topology format if needed. `change` may be retried, so it must be idempotent. */
+  edit(change: TopologyChange): Promise<RefusedTopologyChange | undefined>;
+}
+
+export interface MembershipChangeStatus {
+  readonly id: number;
+  readonly kind: MemberChange['kind'];
+  readonly node: string | null;
+  readonly replacement: string | null;
+  readonly weight: number | null;
+  readonly state: MemberChange['state'];
+  readonly by: string;
+  readonly beganMs: number;
+  readonly endedMs: number | null;
+  /**
+   * `replicas` is the total number of replicas that the change copies, and `replicasLeft` the number still to copy.
+   * After a cancellation, both count the replicas to move back. `bytes` and `bytesLeft` are their estimated sizes.
+   */
+  readonly replicas: number;
+  readonly replicasLeft: number;
+  readonly bytes: number;
+  readonly bytesLeft: number;
+  /** A description of the obstacle, if the change is blocked. */
+  readonly waitsFor: string | null;
+  readonly log: readonly { readonly timeMs: number; readonly text: string }[];
+}
+
+/** The data that a new node needs to start as a member. */
+export interface NewMemberBootstrapData {
+  readonly actor: number;
+  /** The encoded topology. */
+  readonly topology: Uint8Array;
+  /** The change that adds the node. Null if that change has ended, or the node is an original member. */
+  readonly change: MembershipChangeStatus | null;
+}
+
+export interface MembershipChangeOptions {
+  /** Addresses by member name. They are stored for members that have no address in the topology yet. */
+  readonly addresses?: Readonly<Record<string, string>>;
+  /** Free disk space of the joining node. */
+  readonly freeBytes?: number;
+  /** Further warnings for the plan and for the change's log, in printable ASCII. */
+  readonly notes?: readonly string[];
+}
+
+/** Runs `work`, and converts a `TopologyError` into a `RefusedTopologyChange` result. */
+export async function catchTopologyError<T>(work: () => Promise<T>): Promise<T | RefusedTopologyChange> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof TopologyError)) throw error;
+    return { refused: error instanceof MemberChangeRefusal ? error.code : 'invalid', message: error.message };
+  }
+}

@@ -1,0 +1,70 @@
+/** Computes the progress of a membership change from one member's topology and failure detector. */
+import { freeBytesNeededToReceiveReplicas } from '@torc/cluster/moves/change-plan';
+import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cluster/moves/unfinished-member-changes';
+import { isMemberChangeUnfinished, type MemberChange } from '@torc/cluster/topology/member-change';
+import { holdsReplicas } from '@torc/cluster/topology/topology';
+import type { RingMember } from '../member.ts';
+import type { MembershipChangeStatus } from '../membership/change-results.ts';
+
+type View = Pick<RingMember, 'gossip' | 'mover' | 'ring'>;
+
+export function membershipChangeStatus(view: View, change: MemberChange): MembershipChangeStatus {
+  const { topology } = view.ring;
+  const { id, kind, node, replacement, weight, state, by, replicas, bytes, log } = change;
+  const down = new Set(topology.members.map(({ actor }) => actor).filter((actor) => view.mover.isDown(actor)));
+  const remainder = isMemberChangeUnfinished(change) ? remainingMovesOf(topology, change, down) : undefined;
+  // Cap the remaining replicas at this change's planned total, because a later change may have added moves.
+  const replicasLeft = Math.min(remainder?.replicas ?? 0, replicas);
+  return {
+    id,
+    kind,
+    node: node || null,
+    replacement: replacement || null,
+    weight: kind === 'weight' ? weight : null,
+    state,
+    by,
+    beganMs: log[0]?.wallMs ?? 0,
+    endedMs: isMemberChangeUnfinished(change) ? null : (log.at(-1)?.wallMs ?? 0),
+    replicas,
+    replicasLeft,
+    bytes,
+    bytesLeft: Math.round((bytes * replicasLeft) / Math.max(replicas, 1)),
+    waitsFor: remainder === undefined || state === 'paused' ? null : obstacleOf(view, change, remainder, down),
+    log: log.map(({ wallMs, text }) => ({ timeMs: wallMs, text })),
+  };
+}
+
+function obstacleOf(
+  { gossip, ring }: View,
+  change: MemberChange,
+  { partitions, receivers }: RemainingMoves,
+  down: ReadonlySet<number>,
+): string | null {
+  const { topology } = ring;
+  const namesOf = (actors: Iterable<number>): string => [...actors].map((actor) => ring.member(actor)?.id).join(', ');
+  const absent = topology.voters.filter((actor) => down.has(actor));
+  if (2 * absent.length >= topology.voters.length) {
+    return `a majority of the voters: start ${namesOf(absent)}, or see torc topology recover`;
+  }
+  const silent = [...receivers].filter((actor) => down.has(actor));
+  if (silent.length > 0) return `${namesOf(silent)} to answer and receive replicas`;
+  const isFull = (actor: number): boolean =>
+    (gossip.statusOf(actor).facts?.freeMiB ?? Number.POSITIVE_INFINITY) * 2 ** 20 < freeBytesNeededToReceiveReplicas(0);
+  const full = [...receivers].filter(isFull);
+  if (full.length > 0) return `free disk space on ${namesOf(full)}`;
+  const leaver = leavingMemberOf(topology, change);
+  if (leaver !== undefined && down.has(leaver.actor) && !change.isDead && !holdsReplicas(topology, leaver.actor)) {
+    return `${leaver.id} to come back up and deliver its hints: if it is permanently gone, run torc remove again`;
+  }
+  const lacksMajority = topology.classes
+    .flatMap(({ placements }) => placements)
+    .map(({ replicas }) => replicas.filter(({ counted }) => counted))
+    .some((counted) => 2 * counted.filter(({ actor }) => down.has(actor)).length >= counted.length);
+  if (partitions === 0) return null;
+  if (lacksMajority)
+    return `enough replicas to come back up so that every partition can elect a leader: start ${namesOf(down)}, with an empty data directory if its disk is lost`;
+  const holders = [...down].filter((actor) => actor !== leaver?.actor && holdsReplicas(topology, actor));
+  return holders.length === 0
+    ? null
+    : `${namesOf(holders)} to come back up or be removed: a healthy replica is not dropped while another is down`;
+}
