@@ -2,8 +2,8 @@
  * Grows a standalone node to three and then nine members and shrinks it to three, with a steady period between changes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import type { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
+import type { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const STEADY_MS = 10_000;
 
@@ -17,7 +17,7 @@ export interface Phase {
 
 /** Grows and then shrinks the ring while `load` runs. Calls `told` at the end of each phase. */
 export async function growAndShrink(
-  ring: ResizableRing,
+  ring: TorcRing,
   load: ReadVerifyingWorkload,
   told: (phase: Phase) => void,
 ): Promise<void> {

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { SimRandom } from '@torc/sim/random';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { defineCommand, flag, optionalFlag, createProgram, runProgram } from '../command-line.ts';
 import { anyText, integer } from '../flag-parsers.ts';
 import { freshSeed } from '../sim/fresh-seed.ts';
@@ -38,7 +38,7 @@ function figures(load: ReadVerifyingWorkload, from: number, to: number): string 
   return `${Math.round(times.length / Math.max(1, to - from))} requests/s, p50 ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`;
 }
 
-async function changes(ring: ResizableRing, load: ReadVerifyingWorkload, count: number, seed: number): Promise<void> {
+async function changes(ring: TorcRing, load: ReadVerifyingWorkload, count: number, seed: number): Promise<void> {
   say(`seed ${seed}`);
   const many = new MembershipChurn(ring, new SimRandom(seed));
   for (let number = 1; number <= count; number += 1) {
@@ -47,7 +47,7 @@ async function changes(ring: ResizableRing, load: ReadVerifyingWorkload, count: 
   }
 }
 
-async function curve(ring: ResizableRing, load: ReadVerifyingWorkload, svg: string | undefined): Promise<void> {
+async function curve(ring: TorcRing, load: ReadVerifyingWorkload, svg: string | undefined): Promise<void> {
   const phases: Phase[] = [];
   await growAndShrink(ring, load, (phase) => phases.push(phase));
   await load.stop();
@@ -59,13 +59,13 @@ async function curve(ring: ResizableRing, load: ReadVerifyingWorkload, svg: stri
 
 async function runUnderLoad(
   name: 'changes' | 'curve',
-  change: (ring: ResizableRing, load: ReadVerifyingWorkload) => Promise<void>,
+  change: (ring: TorcRing, load: ReadVerifyingWorkload) => Promise<void>,
 ): Promise<void> {
   const isCurve = name === 'curve';
-  await using ring = new ResizableRing();
-  await (isCurve ? ring.startStandalone() : ring.bootstrap(4));
+  await using ring = isCurve ? new TorcRing() : await TorcRing.start({ nodes: 4, layout: 'sharded' });
+  if (isCurve) await ring.startStandalone();
   const load = new ReadVerifyingWorkload({
-    ports: () => ring.ports,
+    ports: () => ring.servingPorts,
     clients: 16,
     thinkMs: isCurve ? 0 : 10,
     valueBytes: 256,
@@ -76,10 +76,7 @@ async function runUnderLoad(
     await ring.waitForKeyCount(load.keys);
     await ring.run('torc converge --wait && torc verify');
   } catch (error) {
-    load.violations.push(
-      String(error),
-      ...ring.nodes.map(({ name, process: node }) => `${name}: …${node.output.slice(-2000)}`),
-    );
+    load.violations.push(String(error), ...ring.nodes.map(({ name, output }) => `${name}: …${output.slice(-2000)}`));
   } finally {
     await load.stop();
   }

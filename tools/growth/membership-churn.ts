@@ -5,7 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import type { MembershipChangeStatus } from '@torc/server/status';
-import type { ResizableRing, RingNode } from '@torc/testkit/processes/resizable-ring';
+import type { TorcProcess } from '@torc/testkit/processes/torc-process';
+import type { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const MIN_MEMBERS = 3;
 const MAX_MEMBERS = 6;
@@ -16,17 +17,17 @@ interface Step {
   /** The shell command that starts the membership change. */
   readonly line: string;
   /** The node that this membership change moves replicas to or from. */
-  readonly subject: RingNode;
-  readonly arrives?: RingNode;
-  readonly leaves?: RingNode;
+  readonly subject: TorcProcess;
+  readonly arrives?: TorcProcess;
+  readonly leaves?: TorcProcess;
 }
 
 export class MembershipChurn {
-  readonly #ring: ResizableRing;
+  readonly #ring: TorcRing;
   readonly #random: Random;
-  readonly #weights = new Map<RingNode, number>();
+  readonly #weights = new Map<TorcProcess, number>();
 
-  constructor(ring: ResizableRing, random: Random) {
+  constructor(ring: TorcRing, random: Random) {
     this.#ring = ring;
     this.#random = random;
   }
@@ -39,12 +40,12 @@ export class MembershipChurn {
     const { change } = JSON.parse((await ring.run(`${line} --yes --no-wait --json`)).text) as {
       change: MembershipChangeStatus;
     };
-    await arrives?.process.ready();
+    await arrives?.ready();
     const others = ring.nodes.filter((node) => node !== subject);
     const victim = number % (2 * KILL_EVERY) === 0 ? subject : this.#pick(others);
     const killed = isKilled ? await this.#killInTheMiddle(victim, change) : '';
     const { text } = await ring.run(`torc moves ${change.id} --wait`);
-    if (leaves?.process.exitStatus === 'SIGKILL') ring.forget(leaves);
+    if (leaves?.exitStatus === 'SIGKILL') ring.forget(leaves);
     else if (leaves !== undefined) await ring.waitUntilRemoved(leaves);
     return `${text.trim().split('\n').at(-1)}${killed}`;
   }
@@ -67,7 +68,7 @@ export class MembershipChurn {
     if (kind === 'add') return { line: `torc add ${at}`, subject: arrives, arrives };
     // Kill the node that is being replaced. Skip this if `isKilled` is set, which means that the test will kill a node
     // later, in the middle of this change. With two nodes down at once, some partitions would have no majority.
-    if (!isKilled) await old.process.kill();
+    if (!isKilled) await old.kill();
     return { line: `torc replace ${old.name} ${at}`, subject: arrives, arrives, leaves: old };
   }
 
@@ -75,17 +76,20 @@ export class MembershipChurn {
    * Kills `victim` in the middle of a membership change, after a random fraction of the change's replicas have moved.
    * Then restarts it.
    */
-  async #killInTheMiddle(victim: RingNode, { id, replicas }: MembershipChangeStatus): Promise<string> {
+  async #killInTheMiddle(victim: TorcProcess, { id, replicas }: MembershipChangeStatus): Promise<string> {
     const wanted = replicas * (0.3 + 0.6 * this.#random.fraction());
     let left = replicas;
-    while (left > wanted) left = (await this.#ring.change(id))?.replicasLeft ?? left;
-    await victim.process.kill();
+    while (left > wanted) {
+      await sleep(20);
+      left = (await this.#ring.changes()).find((change) => change.id === id)?.replicasLeft ?? left;
+    }
+    await victim.kill();
     await sleep(this.#random.below(MAX_DOWN_MS));
-    await victim.process.beginRestart();
+    await victim.beginRestart();
     // Wait for the restarted node to become ready. If the node was leaving the ring, its removal may have completed
     // while it was down, and it will never become ready. Ignore the error in that case; the removal is verified later.
-    await victim.process.ready().catch((error: unknown) => {
-      if (!victim.process.output.includes('was removed from')) throw error;
+    await victim.ready().catch((error: unknown) => {
+      if (!victim.output.includes('was removed from')) throw error;
     });
     return ` kill -9 of ${victim.name} with ${left} replicas left to move.`;
   }

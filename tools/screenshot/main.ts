@@ -14,7 +14,7 @@ const FILE = join(root, 'docs', 'operating', 'live-page.png');
 const WARM_UP_MS = 58_000;
 const WAVE_MS = 7000;
 
-await using ring = await TorcRing.start(5, undefined, '--http-port', '0');
+await using ring = await TorcRing.start({ nodes: 5, flags: ['--http-port', '0'] });
 await using browser = await launchChromium();
 const page = await browser.newPage({ locale: 'en-GB', viewport: { width: 1200, height: 900 } });
 await page.goto(dashboardUrlOf(ring.node(1)));

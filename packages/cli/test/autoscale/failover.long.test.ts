@@ -27,7 +27,7 @@ test("when the autoscaler's member is killed, another takes over, adds a node an
   const grow = '[grow]\ncommands = 5\nevent-loop = "off"\ndisk = "off"\nfor = "1s"\npause = "1s"';
   const provider = `[provider]\nkind = "process"\ndirectory = "."\nfirst-port = ${await freePortRange(1)}`;
   writeFileSync(policy, `max-nodes = 4\nevery = "500ms"\n${grow}\n${provider}\n`);
-  await using ring = await TorcRing.start(3, undefined, '--autoscale', policy, '--log-level', 'info');
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--autoscale', policy, '--log-level', 'info'] });
   const runnerAt = (port: number, before: string | null): Promise<string> =>
     until('a member runs it', LIMIT_MS, async () => {
       const { code, text } = await place.sh('torc autoscale --json', port);

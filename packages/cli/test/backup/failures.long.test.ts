@@ -5,7 +5,6 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
@@ -46,8 +45,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
   }
 
   test('continues when an added node makes partitions split and move', async () => {
-    await using ring = new ResizableRing();
-    await ring.bootstrap(3, '--partitions', '16');
+    await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16'] });
     const n1 = ring.node('n1');
     await sendCommands(n1.port, ...commandsForEveryType(2000));
     const n4 = await ring.standby('n4');
@@ -56,7 +54,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
       await until(
         'the split',
         60_000,
-        async () => (await fetchTorcProcessStatus(n1.process)).ring?.partitions === 64 || undefined,
+        async () => (await fetchTorcProcessStatus(n1)).ring?.partitions === 64 || undefined,
       );
     });
     assert.deepEqual(new Set(shares.map(({ first, last }) => 2 ** 32 / (last - first + 1))), new Set([16, 64]));
@@ -67,7 +65,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
   });
 
   test('succeeds although a database is changed from sharded to unsharded while it runs', async () => {
-    await using ring = await TorcRing.start(1, undefined, '--partitions', '16');
+    await using ring = await TorcRing.start({ nodes: 1, layout: 'sharded', flags: ['--partitions', '16'] });
     const { port } = ring.node(1);
     await sendCommands(port, ['SELECT', '1'], ...commandsForEveryType(8));
     const { databases } = await backUpWith('layout', port, 7, async () => void (await sh('torc db unshard 1', port)));
@@ -111,7 +109,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
 
   test('restores all concurrent values of a key that has 100 of them, or two of 9.5 MiB', async () => {
     const flags = ['--bucket', 'db2:siblings', '--max-value-bytes', String(16 * MIB)];
-    await using ring = await TorcRing.start(3, undefined, '--partitions', '16', ...flags);
+    await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16', ...flags] });
     const values = arrayOf(2, () => randomBytes(9.5 * MIB));
     const { port } = ring.node(1);
     for (const value of values) await sendCommands(port, ['SELECT', '2'], ['TORC.PUT', 'big', value, 'CONTEXT', '01']);
@@ -126,7 +124,11 @@ describe('torc backup', { timeout: 900_000 }, () => {
       const archive = new BackupArchive(new DirectoryTarget(join(place.folder, 'big')));
       await new BackupCreator(link, archive, { isFull: true, note: assert.fail }).run().finally(() => link.close());
     }
-    await using small = await TorcRing.start(1, undefined, '--partitions', '16', '--bucket', 'db2:siblings');
+    await using small = await TorcRing.start({
+      nodes: 1,
+      layout: 'sharded',
+      flags: ['--partitions', '16', '--bucket', 'db2:siblings'],
+    });
     const target = small.node(1).port;
     await sh('torc backup restore big', target);
     const reads = [
@@ -150,20 +152,12 @@ describe('torc backup', { timeout: 900_000 }, () => {
     const [ca = '', cert = '', key = ''] = ['ca.crt', 'all.crt', 'all.key'].map((one) =>
       join(place.folder, 'certs', one),
     );
-    const ports = await freePorts(6);
-    const peers = arrayOf(3, (at) => `n${at}=127.0.0.1:${ports[at + 3]}/resp=${ports[at]}`).join();
-    const start = (at: number): Promise<unknown> =>
-      place.start(
-        /^torc joined/m,
-        ...`start --bootstrap --node n${at} --peers ${peers} --partitions 16 --data tls-${at}`.split(' '),
-        ...`--aclfile users.acl --tls-port ${ports[at]} --tls-auth-clients no`.split(' '),
-        '--tls-cert-file',
-        cert,
-        '--tls-key-file',
-        key,
-      );
-    await Promise.all(arrayOf(3, start));
-    const [port = 0] = ports;
+    const tls = ['--tls-auth-clients', 'no', '--tls-cert-file', cert, '--tls-key-file', key];
+    await using ring = await TorcRing.start({
+      flags: ['--partitions', '16', '--aclfile', join(place.folder, 'users.acl'), ...tls],
+      flagsOf: ({ port }) => ['--tls-port', String(port)],
+    });
+    const { port } = ring.node(1);
     using client = await RawRespClient.connectTls(port, { ca: readFileSync(ca) });
     await client.command('AUTH', 'admin', 'secret');
     await Promise.all(arrayOf(200, (index) => client.command('SET', `key:${index}`, randomBytes(50_000))));

@@ -30,7 +30,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
   let acknowledged: number[];
 
   before(async () => {
-    source = await TorcRing.start(3, undefined, '--partitions', '16', '--unsharded', '1', ...SIBLINGS);
+    source = await TorcRing.start({ flags: ['--partitions', '16', '--unsharded', '1', ...SIBLINGS] });
   });
   after(async () => {
     await source[Symbol.asyncDispose]();
@@ -98,7 +98,11 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
   });
 
   test('a backup restores into a standalone node, and into a five-node ring that loses a node midway', async () => {
-    await using five = await TorcRing.start(5, undefined, '--partitions', '128', ...SIBLINGS);
+    await using five = await TorcRing.start({
+      nodes: 5,
+      layout: 'sharded',
+      flags: ['--partitions', '128', ...SIBLINGS],
+    });
     const archive = new BackupArchive(new DirectoryTarget(store));
     let entry = five.node(1).port;
     let unfinished = 0;
@@ -143,7 +147,10 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
   });
 
   test('a restore gives the target ring the database layouts of the backup', async () => {
-    await using ring = await TorcRing.start(1, undefined, '--partitions', '16', '--unsharded', '0', ...SIBLINGS);
+    await using ring = await TorcRing.start({
+      nodes: 1,
+      flags: ['--partitions', '16', '--unsharded', '0', ...SIBLINGS],
+    });
     const { port } = ring.node(1);
     const { code, err } = await place.sh('torc backup restore store', port);
     assert.equal(code, 0, err);

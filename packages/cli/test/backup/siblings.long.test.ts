@@ -26,7 +26,7 @@ function layerOfCarts(): Uint8Array {
 }
 
 test('a restore keeps up to 1,024 siblings of a key, and reports the older ones', async (context) => {
-  await using ring = await TorcRing.start(1, undefined, '--partitions', '8', '--bucket', 'db1:siblings');
+  await using ring = await TorcRing.start({ nodes: 1, flags: ['--partitions', '8', '--bucket', 'db1:siblings'] });
   const { port } = ring.node(1);
   const link = new NodeConnections({ host: '127.0.0.1', port, credentials: {} });
   context.after(() => link.close());

@@ -110,7 +110,7 @@ describe('bulk loads into a budget', { timeout: 480_000, skip: redisServerMissin
   });
 
   test('on a ring, an import and a restore count the evictions of all leaders', async () => {
-    await using nodes = await TorcRing.start(3, undefined, '--partitions', '8');
+    await using nodes = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '8'] });
     const ring = nodes.node(1).port;
     for (const line of [`torc import redis://127.0.0.1:${redis.port}`, 'torc backup restore backups --replace']) {
       await run(ring, 'FLUSHALL', 'TORC.DB CACHE 1 1900kb allkeys-lfu');

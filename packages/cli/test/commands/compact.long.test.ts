@@ -6,10 +6,10 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { memberProcesses } from '../member-processes.ts';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { pollNumberUntil } from '@torc/testkit/until';
 
 const MB = 1_000_000;
 
@@ -58,23 +58,22 @@ test('torc compact shrinks a standalone node, and needs admin rights', { timeout
 
 test("FLUSHALL frees a ring's disk space, and torc compact reports a killed member as unavailable", {
   timeout: 480_000,
-}, async (t) => {
-  const { place, port, start, run } = await memberProcesses(t, 1, '--memtable 8mb');
-  const [, , third] = await Promise.all([start(1), start(2), start(3)]);
+}, async () => {
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--memtable', '8mb'] });
+  const run = (line: string, code: number): Promise<string> =>
+    ring.run(line, code, ring.node(1)).then(({ text, err }) => text + err);
   await run('torc converge --wait', 0);
-  const client = connect(port);
-  const sizes = (): number[] => ['n1', 'n2', 'n3'].map((name) => storedBytes(join(place.folder, name)));
+  const client = connect(ring.node(1).port);
+  const sizes = (): number[] => ring.nodes.map(({ folder }) => storedBytes(folder));
   await fill(client, 200);
   assert.ok(Math.max(...sizes()) > 20 * MB);
   await client.flushall();
-  for (const untilMs = performance.now() + 60_000; Math.max(...sizes()) > 2 * MB; await sleep(200)) {
-    assert.ok(performance.now() < untilMs, `after a minute the members hold ${sizes().join(', ')} bytes`);
-  }
+  const largest = async (): Promise<number> => Math.max(...sizes());
+  await pollNumberUntil('every member holds at most 2 MB', 60_000, largest, (bytes) => bytes <= 2 * MB);
 
   assert.match(await run('torc compact', 0), /^node +state +before +after\nn1 +done .*\nn2 +done .*\nn3 +done .*\n/);
   assert.match(await run('torc compact --node n9', 2), /n9 is not a member of the ring/);
-  third.child.kill('SIGKILL');
-  await third.ended;
+  await ring.node(3).kill();
   assert.match(await run('torc compact', 1), /n2 +done .*\nn3 +unavailable .*\nn3: nothing is listening/);
   assert.match(await run('torc compact --node n2 --no-wait', 0), /^node .*\nn2 +running .*\n$/);
 });

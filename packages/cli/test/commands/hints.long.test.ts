@@ -4,13 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { memberProcesses } from '../member-processes.ts';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('without a majority, torc hints lists hints, and writes fail once a hint is older than --hint-age', {
   timeout: 240_000,
-}, async (t) => {
-  const { port, start, run } = await memberProcesses(t, 3, '--hint-age 1s --tombstone-grace 1s');
-  const [first, second] = await Promise.all([start(1), start(2), start(3)]);
+}, async () => {
+  await using ring = await TorcRing.start({ flags: ['--hint-age', '1s', '--tombstone-grace', '1s'] });
+  const run = (line: string, code: number): Promise<string> =>
+    ring.run(line, code, ring.node(3)).then(({ text, err }) => text + err);
+  const [first, second] = [ring.node(1), ring.node(2)];
   await run('until torc status; do sleep 0.5; done', 0);
   assert.equal(await run('torc hints', 0), 'No member holds a hint.\n');
 
@@ -25,8 +27,8 @@ test('without a majority, torc hints lists hints, and writes fail once a hint is
   await run("until torc status | grep 'n1 has been unreachable for'; do sleep 0.5; done", 0);
   await run(`torc status --json | jq -e '.ring.horizonMs <= ${writtenMs}'`, 0);
 
-  await Promise.all([start(1), start(2)]);
+  await Promise.all([first.restart(), second.restart()]);
   await run(`until torc status --json | jq -e '.ring.horizonMs > ${writtenMs}'; do sleep 0.5; done`, 0);
   await run("until torc hints --json | jq -e '.hints == [] and .unknown == []'; do sleep 0.5; done", 0);
-  assert.match(await run(`torc get greeting --level strict --port ${port}`, 0), /^hello/);
+  assert.match(await run(`torc get greeting --level strict --port ${first.port}`, 0), /^hello/);
 });

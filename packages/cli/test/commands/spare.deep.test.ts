@@ -5,8 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { TorcShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 interface RingJson {
   readonly classes: readonly { readonly seats: readonly (readonly number[])[] }[];
@@ -15,31 +14,21 @@ interface RingJson {
 
 const KEYS = 'a b c d e f';
 
-test('other nodes take over the replicas of a killed node until it returns', { timeout: 480_000 }, async (t) => {
-  const place = new TorcShellSandbox();
-  t.after(() => place.remove());
-  const port = await freePortRange(4);
-  const peers = [0, 1, 2, 3].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
-  const start = (n: number): Promise<TorcCliProcess> => {
-    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --spare-after 2s --unsharded none`;
-    return place.start(/^torc ready/m, 'start', ...flags.split(' '));
-  };
-  const run = async (line: string, wanted: number): Promise<string> => {
-    const { code, text, err } = await place.sh(line, port);
-    assert.equal(code, wanted, `${line}\n${text}${err}`);
-    return text;
-  };
-  const ring = async (): Promise<RingJson> => (JSON.parse(await run('torc ring --json', 0)) as { ring: RingJson }).ring;
+test('other nodes take over the replicas of a killed node until it returns', { timeout: 480_000 }, async () => {
+  await using ring = await TorcRing.start({ nodes: 4, layout: 'sharded', flags: ['--spare-after', '2s'] });
+  const run = async (line: string, code: number): Promise<string> => (await ring.run(line, code)).text;
+  const topology = async (): Promise<RingJson> =>
+    (JSON.parse(await run('torc ring --json', 0)) as { ring: RingJson }).ring;
   const replicasOf = ({ classes }: RingJson): unknown => classes.map(({ seats }) => seats);
   const putAll = (value: string): Promise<string> =>
     run(`for key in ${KEYS}; do until torc put $key ${value} --level strict; do sleep 0.2; done; done`, 0);
-  const [first, , third, fourth] = await Promise.all([start(1), start(2), start(3), start(4)]);
+  const [first, third, fourth] = [ring.node(1), ring.node(3), ring.node(4)];
   await run('torc converge --wait', 0);
   await putAll('before');
-  const home = replicasOf(await ring());
+  const home = replicasOf(await topology());
 
-  fourth.child.kill('SIGKILL');
-  for (let now = await ring(); now.moves.displaced['n4'] !== 192 || now.moves.underWay > 0; now = await ring())
+  await fourth.kill();
+  for (let now = await topology(); now.moves.displaced['n4'] !== 192 || now.moves.underWay > 0; now = await topology())
     await sleep(1000);
   assert.match(
     await run('torc status', 1),
@@ -48,20 +37,20 @@ test('other nodes take over the replicas of a killed node until it returns', { t
   await first.waitForOutput(/replicas-displaced.*n4/);
 
   // Kill a second node. Half of the partitions originally had replicas on both killed nodes.
-  third.child.kill('SIGKILL');
+  await third.kill();
   await putAll('after');
   await run('until torc del a --level strict; do sleep 0.2; done', 0);
 
-  await Promise.all([start(3), start(4)]);
+  await Promise.all([third.restart(), fourth.restart()]);
   await run('torc converge --wait --timeout 300', 0);
-  assert.deepEqual(replicasOf(await ring()), home);
+  assert.deepEqual(replicasOf(await topology()), home);
   assert.match(await run('torc verify', 0), /256 of 256 partitions are identical/);
   // Sums the key counts of all nodes. The sum falls to three per key once the spares have dropped their copies.
   const storedKeyCount = async (): Promise<number> => {
-    const { text } = await place.sh('torc status', port);
+    const { text } = await ring.place.sh('torc status', first.port);
     return [...text.matchAll(/^n\d +up(?: +\S+){5} +(\d+) /gm)].reduce((sum, [, keys]) => sum + Number(keys), 0);
   };
   while ((await storedKeyCount()) !== 15) await sleep(1000);
-  await run(`torc get a --level one --port ${port + 3}`, 1);
-  assert.match(await run(`torc get f --level one --port ${port + 3}`, 0), /^after/);
+  await run(`torc get a --level one --port ${fourth.port}`, 1);
+  assert.match(await run(`torc get f --level one --port ${fourth.port}`, 0), /^after/);
 });

@@ -59,7 +59,7 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
 
   before(async () => {
     const httpPort = await freePortRange(3);
-    ring = await place.ring('--sharded', 'none', '--http-port', String(httpPort));
+    ring = await place.ring('--http-port', String(httpPort));
     httpPorts.set(ring, httpPort);
     writeFileSync(join(place.folder, 'torc.toml'), 'memory = "300mb"\n');
     writeFileSync(join(place.folder, 'package.json'), '{ "type": "module" }\n');

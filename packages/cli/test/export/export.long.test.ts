@@ -25,7 +25,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
   let torc: RawRespClient;
   before(async () => {
     // With this scope, SCAN on one node would miss most keys.
-    ring = await TorcRing.start(3, undefined, '--key-scope', 'node');
+    ring = await TorcRing.start({ layout: 'sharded', flags: ['--key-scope', 'node'] });
     port = ring.node(1).port;
     torc = await RawRespClient.connect(port);
   });

@@ -17,7 +17,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
   let port: number;
   let torc: RawRespClient;
   before(async () => {
-    ring = await TorcRing.start(3, undefined, '--max-value-bytes', '2097152');
+    ring = await TorcRing.start({ layout: 'sharded', flags: ['--max-value-bytes', '2097152'] });
     port = ring.node(1).port;
     torc = await RawRespClient.connect(port);
   });

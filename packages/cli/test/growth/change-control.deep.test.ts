@@ -6,37 +6,40 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
-import { waitUntilJoined, waitUntilReplicasCaughtUp, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import {
+  TorcRing,
+  waitUntilJoined,
+  waitUntilReplicasCaughtUp,
+  fetchTorcProcessStatus,
+} from '@torc/testkit/processes/torc-ring';
 
 const LONG = { timeout: 480_000 };
 
 test("adding a node can be paused, resumed and cancelled, and the node's name can be reused", LONG, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3);
+  await using ring = await TorcRing.start({ layout: 'sharded' });
   const n4 = await ring.standby('n4');
   // A suspended process accepts no replicas, so the change cannot finish before it is paused.
-  await ring.run(`torc add 127.0.0.1:${n4.port} --yes --no-wait && kill -STOP ${n4.process.pid}`);
+  await ring.run(`torc add 127.0.0.1:${n4.port} --yes --no-wait && kill -STOP ${n4.pid}`);
   assert.match((await ring.run('torc moves pause 1')).text, /change 1 \(add n4\) is paused/);
   assert.match((await ring.run('torc status', 1)).text, /note: change 1 \(add n4\) is paused/);
   assert.match((await ring.run('torc moves RESUME 1')).text, /is running/);
-  await ring.run(`torc moves cancel 1 && kill -CONT ${n4.process.pid}`);
+  await ring.run(`torc moves cancel 1 && kill -CONT ${n4.pid}`);
   assert.match((await ring.run('torc moves 1 --wait')).text, /paused[^]*Change 1 \(add n4\) was cancelled/);
   assert.match((await ring.run('torc moves pause 7', 1)).err, /refused/);
   assert.match((await ring.run('torc moves stop 1', 2)).err, /pause, resume or cancel/);
-  await n4.process.kill();
+  await n4.kill();
   ring.forget(n4);
 
   const again = await ring.join('n4');
   await ring.run('torc moves --wait && torc weight n4 2 --yes');
-  const seats = (await fetchTorcProcessStatus(again.process)).ring?.members.map((member) => member.seats) ?? [];
+  const seats = (await fetchTorcProcessStatus(again)).ring?.members.map((member) => member.seats) ?? [];
   assert.deepEqual([seats.length, seats.at(-1)], [4, 256]);
-  await again.process.stop();
-  await again.process.restart();
+  await again.stop();
+  await again.restart();
 });
 
 test('a node with a peer secret grows to three nodes, survives a lost disk, and shrinks to one', LONG, async () => {
-  await using ring = new ResizableRing();
+  await using ring = new TorcRing();
   const secretOf = (name: string): readonly string[] => {
     writeFileSync(join(ring.place.folder, name), name.repeat(32));
     return ['--peer-secret-file', join(ring.place.folder, name)];
@@ -48,22 +51,22 @@ test('a node with a peer secret grows to three nodes, survives a lost disk, and 
   ring.forget(unauthenticated);
   const n2 = await ring.standby('n2', ...secretOf('a'));
   await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
-  await n2.process.ready();
+  await n2.ready();
   const n3 = await ring.join('n3', ...secretOf('a'));
   await ring.run('torc moves --wait');
 
-  await n3.process.kill();
-  await rm(n3.process.folder, { recursive: true });
+  await n3.kill();
+  await rm(n3.folder, { recursive: true });
   const asAnother = ['--port', String(n3.port), '--join', `127.0.0.1:${n2.port}`, '--node', 'n9', ...secretOf('a')];
-  assert.match(await expectNodeStartFailure(n3.process.folder, ...asAnother), /address of the member n3.*--node n3/);
-  await n3.process.restart();
-  await waitUntilJoined(n3.process);
-  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
+  assert.match(await expectNodeStartFailure(n3.folder, ...asAnother), /address of the member n3.*--node n3/);
+  await n3.restart();
+  await waitUntilJoined(n3);
+  await waitUntilReplicasCaughtUp(ring.nodes);
 
-  const name = (await fetchTorcProcessStatus(standalone.process)).ring?.node;
+  const name = (await fetchTorcProcessStatus(standalone)).ring?.node;
   await ring.run(`torc remove ${name} --fewer-copies --yes`);
   await ring.waitUntilRemoved(standalone);
-  assert.match(await expectNodeStartFailure(standalone.process.folder), /was removed from cluster/);
+  assert.match(await expectNodeStartFailure(standalone.folder), /was removed from cluster/);
   await ring.run('torc remove n2 --fewer-copies --yes');
   await ring.waitUntilRemoved(n2);
   assert.equal((await ring.run('torc get kept --level strict')).text.trim(), '1');
@@ -71,25 +74,26 @@ test('a node with a peer secret grows to three nodes, survives a lost disk, and 
 
 test("a ring's founder is named after its TLS certificate, and new members require its password", LONG, async () => {
   using authority = await TestCertificateAuthority.make();
-  await using ring = new ResizableRing('--tls-cluster');
+  await using ring = new TorcRing();
   writeFileSync(join(ring.place.folder, 'password'), 'sesame');
   const login = ['--requirepass-file', join(ring.place.folder, 'password')];
-  await ring.startStandalone(...(await authority.node('first')).flags, ...login);
-  const n2 = await ring.standby('n2', ...(await authority.node('n2')).flags);
+  const tls = async (name: string): Promise<string[]> => ['--tls-cluster', ...(await authority.node(name)).flags];
+  await ring.startStandalone(...(await tls('first')), ...login);
+  const n2 = await ring.standby('n2', ...(await tls('n2')));
   const torc = 'TORC_PASSWORD=sesame torc';
   assert.match(
     (await ring.run(`${torc} put kept 1 && ${torc} add 127.0.0.1:${n2.port} --yes`)).text,
     /^first +n2 +272/m,
   );
-  await n2.process.ready();
-  const n3 = await ring.join('n3', ...(await authority.node('n3')).flags);
+  await n2.ready();
+  const n3 = await ring.join('n3', ...(await tls('n3')));
   await ring.run(`${torc} moves --wait`);
   assert.match((await ring.run(`torc get kept --port ${n3.port}`, 2)).err, /NOAUTH/);
   assert.equal((await ring.run(`${torc} get kept --port ${n3.port} --level all`)).text.trim(), '1');
 });
 
 test('a standalone node becomes a ring when three nodes join it at the same time', LONG, async () => {
-  await using ring = new ResizableRing();
+  await using ring = new TorcRing();
   await ring.startStandalone();
   await ring.run('torc put kept 1');
   await Promise.all([ring.join('n2'), ring.join('n3'), ring.join('n4')]);

@@ -6,8 +6,7 @@ import type { MembershipChangeStatus, ChangePlanWithDuration } from '@torc/serve
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import { TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 const KEYS = Array.from({ length: 64 }, (_, at) => `cluster:${at}`);
@@ -19,9 +18,8 @@ function mastersOf(cluster: Cluster): readonly number[] {
 test('adding, removing and replacing nodes under load loses no write, and no retried request fails', {
   timeout: 480_000,
 }, async (t) => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3);
-  const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 10, valueBytes: 100 });
+  await using ring = await TorcRing.start({ layout: 'sharded' });
+  const load = new ReadVerifyingWorkload({ ports: () => ring.servingPorts, clients: 4, thinkMs: 10, valueBytes: 100 });
   t.after(() => load.stop());
   const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
 
@@ -35,29 +33,28 @@ test('adding, removing and replacing nodes under load loses no write, and no ret
   const added = await ring.run(`torc add 127.0.0.1:${n4.port} --yes --json`);
   const { plan, change } = JSON.parse(added.text) as { plan: ChangePlanWithDuration; change: MembershipChangeStatus };
   assert.deepEqual([plan.replicas, change.state, change.replicasLeft], [192, 'done', 0]);
-  await n4.process.ready();
-  await n2.process.waitForOutput(/"change-ended".*"state":"done"/);
+  await n4.ready();
+  await n2.waitForOutput(/"change-ended".*"state":"done"/);
 
   // The command connects to the node that is being removed.
   assert.match((await ring.run('torc remove n1 --yes')).text, /\(remove n1\) is done: 192 replicas/);
   await ring.waitUntilRemoved(n1);
-  assert.equal(n1.process.exitStatus, 0);
-  const list = [n1, n2, n3].map(({ name, port }) => `${name}=127.0.0.1:${port + 10_000}`).join();
-  const again = ['--bootstrap', '--node', 'n1', '--peers', list, '--port', String(n1.port)];
-  assert.match(await expectNodeStartFailure(n1.process.folder, ...again), /n1 was removed from cluster/);
+  assert.equal(n1.exitStatus, 0);
+  const again = ['--bootstrap', '--node', 'n1', '--peers', ring.peers, '--port', String(n1.port)];
+  assert.match(await expectNodeStartFailure(n1.folder, ...again), /n1 was removed from cluster/);
 
-  await n3.process.kill();
+  await n3.kill();
   const n5 = await ring.standby('n5');
   await ring.run(`torc replace n3 127.0.0.1:${n5.port} --yes`);
-  await n5.process.ready();
-  await n3.process.beginRestart();
+  await n5.ready();
+  await n3.beginRestart();
   ring.forget(n3);
   await ring.waitUntilRemoved(n3);
 
   // n2's `--peers` list is outdated: it names n1 and n3, and neither of its current peers.
-  await n2.process.stop();
-  await n2.process.restart();
-  await waitUntilJoined(n2.process);
+  await n2.stop();
+  await n2.restart();
+  await waitUntilJoined(n2);
   await load.check();
   assert.deepEqual(load.violations, []);
   await ring.waitForKeyCount(load.keys);
@@ -65,15 +62,14 @@ test('adding, removing and replacing nodes under load loses no write, and no ret
 });
 
 test('with --redirect moved, a Redis Cluster client discovers a new node', { timeout: 480_000 }, async (t) => {
-  await using ring = new ResizableRing('--redirect', 'moved');
-  await ring.bootstrap(3);
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--redirect', 'moved'] });
   const cluster = new Cluster([{ host: '127.0.0.1', port: ring.node('n1').port }]);
   t.after(() => cluster.disconnect());
   const writeAll = (value: string): Promise<unknown> => Promise.all(KEYS.map((key) => cluster.set(key, value)));
   await writeAll('before');
   assert.deepEqual(mastersOf(cluster), ring.ports);
 
-  const n4 = await ring.join('n4');
+  const n4 = await ring.join('n4', '--redirect', 'moved');
   await ring.run('torc moves --wait');
   assert.deepEqual(new Set(await Promise.all(KEYS.map((key) => cluster.get(key)))), new Set(['before']));
   while (!mastersOf(cluster).includes(n4.port)) await writeAll('after');

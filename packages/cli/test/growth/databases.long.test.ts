@@ -1,15 +1,12 @@
 /** Unsharded databases in real processes: creating a ring with them, failures, growth, and `torc db`. */
 import assert from 'node:assert/strict';
-import { readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 
 const LIMIT = { timeout: 300_000 };
 
@@ -21,18 +18,13 @@ async function incrementBoth(port: number, db: number): Promise<unknown> {
   return Array.isArray(reply) ? reply : replyToText(reply);
 }
 
-function loseDisk({ folder }: TorcProcess): void {
-  for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true });
-}
-
-async function databasesOf(ring: ResizableRing): Promise<DatabaseStatus[]> {
+async function databasesOf(ring: TorcRing): Promise<DatabaseStatus[]> {
   return (JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] }).databases;
 }
 
 test('cross-slot transactions work after a failover, but fail once the database is sharded', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, '--unsharded', '1-15');
-  const [n1, n2, n3] = [ring.node('n1').process, ring.node('n2').process, ring.node('n3').process];
+  await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15'] });
+  const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
   assert.match(String(await incrementBoth(n1.port, 0)), /^CROSSSLOT .*hash tag.*unsharded database/);
   for (const [at, port] of ring.ports.entries()) assert.deepEqual(await incrementBoth(port, 1), [at + 1, at + 1]);
 
@@ -41,12 +33,12 @@ test('cross-slot transactions work after a failover, but fail once the database 
   assert.equal(new Set(databases.slice(1).map(({ leader }) => leader)).size, 3);
 
   const leader = ring.node(databases[1]?.leader ?? '');
-  await leader.process.kill();
-  assert.deepEqual(await incrementBoth(ring.ports[0] ?? 0, 1), [4, 4]);
-  loseDisk(leader.process);
-  await leader.process.restartWith(
+  await leader.kill();
+  assert.deepEqual(await incrementBoth(ring.servingPorts[0] ?? 0, 1), [4, 4]);
+  await leader.wipe();
+  await leader.restartWith(
     '--join',
-    `127.0.0.1:${ring.ports[0]}`,
+    `127.0.0.1:${ring.servingPorts[0]}`,
     '--node',
     leader.name,
     '--port',
@@ -69,25 +61,14 @@ test('cross-slot transactions work after a failover, but fail once the database 
 });
 
 test('restarting a member with --unsharded changes no database layout, but torc db unshard does', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3);
+  await using ring = await TorcRing.start({ layout: 'sharded' });
   const n3 = ring.node('n3');
-  await n3.process.kill();
+  await n3.kill();
   assert.match((await ring.run('torc db unshard 2', 1)).err, /n3 is unreachable/);
-  loseDisk(n3.process);
-  const peers = ring.nodes.map(({ name, port }) => `${name}=127.0.0.1:${port + 10_000}`).join();
-  await n3.process.restartWith(
-    '--bootstrap',
-    '--node',
-    'n3',
-    '--peers',
-    peers,
-    '--port',
-    `${n3.port}`,
-    '--unsharded',
-    '1-15',
-  );
-  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
+  await n3.wipe();
+  const identity = ['--bootstrap', '--node', 'n3', '--peers', ring.peers, '--port', `${n3.port}`];
+  await n3.restartWith(...identity, '--unsharded', '1-15');
+  await waitUntilReplicasCaughtUp(ring.nodes);
   assert.match(String(await incrementBoth(n3.port, 2)), /^CROSSSLOT/);
 
   await ring.run('torc db unshard 2');
@@ -96,7 +77,7 @@ test('restarting a member with --unsharded changes no database layout, but torc 
 });
 
 test('torc add warns before sharding a database that has run cross-slot transactions', LIMIT, async () => {
-  await using ring = new ResizableRing();
+  await using ring = new TorcRing();
   const standalone = await ring.startStandalone();
   assert.deepEqual(await incrementBoth(standalone.port, 3), [1, 1]);
   assert.equal((await databasesOf(ring))[3]?.keys, 2);
@@ -107,7 +88,7 @@ test('torc add warns before sharding a database that has run cross-slot transact
     /database 3 has run commands that would fail[^]* do not shard 3\b/,
   );
   assert.doesNotMatch((await ring.run(`${add} --yes`)).text, /would fail/);
-  await n2.process.ready();
+  await n2.ready();
   assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'fails');
   assert.deepEqual(await incrementBoth(n2.port, 3), [2, 2]);
   await ring.waitForKeyCount(2);

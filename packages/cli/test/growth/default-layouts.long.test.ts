@@ -5,84 +5,76 @@ import { databaseListText } from '@torc/server/settings/database-list';
 import type { DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
-import { waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
+import type { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT = { timeout: 300_000 };
-const DEFAULTS = ['--sharded', 'none', '--partitions', '16'];
+const FLAGS = ['--partitions', '16'];
 
-async function unshardedOf(ring: ResizableRing): Promise<string> {
+async function unshardedOf(ring: TorcRing): Promise<string> {
   const { databases } = JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] };
   return databaseListText(databases.filter(({ layout }) => layout === 'unsharded').map(({ db }) => db));
 }
 
-async function ask({ port }: RingNode, ...words: string[]): Promise<string> {
+async function ask({ port }: TorcProcess, ...words: string[]): Promise<string> {
   using client = await RawRespClient.connect(port);
   const reply = await client.command(...words);
   return typeof reply === 'number' ? String(reply) : replyToText(reply);
 }
 
 /** Deletes a stopped member's data, and starts it without layout flags. */
-async function restartEmpty(
-  ring: ResizableRing,
-  { name, port, process }: RingNode,
-  listed = ring.nodes,
-): Promise<void> {
-  await process.wipe();
-  const peers = listed.map((node) => `${node.name}=127.0.0.1:${node.port + 10_000}`).join();
-  await process.restartWith('--bootstrap', '--node', name, '--peers', peers, '--port', `${port}`, '--partitions', '16');
+async function restartEmpty({ peers }: TorcRing, node: TorcProcess): Promise<void> {
+  await node.wipe();
+  await node.restartWith('--bootstrap', '--node', node.name, '--peers', peers, '--port', `${node.port}`, ...FLAGS);
 }
 
 for (const unsharded of ['none', '1-15']) {
   test(`a member that lost its data rejoins a ring created with --unsharded ${unsharded}`, LIMIT, async () => {
-    await using ring = new ResizableRing();
-    await ring.bootstrap(3, '--unsharded', unsharded, '--partitions', '16');
+    await using ring = await TorcRing.start({ flags: ['--unsharded', unsharded, ...FLAGS] });
     const n3 = ring.node('n3');
     assert.equal(await ask(n3, 'INCR', 'visits'), '1');
-    await n3.process.kill();
+    await n3.kill();
     await restartEmpty(ring, n3);
-    await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
+    await waitUntilReplicasCaughtUp(ring.nodes);
     assert.equal(await ask(n3, 'INCR', 'visits'), '2');
     assert.equal(await unshardedOf(ring), unsharded);
   });
 }
 
 test('a member restarted on an empty disk while all others are down rejoins when they return', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, '--unsharded', 'none', '--partitions', '16');
-  const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((name) => ring.node(name)) as [RingNode, RingNode, RingNode];
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: FLAGS });
+  const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((name) => ring.node(name)) as [TorcProcess, TorcProcess, TorcProcess];
   assert.equal(await ask(n3, 'INCR', 'visits'), '1');
-  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
-  for (const { process } of ring.nodes) await process.kill();
+  await waitUntilReplicasCaughtUp(ring.nodes);
+  for (const node of ring.nodes) await node.kill();
   await restartEmpty(ring, n3);
-  await Promise.all([n1.process.restart(), n2.process.restart()]);
-  await waitUntilJoined(n3.process);
-  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
+  await Promise.all([n1.restart(), n2.restart()]);
+  await waitUntilJoined(n3);
+  await waitUntilReplicasCaughtUp(ring.nodes);
   assert.equal(await ask(n3, 'INCR', 'visits'), '2');
   await ring.run('torc verify');
 });
 
 test('a founder that lost its disk rejoins its ring, although its --peers lists only itself', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(1, '--unsharded', 'none', '--partitions', '16');
+  await using ring = await TorcRing.start({ nodes: 1, layout: 'sharded', flags: FLAGS });
   const n1 = ring.node('n1');
   for (const name of ['n2', 'n3']) await ring.join(name);
   assert.equal(await ask(n1, 'INCR', 'visits'), '1');
   await ring.waitForKeyCount(1);
   await ring.run('torc converge --wait');
-  await n1.process.kill();
-  await restartEmpty(ring, n1, [n1]);
-  await n1.process.waitForOutput(/other-ring-found[^]*torc joined/);
-  await n1.process.waitForOutput(/"level":"error".*"event":"writes-discarded"/);
+  await n1.kill();
+  await restartEmpty(ring, n1);
+  await n1.waitForOutput(/other-ring-found[^]*torc joined/);
+  await n1.waitForOutput(/"level":"error".*"event":"writes-discarded"/);
   await ring.waitForKeyCount(1);
   assert.equal(await ask(n1, 'INCR', 'visits'), '2');
 });
 
-async function addFourthNode(ring: ResizableRing): Promise<string> {
+async function addFourthNode(ring: TorcRing): Promise<string> {
   const n4 = await ring.standby('n4');
   const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
-  await n4.process.ready();
+  await n4.ready();
   return text + err;
 }
 
@@ -90,8 +82,7 @@ test(
   'a ring of three has no sharded database, and adding a fourth node shards database 0 with its data',
   LIMIT,
   async () => {
-    await using ring = new ResizableRing();
-    await ring.bootstrap(3, ...DEFAULTS);
+    await using ring = await TorcRing.start({ flags: FLAGS });
     assert.equal(await unshardedOf(ring), '0-15');
     const keys = Array.from({ length: 50 }, (_, n) => `key${n}`);
     assert.equal(await ask(ring.node('n2'), 'MSET', ...keys.flatMap((key) => [key, key])), 'OK');
@@ -105,8 +96,7 @@ test(
 );
 
 test('adding a fourth node does not shard database 0 if clients have used cross-slot RENAME in it', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, ...DEFAULTS);
+  await using ring = await TorcRing.start({ flags: FLAGS });
   await ask(ring.node('n3'), 'SET', 'session:old', 'v');
   assert.equal(await ask(ring.node('n3'), 'RENAME', 'session:old', 'session:new'), 'OK');
   assert.match(await addFourthNode(ring), /database 0 stays unsharded[^]*RENAME/i);
@@ -114,8 +104,7 @@ test('adding a fourth node does not shard database 0 if clients have used cross-
 });
 
 test('after torc db unshard 0, adding a fourth node does not shard database 0 automatically', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, ...DEFAULTS);
+  await using ring = await TorcRing.start({ flags: FLAGS });
   await ring.run('torc db unshard 0');
   assert.match(await addFourthNode(ring), /its layout is pinned/);
   assert.equal(await unshardedOf(ring), '0-15');
@@ -125,7 +114,7 @@ test(
   'as a standalone node grows into a ring, database 0 is sharded only when the fourth node joins',
   LIMIT,
   async () => {
-    await using ring = new ResizableRing();
+    await using ring = new TorcRing();
     await ask(await ring.startStandalone(), 'SET', 'greeting', 'hello');
     for (const name of ['n2', 'n3']) await ring.join(name);
     assert.equal(await unshardedOf(ring), '0-15');
@@ -137,8 +126,7 @@ test(
 );
 
 test('database 0 is sharded when three nodes join a ring of one at the same time', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(1, ...DEFAULTS);
+  await using ring = await TorcRing.start({ nodes: 1, flags: FLAGS });
   await ask(ring.node('n1'), 'SET', 'greeting', 'hello');
   await Promise.all(['n2', 'n3', 'n4'].map((name) => ring.join(name)));
   await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15' || undefined);

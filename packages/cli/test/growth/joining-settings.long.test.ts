@@ -3,10 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { planRing, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 
 const LIMIT = { timeout: 300_000 };
 const CACHE = ['--maxmemory', '1mb', '--maxmemory-policy', 'allkeys-lru'];
@@ -30,48 +28,45 @@ async function assertBudget(node: TorcProcess, maxBytes: number, policy: string)
 }
 
 test('added nodes change no setting, and a sole founder returns with --join after losing its disk', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(1, '--sharded', 'none', '--partitions', '16');
+  await using ring = await TorcRing.start({ nodes: 1, flags: ['--partitions', '16'] });
   const n1 = ring.node('n1');
-  await ask(n1.process, 'SET lock first');
+  await ask(n1, 'SET lock first');
   const n2 = await ring.standby('n2', ...CACHE, '--notify-keyspace-events', 'Ex');
   const { text: plan } = await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
-  await assertBudget(n1.process, 0, 'noeviction');
+  await assertBudget(n1, 0, 'noeviction');
   assert.match(plan, POLICY_DIFFERS);
   assert.match(plan, /n2 has --notify-keyspace-events "xE" instead of ""/);
   assert.match(plan, /if n1 loses its disk, start it with --node n1 --join/);
-  await n2.process.waitForOutput(POLICY_DIFFERS);
+  await n2.waitForOutput(POLICY_DIFFERS);
 
   const n3 = await ring.join('n3', ...CACHE, ...PASSWORD);
-  await n3.process.waitForOutput(/"setting-differs".*requirepass.*applies only on that node/);
+  await n3.waitForOutput(/"setting-differs".*requirepass.*applies only on that node/);
   assert.match((await ring.run('torc moves --wait && torc moves 2')).text, POLICY_DIFFERS);
-  await n3.process.kill();
-  await n3.process.restart();
-  await assertBudget(n1.process, 0, 'noeviction');
-  assert.match(await ask(n3.process, 'GET lock'), /NOAUTH/);
+  await n3.kill();
+  await n3.restart();
+  await assertBudget(n1, 0, 'noeviction');
+  assert.match(await ask(n3, 'GET lock'), /NOAUTH/);
 
-  await n1.process.wipe();
+  await n1.wipe();
   const flags = ['--node', 'n1', '--port', `${n1.port}`, '--join', `127.0.0.1:${n2.port}`];
-  await n1.process.restartWith(...flags, ...CACHE);
-  assert.equal(await ask(n1.process, 'SET lock second NX GET'), 'first');
-  await assertBudget(n1.process, 0, 'noeviction');
-  assert.doesNotMatch(n1.process.output, /"level":"error"/);
+  await n1.restartWith(...flags, ...CACHE);
+  assert.equal(await ask(n1, 'SET lock second NX GET'), 'first');
+  await assertBudget(n1, 0, 'noeviction');
+  assert.doesNotMatch(n1.output, /"level":"error"/);
 
-  await ask(n1.process, 'CONFIG SET maxmemory 1gb');
-  await n1.process.restartWith(...flags);
-  await assertBudget(n1.process, 2 ** 30, 'noeviction');
-  await n1.process.restartWith(...flags, '--maxmemory', '0');
-  await assertBudget(n1.process, 0, 'noeviction');
+  await ask(n1, 'CONFIG SET maxmemory 1gb');
+  await n1.restartWith(...flags);
+  await assertBudget(n1, 2 ** 30, 'noeviction');
+  await n1.restartWith(...flags, '--maxmemory', '0');
+  await assertBudget(n1, 0, 'noeviction');
 });
 
 test(
   'a listed member changes no setting if it starts late, or on a new disk while the others are down',
   LIMIT,
   async () => {
-    const port = await freePortRange(3);
-    const peers = [0, 1, 2].map((at) => `n${at + 1}=127.0.0.1:${port + at + 10_000}`).join();
-    const flags = (at: number): string[] =>
-      `--bootstrap --node n${at + 1} --port ${port + at} --peers ${peers} --partitions 16`.split(' ');
+    const { founders } = await planRing({ flags: ['--partitions', '16'] });
+    const flags = (at: number): readonly string[] => founders[at]?.flags ?? [];
     await using n1 = await TorcProcess.begin(...flags(0));
     await using n2 = await TorcProcess.start(...flags(1));
     await n1.ready();
@@ -91,11 +86,10 @@ test(
 );
 
 test("the founders' flags and password hold for a member that has none", LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(2, '--partitions', '16', ...CACHE, ...PASSWORD);
+  await using ring = await TorcRing.start({ nodes: 2, flags: ['--partitions', '16', ...CACHE, ...PASSWORD] });
   const n3 = await ring.join('n3');
-  assert.match(await ask(n3.process, 'PING'), /NOAUTH/);
+  assert.match(await ask(n3, 'PING'), /NOAUTH/);
   const { text } = await ring.run(`TORC_PASSWORD=sesame torc info memory --port ${n3.port}`);
   assert.match(text, /allkeys-lru/);
-  for (const { process } of ring.nodes) assert.doesNotMatch(process.output, /setting-differs/);
+  for (const { output } of ring.nodes) assert.doesNotMatch(output, /setting-differs/);
 });

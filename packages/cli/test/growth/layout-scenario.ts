@@ -9,8 +9,7 @@ import type { MembershipChangeStatus, DatabaseStatus } from '@torc/server/status
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
+import { TorcRing, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { LongLivedClients } from './long-lived-clients.ts';
 
@@ -36,8 +35,7 @@ export interface StepReport {
 }
 
 export async function growAndUnshard(options: ScenarioOptions): Promise<void> {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, '--sharded', 'none');
+  await using ring = await TorcRing.start();
   const scenario = new Scenario(ring, options);
   await scenario.fill();
 
@@ -57,11 +55,11 @@ export async function growAndUnshard(options: ScenarioOptions): Promise<void> {
 
 class Scenario {
   readonly keys: number;
-  readonly #ring: ResizableRing;
+  readonly #ring: TorcRing;
   readonly #options: ScenarioOptions;
   readonly #timeoutMs: number;
 
-  constructor(ring: ResizableRing, options: ScenarioOptions) {
+  constructor(ring: TorcRing, options: ScenarioOptions) {
     this.keys = (options.sizeMib * 2 ** 20) / VALUE_BYTES;
     this.#ring = ring;
     this.#options = options;
@@ -82,7 +80,7 @@ class Scenario {
   async step(name: string, work: () => Promise<void>): Promise<void> {
     const ring = this.#ring;
     using clients = await LongLivedClients.connect(ring.node('n2').port);
-    const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+    const load = new ReadVerifyingWorkload({ ports: () => ring.servingPorts, clients: 4, thinkMs: 5, valueBytes: 100 });
     try {
       await work();
     } finally {
@@ -114,7 +112,7 @@ class Scenario {
       const node = await ring.standby(name);
       ring.forget(node);
       await ring.run(`torc add 127.0.0.1:${node.port} --yes --no-wait`);
-      await node.process.ready();
+      await node.ready();
       ring.nodes = [...ring.nodes, node];
     }
     const replicasLeft = async (): Promise<number> =>
@@ -133,7 +131,7 @@ class Scenario {
   }
 
   async keyCounts(): Promise<number[]> {
-    const statuses = await Promise.all(this.#ring.nodes.map((node) => fetchTorcProcessStatus(node.process)));
+    const statuses = await Promise.all(this.#ring.nodes.map(fetchTorcProcessStatus));
     return statuses.map(({ engine }) => engine.keys);
   }
 
@@ -145,7 +143,7 @@ class Scenario {
     const first = await left();
     assert.ok(first > 0, 'the step is unfinished before the kill');
     await this.#until('a replica has moved', async () => (await left()) !== first);
-    const { process: n1 } = this.#ring.node('n1');
+    const n1 = this.#ring.node('n1');
     await n1.kill();
     assert.ok((await left()) > 0, 'the step is unfinished after the kill');
     await this.#until('n1 is reported as down', async () =>

@@ -8,15 +8,15 @@ import { NodeCredentials } from '@torc/server/node-credentials';
 import { PeerPort } from '@torc/server/ports/transport-tcp';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
-import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
-import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
+import type { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 
 const MIB = 1024 * 1024;
 
 describe('a standalone node', { timeout: 480_000 }, () => {
-  const ring = new ResizableRing();
-  let standalone: RingNode;
-  let waiting: RingNode;
+  const ring = new TorcRing();
+  let standalone: TorcProcess;
+  let waiting: TorcProcess;
   const refusal = async (line: string): Promise<string> => (await ring.run(`${line} --yes`, 1)).err;
   before(async () => {
     standalone = await ring.startStandalone();
@@ -25,8 +25,8 @@ describe('a standalone node', { timeout: 480_000 }, () => {
   after(() => ring[Symbol.asyncDispose]());
 
   test('torc get explains its failure if the node is suspended, or is still waiting for torc add', async (t) => {
-    process.kill(standalone.process.pid, 'SIGSTOP');
-    t.after(() => process.kill(standalone.process.pid, 'SIGCONT'));
+    process.kill(standalone.pid, 'SIGSTOP');
+    t.after(() => process.kill(standalone.pid, 'SIGCONT'));
     assert.match(
       (await ring.place.sh('torc get k', standalone.port)).err,
       /did not respond in time: the node may be suspended/,
@@ -37,11 +37,11 @@ describe('a standalone node', { timeout: 480_000 }, () => {
   test('torc add explains each kind of wrong address, and gives the remedy', async (t) => {
     const [unused, otherPeerPort] = [await freePortRange(1), await freePortRange(1)];
     const odd = await ring.standby('n3', '--peer-port', String(otherPeerPort));
-    t.after(() => odd.process.kill());
+    t.after(() => odd.kill());
     const at = (port: number): string => `127.0.0.1:${port}`;
     const peer = await freePortRange(1);
     const mistaken = await ring.standby('n4', '--peer-port', String(peer));
-    t.after(() => mistaken.process.kill());
+    t.after(() => mistaken.kill());
     for (const [address, remedy] of [
       [at(peer), `${at(peer)} is the peer port of n4: use the address ${at(mistaken.port)}@${peer}`],
       [
@@ -68,26 +68,29 @@ describe('a standalone node', { timeout: 480_000 }, () => {
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small would receive .* needs 25\d MiB free/);
     small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 1000 * MIB, features: [] });
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small runs an older release/);
-    assert.equal((await fetchTorcProcessStatus(standalone.process)).ring, undefined);
+    assert.equal((await fetchTorcProcessStatus(standalone)).ring, undefined);
   });
 });
 
 describe('a ring', { timeout: 480_000 }, () => {
-  const ring = new ResizableRing();
-  before(() => ring.bootstrap(2));
+  let ring: TorcRing;
+  before(async () => (ring = await TorcRing.start({ nodes: 2 })));
   after(() => ring[Symbol.asyncDispose]());
 
   test('torc add prints no replica placement violation when it adds the third member', async () => {
     const n3 = await ring.standby('n3');
     assert.doesNotMatch((await ring.run(`torc add 127.0.0.1:${n3.port} --yes`)).text, /violated/);
-    await n3.process.ready();
+    await n3.ready();
   });
 
   test('shows a member in maintenance as "quiesced" in torc status, until torc quiesce --end', async () => {
     await ring.run(`torc quiesce localhost:${ring.node('n3').port}`);
-    assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +quiesced [^]*n3 is quiesced until/m);
+    assert.match(
+      (await ring.place.sh('torc status', ring.servingPorts[0])).text,
+      /^n3 +quiesced [^]*n3 is quiesced until/m,
+    );
     await ring.run('torc quiesce n3 --end');
-    assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +up /m);
+    assert.match((await ring.place.sh('torc status', ring.servingPorts[0])).text, /^n3 +up /m);
   });
 
   test('removes a founding member by its address, and that node logs how to rejoin', async () => {
@@ -96,7 +99,7 @@ describe('a ring', { timeout: 480_000 }, () => {
     await ring.run(`torc remove 127.0.0.1:${n2.port} --fewer-copies --yes`);
     await ring.waitUntilRemoved(n2);
     const remedy = /n2 was removed from .* an empty directory .*--join/;
-    await n2.process.waitForOutput(remedy);
-    assert.match(await expectNodeStartFailure(n2.process.folder, '--standby', '--node', 'n2'), remedy);
+    await n2.waitForOutput(remedy);
+    assert.match(await expectNodeStartFailure(n2.folder, '--standby', '--node', 'n2'), remedy);
   });
 });

@@ -4,9 +4,8 @@ import { test } from 'node:test';
 import { Cluster } from 'ioredis';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { type Reply, replyToText } from '@torc/testkit/clients/reply-reader';
-import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
+import { TorcRing, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 const KEYS = Array.from({ length: 500 }, (_, at) => `kept:${at}`);
@@ -21,23 +20,21 @@ async function scanPage(client: RawRespClient, cursor: string, seen: Set<string>
 test('an open SCAN returns every key although the partitions are split while clients write', {
   timeout: 240_000,
 }, async (t) => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, '--partitions', '16');
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16'] });
   const n1 = ring.node('n1');
-  const partitions = async (): Promise<number | undefined> =>
-    (await fetchTorcProcessStatus(n1.process)).ring?.partitions;
+  const partitions = async (): Promise<number | undefined> => (await fetchTorcProcessStatus(n1)).ring?.partitions;
   assert.equal(await partitions(), 16);
   using client = await RawRespClient.connect(n1.port);
   for (const key of KEYS) assert.equal(await client.command('SET', key, key), 'OK');
   const seen = new Set<string>();
   let cursor = await scanPage(client, '0', seen);
   assert.notEqual(cursor, '0');
-  const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+  const load = new ReadVerifyingWorkload({ ports: () => ring.servingPorts, clients: 4, thinkMs: 5, valueBytes: 100 });
   t.after(() => load.stop());
 
   const n4 = await ring.standby('n4');
   await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
-  await n4.process.ready();
+  await n4.ready();
   await until('there are 64 partitions', 60_000, async () => (await partitions()) === 64 || undefined);
   await ring.run('torc converge --timeout 1m');
   await load.check();

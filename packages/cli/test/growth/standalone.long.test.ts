@@ -4,12 +4,11 @@ import { test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
-import { waitUntilJoined, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import { TorcRing, waitUntilJoined, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 test('a standalone node that becomes a ring keeps its data and connections', { timeout: 480_000 }, async (t) => {
-  await using ring = new ResizableRing();
+  await using ring = new TorcRing();
   const standalone = await ring.startStandalone();
   using watcher = await RawRespClient.connect(standalone.port);
   using loser = await RawRespClient.connect(standalone.port);
@@ -19,7 +18,7 @@ test('a standalone node that becomes a ring keeps its data and connections', { t
   await watcher.command('RPUSH', 'list', ...elements);
   await watcher.command('WATCH', 'kept');
   await loser.command('WATCH', 'changed');
-  const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+  const load = new ReadVerifyingWorkload({ ports: () => ring.servingPorts, clients: 4, thinkMs: 5, valueBytes: 100 });
   t.after(() => load.stop());
 
   const n2 = await ring.standby('n2');
@@ -32,10 +31,10 @@ test('a standalone node that becomes a ring keeps its data and connections', { t
     (await ring.run(`torc add 127.0.0.1:${standalone.port} --yes`, 1)).err,
     /is not in standby mode.*--standby/,
   );
-  assert.equal((await fetchTorcProcessStatus(standalone.process)).ring, undefined);
+  assert.equal((await fetchTorcProcessStatus(standalone)).ring, undefined);
 
   await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
-  await n2.process.ready();
+  await n2.ready();
   const n3 = await ring.join('n3');
   await ring.run('torc moves --wait');
   assert.deepEqual([...load.retried], []);
@@ -48,15 +47,15 @@ test('a standalone node that becomes a ring keeps its data and connections', { t
   };
   assert.deepEqual([await increment(watcher, 'kept'), await increment(loser, 'changed')], [[2], null]);
 
-  await standalone.process.kill();
+  await standalone.kill();
   using client = await RawRespClient.connect(n3.port);
   assert.deepEqual(
     [replyToText(await client.command('GET', 'kept')), await client.command('GET', 'deleted')],
     ['2', null],
   );
   assert.equal(await sendCommandLine(client, 'LRANGE list 0 -1'), elements.join(' '));
-  await standalone.process.restart();
-  await waitUntilJoined(standalone.process);
+  await standalone.restart();
+  await waitUntilJoined(standalone);
   await load.check();
   assert.deepEqual(load.violations, []);
   await ring.waitForKeyCount(load.keys + 3);

@@ -17,7 +17,7 @@ const place = new TorcShellSandbox();
 let ring: TorcRing;
 let store: Store;
 before(async () => {
-  ring = await TorcRing.start(3);
+  ring = await TorcRing.start({ layout: 'sharded' });
   await ring.waitUntilBalanced();
   store = await connectOnPlatform(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(1).port}`] });
 });

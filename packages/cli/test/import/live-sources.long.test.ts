@@ -142,7 +142,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
 
     const users = 'user default on nopass ~* &* +@all\nuser mover on >target-secret ~* +@all -@admin\n';
     const flags = ['--aclfile', secrets.write('users.acl', users), '--tls-port', '0', ...node.flags];
-    await using ring = await TorcRing.start(3, undefined, ...flags);
+    await using ring = await TorcRing.start({ flags });
     const target = ['--url', `rediss://mover@localhost:${tlsPortOf(ring.node(1))}`, '--tls-ca', authority.caFile];
     target.push('--tls-cert', client.certFile, '--tls-key', client.keyFile);
     target.push('--password-file', secrets.write('target', 'target-secret'));
@@ -254,7 +254,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('writes each list and stream element exactly once, although the target node is killed midway', async () => {
-    await using ring = await TorcRing.start(3);
+    await using ring = await TorcRing.start({ layout: 'sharded' });
     const value = Array.from({ length: 3000 }, (_, at) => String(at));
     const entries = value.map((n) => ({ id: `1-${n}`, fields: { n } }));
     const records = Array.from({ length: 60 }, (_, at) => [
@@ -277,7 +277,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('--replace renames its temporary keys within their slots in a sharded database', async () => {
-    await using ring = await TorcRing.start(3);
+    await using ring = await TorcRing.start({ layout: 'sharded' });
     const value = Array.from({ length: 1500 }, (_, at) => String(at));
     const lines = ['plain', '{}', 'a{b', 'a{b}c', 'a}{'].map(
       (key) => `${JSON.stringify({ key, type: 'list', value })}\n`,
@@ -289,7 +289,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('--follow makes a ring equal to the source, although a node is killed', async () => {
-    await using ring = await TorcRing.start(3, () => '', '--unsharded', '1-15');
+    await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15'] });
     await using redis = await RedisProcess.start(...SOURCE_FLAGS);
     await followUnderWrites(place, redis.port, ring.node(1).port, async () => {
       await ring.node(2).kill();

@@ -4,12 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
-import { freePorts } from '@torc/testkit/processes/free-ports';
 import { NetNamespaceProcess } from '@torc/testkit/processes/hosts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const CROWD = 5000;
 /** The clients are spread over several processes, because a single client process would be slower than the node. */
@@ -21,17 +19,11 @@ test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring
   skip: skipUnlessTorc,
 }, async (t) => {
   using authority = await TestCertificateAuthority.make();
-  const ports = await freePorts(3);
-  const list = ports.map((port, at) => `n${at}=127.0.0.1:${port + 10_000}`).join();
-  const start = async (at: number): Promise<TorcProcess> => {
-    const flags = `--bootstrap --node n${at} --peers ${list} --port ${ports[at]} --tls-port ${ports[at]} --tls-cluster --tls-auth-clients no`;
-    return TorcProcess.begin(...flags.split(' '), ...(await authority.node(`n${at}`)).flags);
-  };
-  await using first = await start(0);
-  await using second = await start(1);
-  await using third = await start(2);
-  await Promise.all([first, second, third].map(waitUntilJoined));
-  const [port = 0] = ports;
+  await using ring = await TorcRing.start({
+    flags: ['--tls-cluster', '--tls-auth-clients', 'no'],
+    flagsOf: async ({ name, port }) => ['--tls-port', String(port), ...(await authority.node(name)).flags],
+  });
+  const { port } = ring.node(1);
   using steady = await RawRespClient.connectTls(port, { ca: authority.cert });
 
   const args = ['--conditions=torc-src', CLIENTS, `${port}`, `${CROWD / PROCESSES}`];

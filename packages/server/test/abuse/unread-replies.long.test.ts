@@ -52,7 +52,7 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
     let other: RawRespClient;
 
     before(async () => {
-      if (where === 'a member of a ring') ring = await TorcRing.start(3);
+      if (where === 'a member of a ring') ring = await TorcRing.start({ layout: 'sharded' });
       torc = ring?.node(1) ?? (await TorcProcess.start());
       other = await RawRespClient.connect(torc.port);
       for (const name of names.slice(0, 8)) {

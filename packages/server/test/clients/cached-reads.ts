@@ -37,7 +37,7 @@ export async function checkStandaloneNode(programs: readonly CachingProgram[]): 
 
 /** Kills the leader of the unsharded database, which also leads a third of the sharded one. */
 export async function checkLeaderKill(programs: readonly CachingProgram[], unshardedDb: 0 | 1): Promise<void> {
-  await using ring = await TorcRing.start(3, undefined, '--unsharded', String(unshardedDb));
+  await using ring = await TorcRing.start({ flags: ['--unsharded', String(unshardedDb)] });
   await ring.waitUntilBalanced();
   const statuses = await Promise.all(ring.nodes.map(fetchTorcProcessStatus));
   const leader = statuses[0]?.ring?.classes.find(({ name }) => name === 'unsharded')?.leaders?.[unshardedDb];

@@ -51,7 +51,10 @@ describe('--cluster-enabled no', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   let standalone: TorcProcess;
   before(async () => {
-    [ring, standalone] = await Promise.all([TorcRing.start(3, undefined, ...FLAGS), TorcProcess.start(...FLAGS)]);
+    [ring, standalone] = await Promise.all([
+      TorcRing.start({ layout: 'sharded', flags: FLAGS }),
+      TorcProcess.start(...FLAGS),
+    ]);
   });
   after(() => Promise.all([ring[Symbol.asyncDispose](), standalone.remove()]));
   const ports = (): number[] => [ring.node(1).port, standalone.port];

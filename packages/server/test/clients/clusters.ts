@@ -1,11 +1,8 @@
 /** A Torc ring and a Redis Cluster behind one interface, so that the same events can happen to both. */
 import assert from 'node:assert/strict';
-import type { MembershipChangeStatus } from '../../src/status.ts';
 import { RedisProcess } from '@torc/testkit/processes/redis-process';
-import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply, replyToText } from '@torc/testkit/clients/reply-reader';
-import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { KEY_TAGS } from './cluster-probe.ts';
@@ -39,7 +36,11 @@ async function ask(port: number, ...words: readonly (string | number)[]): Promis
 }
 
 /** Waits until the reply of every node to a subcommand of CLUSTER satisfies `holds`. */
-async function untilAll(ports: readonly number[], subcommand: string, holds: (text: string) => boolean): Promise<void> {
+async function waitForReplies(
+  ports: readonly number[],
+  subcommand: string,
+  holds: (text: string) => boolean,
+): Promise<void> {
   await until(`CLUSTER ${subcommand} satisfies ${String(holds)}`, LIMIT_MS, async () => {
     const replies = await Promise.all(ports.map((port) => ask(port, 'CLUSTER', subcommand)));
     return replies.every((reply) => holds(replyToText(reply))) || undefined;
@@ -47,21 +48,19 @@ async function untilAll(ports: readonly number[], subcommand: string, holds: (te
 }
 
 export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
-  const ring = await TorcRing.start(3, undefined, ...flags);
+  const ring = await TorcRing.start({ layout: 'sharded', flags });
   const seedPort = ring.node(1).port;
-  let fourth: TorcProcess | undefined;
   const changesEnded = (): Promise<unknown> =>
     until('all changes have ended', LIMIT_MS, async () => {
-      const changes = JSON.parse(replyToText(await ask(seedPort, 'TORC.MOVES'))) as MembershipChangeStatus[];
+      const changes = await ring.changes();
       return (changes.length > 0 && changes.every(({ state }) => state === 'done')) || undefined;
     });
   return {
     seedPort,
     async join() {
-      const own = ['--port', String(await freePortRange(1)), '--node', 'n4'];
-      fourth = await TorcProcess.start(...own, '--join', `127.0.0.1:${seedPort}`, ...flags);
+      await ring.join('n4', ...flags);
       await changesEnded();
-      await waitUntilReplicasCaughtUp([...ring.nodes, fourth]);
+      await waitUntilReplicasCaughtUp(ring.nodes);
     },
     async quiesce() {
       await ask(seedPort, 'TORC.QUIESCE', 'n2', 3_600_000);
@@ -73,7 +72,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
     async leave() {
       await ask(seedPort, 'TORC.CHANGE', 'APPLY', 'REMOVE', 'n4');
       await changesEnded();
-      await until('n4 stops', LIMIT_MS, () => fourth?.isRunning === false || undefined);
+      await ring.waitUntilRemoved(ring.node('n4'));
     },
     async killOne() {
       await ring.node(3).kill();
@@ -83,9 +82,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
       await ring.node(2).kill();
       await ring.waitForNodesUp(1, 1);
     },
-    async [Symbol.asyncDispose]() {
-      await Promise.all([ring[Symbol.asyncDispose](), fourth?.remove()]);
-    },
+    [Symbol.asyncDispose]: () => ring[Symbol.asyncDispose](),
   };
 }
 
@@ -108,10 +105,10 @@ export async function startRedis(): Promise<Cluster> {
   await ask(third, 'CLUSTER', 'ADDSLOTSRANGE', 10923, 16383);
   for (const [at, port] of founders.entries()) await ask(port, 'CLUSTER', 'SET-CONFIG-EPOCH', at + 1);
   for (const port of founders.slice(1)) await ask(port, 'CLUSTER', 'MEET', '127.0.0.1', first);
-  await untilAll(founders, 'NODES', knows(6));
+  await waitForReplies(founders, 'NODES', knows(6));
   for (const at of [0, 1, 2]) await ask(portOf(at + 3), 'CLUSTER', 'REPLICATE', idOf(portOf(at)));
-  await untilAll(founders, 'NODES', (text) => text.match(/slave/g)?.length === 3);
-  await untilAll(founders, 'INFO', (text) => text.includes('cluster_state:ok'));
+  await waitForReplies(founders, 'NODES', (text) => text.match(/slave/g)?.length === 3);
+  await waitForReplies(founders, 'INFO', (text) => text.includes('cluster_state:ok'));
   for (const port of founders.slice(3)) {
     const isLinked = async (): Promise<boolean> =>
       replyToText(await ask(port, 'INFO')).includes('master_link_status:up');
@@ -135,26 +132,26 @@ export async function startRedis(): Promise<Cluster> {
     seedPort: first,
     async join() {
       await ask(fourth, 'CLUSTER', 'MEET', '127.0.0.1', first);
-      await untilAll([...founders, fourth], 'NODES', knows(7));
-      await untilAll([fourth], 'INFO', (text) => text.includes('cluster_state:ok'));
+      await waitForReplies([...founders, fourth], 'NODES', knows(7));
+      await waitForReplies([fourth], 'INFO', (text) => text.includes('cluster_state:ok'));
       await moveSlots(first, fourth);
-      await untilAll(founders, 'NODES', isMaster(fourth));
+      await waitForReplies(founders, 'NODES', isMaster(fourth));
     },
     async quiesce() {
       await ask(portOf(4), 'CLUSTER', 'FAILOVER');
-      await untilAll(founders, 'NODES', isMaster(portOf(4)));
+      await waitForReplies(founders, 'NODES', isMaster(portOf(4)));
     },
     async leave() {
       await moveSlots(fourth, first);
-      await untilAll(founders, 'NODES', (text) => !isMaster(fourth)(text));
+      await waitForReplies(founders, 'NODES', (text) => !isMaster(fourth)(text));
       for (const port of founders) await ask(port, 'CLUSTER', 'FORGET', idOf(fourth));
       await nodes[6]?.[Symbol.asyncDispose]();
     },
     async killOne() {
       await nodes[2]?.[Symbol.asyncDispose]();
       const survivors = founders.filter((port) => port !== third);
-      await untilAll(survivors, 'NODES', isMaster(portOf(5)));
-      await untilAll(survivors, 'INFO', (text) => text.includes('cluster_state:ok'));
+      await waitForReplies(survivors, 'NODES', isMaster(portOf(5)));
+      await waitForReplies(survivors, 'INFO', (text) => text.includes('cluster_state:ok'));
     },
     async [Symbol.asyncDispose]() {
       await Promise.all(nodes.map((node) => node[Symbol.asyncDispose]()));

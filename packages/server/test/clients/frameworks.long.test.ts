@@ -38,7 +38,7 @@ const PROGRAMS: readonly (readonly [name: string, InstalledPrograms, file: strin
 describe('frameworks on a ring with the default layouts', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => {
-    ring = await TorcRing.start(3, undefined, '--sharded', 'none');
+    ring = await TorcRing.start();
     // A quiesced node leads nothing, so it forwards every command.
     using client = await RawRespClient.connect(ring.node(1).port);
     await client.command('TORC.QUIESCE', 'n1', '3600000');

@@ -140,7 +140,7 @@ export class QueueRun implements Disposable {
 
 /** Starts a ring whose first node leads nothing, so that its clients survive every leader's death. */
 export async function startRing(): Promise<TorcRing> {
-  const ring = await TorcRing.start(3, undefined, '--unsharded', '0-14');
+  const ring = await TorcRing.start({ flags: ['--unsharded', '0-14'] });
   using client = await RawRespClient.connect(ring.node(1).port);
   await client.command('TORC.QUIESCE', 'n1', '3600000');
   return ring;

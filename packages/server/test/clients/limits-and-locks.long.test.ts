@@ -42,7 +42,7 @@ test('third-party rate limiter and lock libraries work on a standalone node', op
 });
 
 test('third-party rate limiter and lock libraries keep working when a leader is killed', options, async () => {
-  await using ring = await TorcRing.start(3, undefined, '--unsharded', '1-15');
+  await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15'] });
   await ring.waitUntilBalanced();
   // Kill the leader of database 1, which django-redis uses. It also leads a third of database 0.
   const statuses = await Promise.all(ring.nodes.map(fetchTorcProcessStatus));

@@ -7,12 +7,11 @@ import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
-import { freePorts } from '@torc/testkit/processes/free-ports';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { torcArgs } from '@torc/testkit/processes/torc-command';
-import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { TorcRing, type Founder } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { installPrograms } from './installed.ts';
@@ -30,22 +29,15 @@ async function outputOf(file: string, args: readonly string[], options: object):
 }
 
 /** Starts one node or a ring of three. If a certificate authority is given, the RESP ports use TLS. */
-async function startNodes(
-  count: number,
-  aclFile: string,
-  authority?: TestCertificateAuthority,
-): Promise<TorcProcess[]> {
-  const ports = await freePorts(count * 2);
-  const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
-  const peers = names.map((name, at) => `${name}=127.0.0.1:${ports[count + at]}/resp=${ports[at]}`).join();
-  const started = names.map(async (name, at) => {
-    const ring = count === 1 ? [] : ['--bootstrap', '--node', name, '--peers', peers];
-    const tls = authority === undefined ? [] : ['--tls-port', String(ports[at]), ...(await authority.node(name)).flags];
-    const one = await TorcProcess.start('--port', String(ports[at]), '--aclfile', aclFile, ...ring, ...tls);
-    if (count > 1) await waitUntilJoined(one);
-    return one;
-  });
-  return Promise.all(started);
+async function startNodes(nodes: number, aclFile: string, authority?: TestCertificateAuthority): Promise<TorcRing> {
+  const flagsOf = async ({ name, port }: Pick<Founder, 'name' | 'port'>): Promise<string[]> => {
+    const tls = authority === undefined ? [] : ['--tls-port', String(port), ...(await authority.node(name)).flags];
+    return ['--aclfile', aclFile, ...tls];
+  };
+  if (nodes > 1) return TorcRing.start({ nodes, flagsOf });
+  const [ring, port] = [new TorcRing(), await freePortRange(1)];
+  await ring.startStandalone('--port', String(port), ...(await flagsOf({ name: 'n1', port })));
+  return ring;
 }
 
 for (const [mode, isTls] of [
@@ -59,7 +51,7 @@ for (const [mode, isTls] of [
   }, () => {
     const files = new TempSecretFiles();
     let authority: TestCertificateAuthority;
-    let nodes: TorcProcess[] = [];
+    let ring: TorcRing;
     let port = 0;
     const urlOf = (login: string): string => `${isTls ? 'rediss' : 'redis'}://${login}@127.0.0.1:${port}`;
     const pem = (name: string): string => `${authority.folder}/${name}`;
@@ -72,17 +64,17 @@ for (const [mode, isTls] of [
     before(async () => {
       authority = await TestCertificateAuthority.make();
       await authority.client('app');
-      nodes = await startNodes(
+      ring = await startNodes(
         mode === 'single' ? 1 : 3,
         files.write('users.acl', USERS),
         isTls ? authority : undefined,
       );
-      port = nodes[0]?.port ?? 0;
+      port = ring.node(1).port;
       // `torc status` fails until every member answers and every partition has a leader.
       await until('torc status is content', LIMIT_MS, () => torc('app:secret', 'status').catch(() => undefined));
     });
     after(async () => {
-      await Promise.all(nodes.map((one) => one.remove()));
+      await ring[Symbol.asyncDispose]();
       for (const folder of [files, authority]) folder[Symbol.dispose]();
     });
 

@@ -30,7 +30,7 @@ describe('programs with client libraries on a ring of three', { skip: skipUnless
   const [node, python, go] = [installPrograms('node'), installPrograms('python'), installPrograms('go')];
   let ring: TorcRing;
   before(async () => {
-    ring = await TorcRing.start(3);
+    ring = await TorcRing.start();
     await empty(ring);
   });
   after(() => ring[Symbol.asyncDispose]());
@@ -49,7 +49,7 @@ describe('programs with client libraries on a ring of three', { skip: skipUnless
   });
 
   test('go-redis: DBSize of a cluster client is right with --key-scope node', { skip: go.missing }, async () => {
-    await using scoped = await TorcRing.start(3, undefined, '--key-scope', 'node');
+    await using scoped = await TorcRing.start({ layout: 'sharded', flags: ['--key-scope', 'node'] });
     await empty(scoped);
     // The sum is not a snapshot: a partition that changes its leader meanwhile is counted twice or not at all.
     const sum = async (): Promise<number> => Number(await outputOf(go, './dbsize', 'cluster', scoped));

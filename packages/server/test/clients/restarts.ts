@@ -43,7 +43,10 @@ interface RestartPlan {
 }
 
 export async function checkRestarts({ nodeCount, layout, killCount }: RestartPlan): Promise<void> {
-  await using ring = await TorcRing.start(nodeCount, undefined, '--unsharded', layout === 'sharded' ? '1-15' : '0-15');
+  await using ring = await TorcRing.start({
+    nodes: nodeCount,
+    flags: ['--unsharded', layout === 'sharded' ? '1-15' : '0-15'],
+  });
   await agreedMaster(ring);
   using clients = new Clients(ring);
   for (const node of ring.nodes) await clients.setCaches('open', node);

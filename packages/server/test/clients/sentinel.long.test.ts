@@ -59,7 +59,7 @@ class Probe extends LineProgram {
 const skip = skipUnlessTorc || node.missing || python.missing || go.missing || java.missing;
 
 test('Sentinel clients resume within 3 s after the master is killed', { skip, timeout: 600_000 }, async (context) => {
-  await using ring = await TorcRing.start(3, undefined, '--unsharded', '0-15');
+  await using ring = await TorcRing.start({ flags: ['--unsharded', '0-15'] });
   let slow = PROGRAMS;
   for (let kills = 0; kills < MAX_KILLS && slow.length > 0; kills += 1) {
     await ring.waitUntilBalanced();

@@ -43,7 +43,7 @@ test(
   'on a ring, socket.io loses no message when a leader dies, and recovers when its own node dies',
   options,
   async () => {
-    await using ring = await TorcRing.start(3);
+    await using ring = await TorcRing.start({ layout: 'sharded' });
     using sites = startSites(ring.ports.slice(0, 2));
     await sites.check('lossless');
     await ring.node(3).kill();

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('a newly bootstrapped ring accepts collections on every node', async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, '--partitions', '8');
+  await using ring = await TorcRing.start({ flags: ['--partitions', '8'] });
   const hset = async (port: number): Promise<string> => {
     using client = await RawRespClient.connect(port);
     return await sendCommandLine(client, `HSET hash${port} field value`);

@@ -67,7 +67,7 @@ describe('the documented command examples', {
   let torc: TorcProcess;
   let ring: TorcRing;
   before(async () => {
-    [torc, ring] = await Promise.all([TorcProcess.start('--enable-debug-command'), TorcRing.start(1)]);
+    [torc, ring] = await Promise.all([TorcProcess.start('--enable-debug-command'), TorcRing.start({ nodes: 1 })]);
   });
   after(() => Promise.all([torc.remove(), ring[Symbol.asyncDispose]()]));
 

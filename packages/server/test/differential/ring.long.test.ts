@@ -42,7 +42,7 @@ describe('a ring of three and redis-server give the same replies', {
   let ring: TorcRing;
   let redis: RedisProcess;
   before(async () => {
-    [ring, redis] = await Promise.all([TorcRing.start(3), RedisProcess.start()]);
+    [ring, redis] = await Promise.all([TorcRing.start({ layout: 'sharded' }), RedisProcess.start()]);
   });
   after(async () => {
     await Promise.all([ring[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);

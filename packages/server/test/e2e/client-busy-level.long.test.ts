@@ -11,7 +11,7 @@ import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 for (const level of ['quorum', 'strict'] as const) {
   test(`a ${level} delete does not make 4096 concurrent puts end as unknown`, { timeout: 300_000 }, async () => {
-    await using ring = await TorcRing.start(3);
+    await using ring = await TorcRing.start();
     const store = await connectOnPlatform(NODE_JS_PLATFORM, {
       nodes: [`127.0.0.1:${ring.node(1).port}`],
       timeoutMs: 20_000,

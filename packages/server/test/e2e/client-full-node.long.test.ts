@@ -8,7 +8,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('calls go to other nodes when one is at its connection limit', { timeout: 300_000 }, async () => {
-  await using ring = await TorcRing.start(3, () => '', '--max-connections', '3');
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--max-connections', '3'] });
   const held: RawRespClient[] = [];
   for (let n = 0; n < 3; n += 1) {
     const one = await RawRespClient.connect(ring.node(1).port);

@@ -31,7 +31,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
     return store;
   }
 
-  before(async () => (ring = await TorcRing.start(3)));
+  before(async () => (ring = await TorcRing.start()));
   after(async () => {
     await Promise.all(opened.map((store) => store.close()));
     await ring[Symbol.asyncDispose]();

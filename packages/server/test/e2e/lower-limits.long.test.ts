@@ -56,14 +56,14 @@ test('a value above a lowered size limit can be read, changed and moved, but can
 test('a member with lower size limits replicates and serves large values, also as leader', {
   skip: skipUnlessTorc,
 }, async () => {
-  await using ring = await TorcRing.start(3, undefined, ...HIGH);
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: HIGH });
   const [first, second, third] = ring.nodes as [TorcProcess, TorcProcess, TorcProcess];
   await third.stop();
   await ring.waitForFailover();
   const values = Array.from({ length: 24 }, (_, n) => randomBytes(n === 23 ? 4_000_000 : 100_000));
   const client = connect(first);
   for (const [n, value] of values.entries()) await client.set(`key-${n}`, value);
-  const identity = ['--bootstrap', '--node', 'n3', '--peers', ring.list, '--port', String(third.port)];
+  const identity = ['--bootstrap', '--node', 'n3', '--peers', ring.peers, '--port', String(third.port)];
   await third.restartWith(...identity, ...LOW);
   await waitUntilReplicasCaughtUp([first, second, third]);
   await ring.waitUntilBalanced();

@@ -109,7 +109,7 @@ describe('monitoring a standalone node', { skip: skipUnlessTorc }, () => {
 
 describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start(2, undefined, '--metrics-port', '0')));
+  before(async () => (ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0'] })));
   after(() => ring[Symbol.asyncDispose]());
 
   test('the counters of every request outcome are exported before the first request', async () => {

@@ -9,7 +9,7 @@ import { TorcRing } from '@torc/testkit/processes/torc-ring';
 const MIB = 1024 * 1024;
 
 test('memory stays bounded while large replies are queued behind a slow one', { timeout: 300_000 }, async () => {
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start({ layout: 'sharded' });
   const client = await RawRespClient.connect(ring.node(1).port);
   for (let n = 0; n < 20; n += 1) await client.command('GET', `k${n}`);
   const watcher = await RawRespClient.connect(ring.node(1).port);

@@ -41,7 +41,7 @@ class Running {
 
 describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start(3)));
+  before(async () => (ring = await TorcRing.start({ layout: 'sharded' })));
   after(() => ring[Symbol.asyncDispose]());
 
   test('redis-py works over one connection to one node, in RESP2 and RESP3', { skip: noPython }, async () => {

@@ -9,7 +9,7 @@ import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 test('concurrent writes are kept as siblings only in a siblings database, also after a restart', {
   skip: skipUnlessTorc,
 }, async () => {
-  await using ring = await TorcRing.start(2, undefined, '--bucket', 'db1:siblings');
+  await using ring = await TorcRing.start({ nodes: 2, flags: ['--bucket', 'db1:siblings'] });
   const node = ring.node(1);
   const answered = new Map<number, number>();
   {

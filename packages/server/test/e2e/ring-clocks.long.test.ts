@@ -12,7 +12,7 @@ const AHEAD = 'if (process.argv.includes("n2")) { const now = Date.now; Date.now
 
 test('clock skew between members is reported in the log and in the status', { skip: skipUnlessTorc }, async () => {
   process.env['NODE_OPTIONS'] = `--import=data:text/javascript,${encodeURIComponent(AHEAD)}`;
-  await using ring = await TorcRing.start(2);
+  await using ring = await TorcRing.start({ nodes: 2 });
   delete process.env['NODE_OPTIONS'];
   const told = (node: TorcProcess): Promise<number> =>
     until('a line that tells of the clocks', waitMs, () => {

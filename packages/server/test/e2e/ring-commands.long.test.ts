@@ -49,7 +49,7 @@ function clientOf(port: number): Redis {
 }
 
 async function startRing(...flags: readonly string[]): Promise<TorcRing> {
-  const ring = await TorcRing.start(3, () => '', ...flags);
+  const ring = await TorcRing.start({ layout: 'sharded', flags });
   await ring.waitUntilBalanced();
   using client = await RawRespClient.connect(ring.node(1).port);
   const keys = Array.from({ length: KEYS }, (_, n) => [`k${n}`, '1']).flat();

@@ -42,12 +42,12 @@ test('a running ring switches peer authentication from none to a secret, a new s
 }, async () => {
   using authority = await TestCertificateAuthority.make();
   using next = await TestCertificateAuthority.make();
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start({ layout: 'sharded' });
   const secretOf = (name: string): string => join(authority.folder, `${name}.secret`);
   const restart = async (at: number, flags: readonly string[]): Promise<void> => {
     const node = ring.node(at + 1);
     await whileCounting(ring.node(((at + 1) % 3) + 1), async () => {
-      await node.restartWith('--node', `n${at + 1}`, '--peers', ring.list, '--port', String(node.port), ...flags);
+      await node.restartWith('--node', `n${at + 1}`, '--peers', ring.peers, '--port', String(node.port), ...flags);
       await waitUntilJoined(node);
       await waitUntilReplicasCaughtUp(ring.nodes);
     });

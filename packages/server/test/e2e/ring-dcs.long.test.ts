@@ -21,7 +21,14 @@ function dcOf(number: number): string {
 
 describe('three data centres', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start(6, (number) => `/dc=${dcOf(number)}`)));
+  before(
+    async () =>
+      (ring = await TorcRing.start({
+        nodes: 6,
+        layout: 'sharded',
+        attributesOf: ({ number }) => `/dc=${dcOf(number)}`,
+      })),
+  );
   after(() => ring[Symbol.asyncDispose]());
 
   /** Runs `work` on a new connection to node `number`, with the given read and write consistency levels. */

@@ -18,7 +18,7 @@ import { until } from '@torc/testkit/until';
 test('a paused member stops with an explanation when a copy has taken over its identity', {
   skip: skipUnlessTorc,
 }, async (t) => {
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start();
   await waitUntilReplicasCaughtUp(ring.nodes);
   const original = ring.node(3);
   const copy = await mkdtemp(join(tmpdir(), 'torc-copy-'));
@@ -26,7 +26,7 @@ test('a paused member stops with an explanation when a copy has taken over its i
   process.kill(original.pid, 'SIGSTOP');
   await cp(original.folder, copy, { recursive: true, filter: (path) => !basename(path).startsWith('LOCK') });
   const [peerPort = 0, port = 0] = await freePorts(2);
-  const list = ring.list.replace(/n3=.*$/, `n3=127.0.0.1:${peerPort}/resp=${port}`);
+  const list = ring.peers.replace(/n3=.*$/, `n3=127.0.0.1:${peerPort}/resp=${port}`);
   await using twin = await TorcProcess.startOn(copy, '--node', 'n3', '--peers', list, '--port', String(port));
   await waitUntilJoined(twin);
 

@@ -37,7 +37,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
   let copy: string;
   before(async () => {
     copy = await mkdtemp(join(tmpdir(), 'torc-copy-'));
-    ring = await TorcRing.start(3);
+    ring = await TorcRing.start({ layout: 'sharded' });
   });
   after(async () => {
     await ring[Symbol.asyncDispose]();
@@ -55,7 +55,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
 
   test('a peer with another protocol version is rejected with that reason, and the ring keeps working', async () => {
     const { clusterId } = await status(1);
-    const peerPort = Number(/^n1=[^:]+:(\d+)/.exec(ring.list)?.[1]);
+    const peerPort = Number(/^n1=[^:]+:(\d+)/.exec(ring.peers)?.[1]);
     const identity = { clusterId, node: 'n2', boot: 99, formatNumber: 1, features: [] };
     for (const version of [0, 2]) {
       const raw = await RawPeer.connect(peerPort);
@@ -108,9 +108,9 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     const { port, pid } = ring.node(3);
     const start = (list: string, at: number): Promise<string> =>
       expectNodeStartFailure(copy, '--node', 'n3', '--peers', list, '--port', String(at));
-    assert.match(await start(ring.list, port), /port \d+ or \d+ is taken/);
+    assert.match(await start(ring.peers, port), /port \d+ or \d+ is taken/);
     const [peer = 0, resp = 0] = await freePorts(2);
-    const moved = ring.list.replace(/n3=.*$/, `n3=127.0.0.1:${peer}/resp=${resp}`);
+    const moved = ring.peers.replace(/n3=.*$/, `n3=127.0.0.1:${peer}/resp=${resp}`);
     const said = await start(moved, resp);
     assert.match(
       said,

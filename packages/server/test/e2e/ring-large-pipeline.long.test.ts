@@ -6,7 +6,7 @@ import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-cl
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('a pipeline of large reads on an idle ring is answered completely', { timeout: 300_000 }, async () => {
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start({ layout: 'sharded' });
   for (const [bytes, reads] of [
     [900_000, 30],
     [100_000, 60],

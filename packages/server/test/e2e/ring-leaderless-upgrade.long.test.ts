@@ -9,12 +9,11 @@ import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { NodeStatus } from '../../src/status.ts';
-import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { planRing, type RingPlan, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { helloFrame } from '../transport/raw-peer.ts';
 
@@ -40,20 +39,17 @@ function found({ port }: TorcProcess): Promise<[string, string | undefined][]> {
 
 describe('data from a release without leaders', { skip: skipUnlessTorc }, () => {
   const nodes: TorcProcess[] = [];
-  let list = '';
-  let ports: number[] = [];
+  let founders: RingPlan['founders'] = [];
 
   const start = async (number: number): Promise<TorcProcess> => {
-    const flags = ['--node', `n${number}`, '--peers', list, '--port', String(ports[number + 2])];
-    const node = await TorcProcess.beginOn(`${RING}n${number}`, ...flags);
+    const node = await TorcProcess.beginOn(`${RING}n${number}`, ...(founders[number - 1]?.flags ?? []));
     nodes.push(node);
     await node.listening();
     return node;
   };
 
   before(async () => {
-    ports = await freePorts(6);
-    list = [1, 2, 3].map((n) => `n${n}=127.0.0.1:${ports[n - 1]}/resp=${ports[n + 2]}`).join(',');
+    ({ founders } = await planRing({}));
   });
   after(async () => {
     await Promise.all(nodes.map((node) => node.remove()));
@@ -73,7 +69,7 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
           .resume()
           .write(hello),
       );
-      peer.listen(ports[number - 1], '127.0.0.1');
+      peer.listen(founders[number - 1]?.peerPort, '127.0.0.1');
       context.after(() => void peer.close());
     }
     await until('the node has met both', ELECTION_TIMEOUT_MS, async () => {

@@ -25,7 +25,7 @@ async function waitForLeaders(client: RawRespClient): Promise<void> {
 describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => {
-    ring = await TorcRing.start(3);
+    ring = await TorcRing.start({ layout: 'sharded' });
   });
   after(async () => {
     await ring[Symbol.asyncDispose]();

@@ -31,7 +31,7 @@ async function eventually(client: RawRespClient, line: string, reply: string): P
 test('a write at consistency level ONE is immediately visible through the same node, also to INCR', {
   skip: skipUnlessTorc,
 }, async () => {
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start();
   for (const port of ring.ports) {
     using client = await RawRespClient.connect(port);
     await expect(
@@ -54,7 +54,7 @@ test('a write at consistency level ONE is immediately visible through the same n
 test('the only surviving node accepts unconditional writes, and keeps them across its own crash', {
   skip: skipUnlessTorc,
 }, async () => {
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start();
   using client = await RawRespClient.connect(ring.node(1).port);
   await expect(client, ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
   await ring.node(2).kill();
@@ -95,7 +95,7 @@ test('the only surviving node accepts unconditional writes, and keeps them acros
 });
 
 test('with --without-majority refuse, a minority serves only consistency ONE', { skip: skipUnlessTorc }, async () => {
-  await using ring = await TorcRing.start(3, () => '', '--without-majority', 'refuse');
+  await using ring = await TorcRing.start({ flags: ['--without-majority', 'refuse'] });
   using client = await RawRespClient.connect(ring.node(1).port);
   await Promise.all([2, 3].map((number) => ring.node(number).kill()));
   await ring.waitForNodesUp(1, 1);

@@ -34,7 +34,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
   }
 
   before(async () => {
-    ring = await TorcRing.start(3, () => '', '--salvage', '--memtable', String(4 * MIB));
+    ring = await TorcRing.start({ layout: 'sharded', flags: ['--salvage', '--memtable', String(4 * MIB)] });
     await waitUntilReplicasCaughtUp(ring.nodes);
   });
   after(() => ring[Symbol.asyncDispose]());

@@ -31,7 +31,7 @@ async function inFolder(work: (folder: string) => Promise<void>): Promise<void> 
 
 describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start(3)));
+  before(async () => (ring = await TorcRing.start({ layout: 'sharded' })));
   after(() => ring[Symbol.asyncDispose]());
 
   test('nodes that start together form one cluster, and a second n1 fails because its ports are in use', async () => {
@@ -41,7 +41,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     assert.deepEqual(others, [one, one]);
     await inFolder(async (folder) => {
       assert.match(
-        await expectNodeStartFailure(folder, ...flagsOf('n1', ring.list, ring.node(1).port)),
+        await expectNodeStartFailure(folder, ...flagsOf('n1', ring.peers, ring.node(1).port)),
         /port \d+ or \d+ is taken/,
       );
     });
@@ -82,7 +82,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
   test('a node of another cluster is refused, and does not affect the ring', async () => {
     const [peer, resp = 0] = await freePorts(2);
     // The foreign node's peer list names this ring's first node as its second member.
-    const [first = ''] = ring.list.split(',');
+    const [first = ''] = ring.peers.split(',');
     const list = `n3=127.0.0.1:${peer}/resp=${resp},${first}`;
     await using foreignNode = await TorcProcess.start('--bootstrap', ...flagsOf('n3', list, resp));
     await until('it is refused', LIMIT_MS, () => (/another-cluster/.test(ring.node(1).output) ? true : undefined));
@@ -142,7 +142,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     assert.match(await redisCliOutput(ring.node(3).port, 'info', 'torc'), /torc_boot:3\r?\n/);
     await inFolder(async (folder) => {
       await cp(ring.node(3).folder, join(folder, 'copy'), { recursive: true });
-      const flags = flagsOf('n3', ring.list, ring.node(3).port);
+      const flags = flagsOf('n3', ring.peers, ring.node(3).port);
       assert.match(await expectNodeStartFailure(join(folder, 'copy'), ...flags), /is taken|in use/);
     });
     assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'late'), '1');

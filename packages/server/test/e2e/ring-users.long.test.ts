@@ -16,7 +16,7 @@ describe('a ring of three with a password', { skip: skipUnlessTorc }, () => {
   const files = new TempSecretFiles();
   let ring: TorcRing;
   before(async () => {
-    ring = await TorcRing.start(3, undefined, '--requirepass-file', files.write('password', 'admin'));
+    ring = await TorcRing.start({ layout: 'sharded', flags: ['--requirepass-file', files.write('password', 'admin')] });
   });
   after(async () => {
     await ring[Symbol.asyncDispose]();

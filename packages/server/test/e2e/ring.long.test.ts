@@ -42,7 +42,7 @@ describe('a ring of three processes', { skip: skipUnlessTorc || redisCliMissing 
     return redis;
   }
 
-  before(async () => (ring = await TorcRing.start(3, undefined, '--max-value-bytes', '1mb')));
+  before(async () => (ring = await TorcRing.start({ layout: 'sharded', flags: ['--max-value-bytes', '1mb'] })));
   after(async () => {
     for (const end of ends) end();
     await ring[Symbol.asyncDispose]();

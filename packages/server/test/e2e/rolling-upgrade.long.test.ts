@@ -249,7 +249,7 @@ for (const { name, commit, hasOnlyStrings, flags = [] } of RELEASES) {
   }, async (t) => {
     const place = new TorcShellSandbox();
     t.after(() => place.remove());
-    await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS, ...flags);
+    await using ring = await TorcRing.start({ checkout: release.checkout, flags: [...FLAGS, ...flags] });
     await using loads = new Loads(ring.ports, !hasOnlyStrings);
     const libraries: string[] = [];
     await loads.runStage();

@@ -32,6 +32,6 @@ test('a standalone node answers a 10 MB pipeline that is sent before any reply i
 });
 
 test('a ring member answers a 10 MB pipeline that is sent before any reply is read', { timeout: 240_000 }, async () => {
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start();
   await sendsFirst(ring.node(1).port);
 });

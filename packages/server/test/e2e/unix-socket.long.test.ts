@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Redis } from 'ioredis';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const place = new TorcShellSandbox();
 after(() => place.remove());
@@ -66,14 +66,14 @@ test('a stale socket is replaced, but neither a socket in use nor another file',
 });
 
 test('a member forwards the commands from its socket, even with --redirect moved', { skip }, async () => {
-  const port = await freePortRange(4);
-  const peers = [0, 1, 2, 3].map((at) => `n${at}=127.0.0.1:${port + at + 10_000}`).join();
-  const ring = ['--bootstrap', '--peers', peers, '--partitions', '8', '--redirect', 'moved', '--memory', '32mb'];
-  const start = (name: string): Promise<unknown> =>
-    place.start(/^torc joined/m, 'start', ...ring, '--node', name, '--data', name, '--unixsocket', `${name}.sock`);
-  await Promise.all(['n0', 'n1', 'n2', 'n3'].map(start));
+  await using ring = await TorcRing.start({
+    nodes: 4,
+    flags: ['--partitions', '8', '--redirect', 'moved', '--memory', '32mb'],
+    flagsOf: ({ name }) => ['--unixsocket', join(place.folder, `${name}.sock`)],
+  });
+  const { port } = ring.node(1);
   const writes = 'for i in $(seq 50); do echo set k$i v; done | redis-cli';
   assert.match((await place.sh(`${writes} -p ${port}`)).text, /MOVED/);
-  assert.equal((await place.sh(`${writes} -s n0.sock`)).text, 'OK\n'.repeat(50));
-  assert.match(await cli('n0.sock', 'cluster slots'), new RegExp(`^127\\.0\\.0\\.1\n${port + 1}$`, 'm'));
+  assert.equal((await place.sh(`${writes} -s n1.sock`)).text, 'OK\n'.repeat(50));
+  assert.match(await cli('n1.sock', 'cluster slots'), new RegExp(`^127\\.0\\.0\\.1\n${ring.node(2).port}$`, 'm'));
 });

@@ -39,7 +39,7 @@ export async function overfillRing(t: TestContext, options: OverfillOptions): Pr
   const ring = new NemesisRing();
   t.after(() => ring.remove(false));
   const unsharded = ['--unsharded', layout === 'unsharded' ? '1-15' : '2-15'];
-  await ring.start({ nodes: 3, hasProxies: false, hasSmallDisks: true, flags: [...flags, ...unsharded] });
+  await ring.start({ hasSmallDisks: true, flags: [...flags, ...unsharded] });
   const { machines } = ring;
   for (const { disk } of machines) disk?.resize(diskBytes);
   await ring.settle();

@@ -53,7 +53,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
   before(async () => {
     // With four nodes, each lacks some slots, for which a RESP client would get MOVED.
     const layout = ['--partitions', '16', '--unsharded', '1,3', '--bucket', 'db2:siblings', '--redirect', 'moved'];
-    ring = await TorcRing.start(4, undefined, '--http-port', '0', ...layout);
+    ring = await TorcRing.start({ nodes: 4, flags: ['--http-port', '0', ...layout] });
     await ring.waitUntilBalanced();
     first = new HttpClient(httpPortOf(ring.node(1)));
     second = new HttpClient(httpPortOf(ring.node(2)));

@@ -32,9 +32,11 @@ export class RingDisturbedError extends Error {}
 export async function writeContinuously({ memoryMib, valueCount, usesTls = false }: ContinuousWrites): Promise<string> {
   using authority = usesTls ? await TestCertificateAuthority.make() : undefined;
   const flags = ['--sharded', '1', '--memory', `${memoryMib}mb`];
-  await using ring = await (authority
-    ? TorcRing.startWithTls(authority, 3, ...flags)
-    : TorcRing.start(3, undefined, ...flags));
+  if (usesTls) flags.push('--tls-cluster', '--tls-port', '0', '--tls-auth-clients', 'no');
+  await using ring = await TorcRing.start({
+    flags,
+    flagsOf: async ({ name }) => (await authority?.node(name))?.flags ?? [],
+  });
   await ring.waitUntilBalanced();
   const leadership = await leadershipOf(ring);
   const meters = ring.nodes.map(({ pid }) => new ResidentMemoryMeter(pid));

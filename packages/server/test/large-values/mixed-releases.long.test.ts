@@ -12,7 +12,7 @@ const { checkout, missing } = installEarlierRelease('d78ca06f');
 test('members of 0.2 keep a 16 MiB value, and as leaders reject new ones', {
   skip: skipUnlessTorc || missing,
 }, async () => {
-  await using ring = await TorcRing.startRelease(checkout, 3, '--unsharded', '0-15');
+  await using ring = await TorcRing.start({ checkout, flags: ['--unsharded', '0-15'] });
   const [upgraded, old] = [ring.node(1), ring.node(2)];
   await upgraded.stop();
   await upgraded.upgrade();

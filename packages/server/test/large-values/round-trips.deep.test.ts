@@ -8,42 +8,42 @@ import {
   assertHasValue,
   COMMANDS_BY_TYPE,
   defineRoundTripTests,
-  LargeValueRing,
+  LargeValueScenario,
   OWN_COPY,
   run,
   VALUE,
 } from './round-trips.ts';
 
 describe('16 MiB values and elements', { skip: skipUnlessTorc }, () => {
-  const world = new LargeValueRing(Object.keys(COMMANDS_BY_TYPE));
+  const world = new LargeValueScenario(Object.keys(COMMANDS_BY_TYPE));
   defineRoundTripTests(world);
 
   test('a JSON Lines export is imported', async () => {
-    await world.sh('torc export keys.jsonl');
+    await world.ring.run('torc export keys.jsonl');
     await world.assertLoads('torc import keys.jsonl');
   });
 
   test('a ring restores its backup and imports its export', async () => {
     for (const line of ['torc backup restore backups', 'torc import keys.rdb']) {
       await run(world.ring.node(2), ['FLUSHALL']);
-      await world.sh(line);
+      await world.ring.run(line);
       await world.assertStored(world.ring.node(2));
     }
   });
 
   test('a lost disk is rebuilt from tables, and the replicas are then equal', async () => {
-    await world.sh('torc compact');
+    await world.ring.run('torc compact');
     const lost = world.ring.node(3);
     await lost.stop();
     await rm(lost.folder, { recursive: true });
     await lost.restart();
     await waitUntilReplicasCaughtUp(world.ring.nodes);
     await world.assertStored(lost, OWN_COPY);
-    await world.sh('torc verify');
+    await world.ring.run('torc verify');
   });
 
   test('the database changes its layout', async () => {
-    await world.sh('torc db shard 0');
+    await world.ring.run('torc db shard 0');
     await world.assertStored(world.ring.node(1));
   });
 

@@ -7,7 +7,6 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { Redis } from 'ioredis';
-import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { httpPortOf } from '../http/http-client.ts';
@@ -28,8 +27,7 @@ export const COMMANDS_BY_TYPE: Record<string, { readonly write: Words; readonly 
   stream: { write: ['XADD', 'stream', '1', 'field', VALUE], read: ['XRANGE', 'stream', '-', '+'] },
 };
 
-export class LargeValueRing {
-  readonly #place = new TorcShellSandbox();
+export class LargeValueScenario {
   readonly #types: readonly string[];
   #ring: TorcRing | undefined;
 
@@ -37,19 +35,14 @@ export class LargeValueRing {
   constructor(types: readonly string[]) {
     this.#types = types;
     before(async () => {
-      const flags = ['--sharded', 'none', '--bucket', 'db2:siblings', '--http-port', '0'];
-      this.#ring = await TorcRing.start(3, undefined, ...flags);
+      const flags = ['--bucket', 'db2:siblings', '--http-port', '0'];
+      this.#ring = await TorcRing.start({ flags });
     });
-    after(() => Promise.all([this.#ring?.[Symbol.asyncDispose](), this.#place.remove()]));
+    after(() => this.#ring?.[Symbol.asyncDispose]());
   }
 
   get ring(): TorcRing {
     return this.#ring ?? assert.fail('the ring has not started');
-  }
-
-  async sh(line: string, { port }: TorcProcess = this.ring.node(1)): Promise<void> {
-    const { code, err, text } = await this.#place.sh(line, port);
-    assert.equal(code, 0, `${line}\n${text}${err}`);
   }
 
   async writeAll(): Promise<void> {
@@ -65,14 +58,14 @@ export class LargeValueRing {
   /** Runs a command line against a new standalone node, which must then have every type. */
   async assertLoads(line: string): Promise<void> {
     await using target = await TorcProcess.start();
-    await this.sh(line, target);
+    await this.ring.run(line, 0, target);
     await this.assertStored(target);
   }
 }
 
 export const OWN_COPY: Words = ['TORC.LEVEL', 'READ', 'one'];
 
-export function defineRoundTripTests(world: LargeValueRing): void {
+export function defineRoundTripTests(world: LargeValueScenario): void {
   test('a replica that was away catches up', async () => {
     const away = world.ring.node(3);
     await away.stop();
@@ -84,12 +77,12 @@ export function defineRoundTripTests(world: LargeValueRing): void {
   });
 
   test('a backup is restored', async () => {
-    await world.sh('torc backup create backups');
+    await world.ring.run('torc backup create backups');
     await world.assertLoads('torc backup restore backups');
   });
 
   test('an RDB export is imported', async () => {
-    await world.sh('torc export keys.rdb');
+    await world.ring.run('torc export keys.rdb');
     await world.assertLoads('torc import keys.rdb');
   });
 

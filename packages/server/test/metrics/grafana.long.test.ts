@@ -35,7 +35,7 @@ describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing },
   const place = new TorcShellSandbox();
 
   before(async () => {
-    ring = await TorcRing.start(2, undefined, '--metrics-port', '0');
+    ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0'] });
     prometheus = await Prometheus.start([1, 2].map((number) => metricsAddress(ring.node(number))));
     const backup = await place.sh('torc backup create backups', ring.node(1).port);
     assert.equal(backup.code, 0, backup.err);

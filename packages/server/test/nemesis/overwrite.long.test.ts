@@ -169,7 +169,7 @@ describe('a retried write does not undo a later write when', { skip: skipUnlessT
   let ring: TorcRing;
   before(async () => {
     process.env['NODE_OPTIONS'] = `--import=data:text/javascript,${encodeURIComponent(AHEAD)}`;
-    ring = await TorcRing.start(NODES);
+    ring = await TorcRing.start({ nodes: NODES, layout: 'sharded' });
   });
   after(() => ring[Symbol.asyncDispose]());
 

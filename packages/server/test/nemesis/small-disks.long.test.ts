@@ -31,7 +31,7 @@ test('a ring on small disks frees the space of expired values that nobody reads'
 }, async (t) => {
   const ring = new NemesisRing();
   t.after(() => ring.remove(false));
-  await ring.start({ nodes: 3, hasProxies: false, hasSmallDisks: true, flags: FLAGS });
+  await ring.start({ layout: 'sharded', hasSmallDisks: true, flags: FLAGS });
   for (const { disk } of ring.machines) disk?.resize(DISK_BYTES);
   const usedBytes = (): number =>
     Math.max(...ring.machines.map(({ data }) => statfsSync(data)).map((fs) => (fs.blocks - fs.bfree) * fs.bsize));

@@ -9,7 +9,11 @@ import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/repl
 test('each keyspace event is delivered on exactly one node, and a published message on all', {
   skip: skipUnlessTorc,
 }, async () => {
-  await using ring = await TorcRing.start(2, undefined, '--key-scope', 'node', '--notify-keyspace-events', 'E$');
+  await using ring = await TorcRing.start({
+    nodes: 2,
+    layout: 'sharded',
+    flags: ['--key-scope', 'node', '--notify-keyspace-events', 'E$'],
+  });
   await ring.waitUntilBalanced();
   const subscribers = await Promise.all(ring.ports.map((port) => RespConnection.open(port)));
   for (const subscriber of subscribers) await subscriber.send([['SUBSCRIBE', '__keyevent@0__:set', 'end']], 2);

@@ -101,7 +101,7 @@ test('a script may recurse deeply, and create more garbage than the memory limit
 test('FUNCTION LOAD needs a majority, survives a crash, and reaches a node that was down', options, async () => {
   const library = (name: string): string =>
     `#!lua name=${name}\nredis.register_function('${name}', function() return 7 end)`;
-  await using ring = await TorcRing.start(3);
+  await using ring = await TorcRing.start();
   await ask(ring.node(1), 'FUNCTION', 'LOAD', library('old'));
   assert.equal(await ask(ring.node(3), 'FCALL', 'old', '0'), '7');
   await ring.node(3).kill();

@@ -10,7 +10,7 @@ import { freePorts, freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { TorcRing, type Founder } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { RespConnection } from '../differential/pair.ts';
 import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
@@ -29,18 +29,19 @@ async function startNodes(
   count: number,
   flagsOf: (name: string, ports: Ports) => Promise<readonly string[]>,
 ): Promise<Ports[]> {
-  const first = await freePortRange(4 * count);
-  const all = Array.from({ length: count }, (_, at) => first + 4 * at);
-  const peers = all.map((port, at) => `n${at + 1}=127.0.0.1:${port + 3}/resp=${port}`).join();
-  const started = all.map(async (port, at) => {
-    const [name, ports] = [`n${at + 1}`, { client: port, sentinel: port + 1, tls: port + 2 }];
-    const ring = count === 1 ? [] : ['--bootstrap', '--node', name, '--peers', peers];
-    const own = ['--port', String(port), '--sentinel-port', String(ports.sentinel), ...(await flagsOf(name, ports))];
-    const node = stack.use(await TorcProcess.start(...ring, ...own));
-    if (count > 1) await waitUntilJoined(node);
-    return ports;
-  });
-  return Promise.all(started);
+  const spare = await freePortRange(2 * count);
+  const all: Ports[] = [];
+  const ownFlagsOf = async ({ number, name, port }: Omit<Founder, 'peerPort'>): Promise<string[]> => {
+    const ports = { client: port, sentinel: spare + number - 1, tls: spare + count + number - 1 };
+    all[number - 1] = ports;
+    return ['--sentinel-port', String(ports.sentinel), ...(await flagsOf(name, ports))];
+  };
+  if (count > 1) stack.use(await TorcRing.start({ nodes: count, flagsOf: ownFlagsOf }));
+  else {
+    const port = await freePortRange(1);
+    stack.use(await TorcProcess.start('--port', String(port), ...(await ownFlagsOf({ number: 1, name: 'n1', port }))));
+  }
+  return all;
 }
 
 /** Starts a master, a replica and two Sentinels, and returns the port of a Sentinel that knows them all. */

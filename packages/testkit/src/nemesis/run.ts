@@ -89,6 +89,7 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
   try {
     await ring.start({
       nodes,
+      layout: 'sharded',
       hasProxies: needs.has('proxies'),
       hasSmallDisks: needs.has('small disks'),
       flags: FLAGS,

@@ -9,7 +9,6 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { awaitOutput } from './await-output.ts';
 import { freePortRange } from './free-ports.ts';
-import { shardAllDatabasesByDefaultFlags } from './layout-flags.ts';
 import { torcArgs, torcShellCommand } from './torc-command.ts';
 
 const LIMIT_MS = 120_000;
@@ -82,8 +81,7 @@ export class TorcShellSandbox {
   async ring(...args: readonly string[]): Promise<number> {
     const port = await freePortRange(3);
     const data = join(this.folder, 'ring');
-    const flags = ['--port', String(port), '--data', data, ...shardAllDatabasesByDefaultFlags(args), ...args];
-    await this.start(/^torc cluster ready/m, 'dev', ...flags);
+    await this.start(/^torc cluster ready/m, 'dev', '--port', String(port), '--data', data, ...args);
     return port;
   }
 

@@ -36,15 +36,8 @@ export class TorcProcess implements AsyncDisposable {
   /**
    * Starts a node on an empty folder and waits until it is ready. `flags` are passed to `torc start`, on restarts too.
    */
-  static start(...flags: readonly string[]): Promise<TorcProcess> {
-    return TorcProcess.startRelease(REPOSITORY_ROOT, ...flags);
-  }
-
-  /** Like `start`, but runs the release in another checkout. Restarts use that release until `upgrade`. */
-  static async startRelease(checkout: string, ...flags: readonly string[]): Promise<TorcProcess> {
-    const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    const node = new TorcProcess(folder, flags, new Run(await launchCommandFor(folder, flags, checkout)));
-    node.#checkout = checkout;
+  static async start(...flags: readonly string[]): Promise<TorcProcess> {
+    const node = await TorcProcess.begin(...flags);
     await node.ready();
     return node;
   }
@@ -74,9 +67,16 @@ export class TorcProcess implements AsyncDisposable {
   }
 
   /** Like `start`, but does not wait until the node is ready. */
-  static async begin(...flags: readonly string[]): Promise<TorcProcess> {
+  static begin(...flags: readonly string[]): Promise<TorcProcess> {
+    return TorcProcess.beginRelease(REPOSITORY_ROOT, ...flags);
+  }
+
+  /** Like `begin`, but runs the release in another checkout. Restarts use that release until `upgrade`. */
+  static async beginRelease(checkout: string, ...flags: readonly string[]): Promise<TorcProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    return new TorcProcess(folder, flags, new Run(await launchCommandFor(folder, flags)));
+    const node = new TorcProcess(folder, flags, new Run(await launchCommandFor(folder, flags, checkout)));
+    node.#checkout = checkout;
+    return node;
   }
 
   /** Waits until the node is ready. Rejects if it exits first. */
@@ -97,8 +97,14 @@ export class TorcProcess implements AsyncDisposable {
     return this.#run.waitForOutput(wanted);
   }
 
+  /** The value of `--node`, or `standalone`. */
+  get name(): string {
+    return this.#flag('--node') ?? 'standalone';
+  }
+
+  /** Without `--port`, this is 0 until the node is listening. */
   get port(): number {
-    return this.#run.port;
+    return this.#run.port || Number(this.#flag('--port') ?? 0);
   }
 
   get pid(): number {
@@ -112,6 +118,11 @@ export class TorcProcess implements AsyncDisposable {
 
   get isRunning(): boolean {
     return this.#run.isRunning;
+  }
+
+  /** Whether the process is running, and `ready` or `listening` has resolved. */
+  get isServing(): boolean {
+    return this.isRunning && this.#run.port > 0;
   }
 
   /** The name of the signal that ended the process, or else its exit code. Null while the process is running. */
@@ -193,6 +204,11 @@ export class TorcProcess implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.remove();
+  }
+
+  #flag(name: string): string | undefined {
+    const at = this.#flags.lastIndexOf(name);
+    return at < 0 ? undefined : this.#flags[at + 1];
   }
 }
 

@@ -32,7 +32,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
   let url = '';
 
   before(async () => {
-    ring = await TorcRing.start(3, undefined, '--http-port', '0', '--unsharded', '1-15');
+    ring = await TorcRing.start({ flags: ['--http-port', '0', '--unsharded', '1-15'] });
     client = await RawRespClient.connect(ring.node(1).port);
     url = dashboardUrlOf(ring.node(1));
     browser = await launchChromium();

@@ -4,16 +4,16 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { DashboardFeedClient, dashboardUrlOf } from '@torc/testkit/clients/dashboard-feed';
-import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('the dashboard feed continues as a standalone node grows into a ring, and shows each scaling step', {
   timeout: 300_000,
 }, async () => {
-  await using ring = new ResizableRing();
+  await using ring = new TorcRing();
   const policy = join(ring.place.folder, 'policy.toml');
   await writeFile(policy, 'every = "1s"\n');
   const standalone = await ring.startStandalone('--http-port', '0', '--autoscale', policy);
-  using feed = await DashboardFeedClient.open(dashboardUrlOf(standalone.process));
+  using feed = await DashboardFeedClient.open(dashboardUrlOf(standalone));
   assert.equal((await feed.next('a snapshot')).partitions, 0);
 
   await ring.join('n2');

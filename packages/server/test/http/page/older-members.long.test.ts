@@ -12,7 +12,10 @@ test('pages of both releases show a ring that has members of both', {
   skip: release.missing,
   timeout: 300_000,
 }, async () => {
-  await using ring = await TorcRing.startRelease(release.checkout, 3, '--http-port', '0', '--partitions', '16');
+  await using ring = await TorcRing.start({
+    checkout: release.checkout,
+    flags: ['--http-port', '0', '--partitions', '16'],
+  });
   const upgraded = ring.node(1);
   await upgraded.stop();
   await upgraded.upgrade();

@@ -4,21 +4,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { freePorts } from '../../processes/free-ports.ts';
-import { shardAllDatabasesByDefaultFlags } from '../../processes/layout-flags.ts';
 import { torcArgs } from '../../processes/torc-command.ts';
+import { planRing, type RingOptions } from '../../processes/torc-ring.ts';
 import { FaultInjectableMachine } from './fault-injectable-machine.ts';
 import { ProxiedNetwork } from './network.ts';
 
 const CONVERGE_SECONDS = 120;
 const COMMAND_MS = 600_000;
 
-export interface RingOptions {
-  readonly nodes: number;
-  readonly hasProxies: boolean;
-  readonly hasSmallDisks: boolean;
-  /** Flags of `torc start` for all nodes. */
-  readonly flags: readonly string[];
+export interface NemesisRingOptions extends Pick<RingOptions, 'nodes' | 'layout' | 'flags'> {
+  readonly hasProxies?: boolean;
+  readonly hasSmallDisks?: boolean;
 }
 
 export interface TorcCliCommandResult {
@@ -42,25 +38,12 @@ export class NemesisRing {
    * Starts the ring's nodes, and resolves when all replicas are caught up. The caller must clean up with `remove`
    * afterwards, even if this call fails.
    */
-  async start({ nodes, hasProxies, hasSmallDisks, flags }: RingOptions): Promise<void> {
+  async start({ hasProxies = false, hasSmallDisks = false, ...ring }: NemesisRingOptions): Promise<void> {
     process.once('exit', this.#abandon);
-    const [peerPorts, ports] = [await freePorts(nodes), await freePorts(nodes)];
-    const peers = ports.map((port, at) => `n${at + 1}=127.0.0.1:${peerPorts[at]}/resp=${port}`).join(',');
-    if (hasProxies) this.network = await ProxiedNetwork.between(peerPorts);
-    for (const [index, port] of ports.entries()) {
-      const name = `n${index + 1}`;
-      const own = [
-        '--bootstrap',
-        '--node',
-        name,
-        '--peers',
-        peers,
-        '--port',
-        String(port),
-        ...shardAllDatabasesByDefaultFlags(flags),
-        ...flags,
-      ];
-      const options = { index, name, port, folder: join(this.folder, name), flags: own, hasSmallDisk: hasSmallDisks };
+    const { founders } = await planRing(ring);
+    if (hasProxies) this.network = await ProxiedNetwork.between(founders.map(({ peerPort }) => peerPort));
+    for (const [index, { name, port, flags }] of founders.entries()) {
+      const options = { index, name, port, folder: join(this.folder, name), flags, hasSmallDisk: hasSmallDisks };
       this.machines.push(new FaultInjectableMachine(this.network, options));
     }
     await Promise.all(this.machines.map((machine) => machine.start()));
