@@ -83,7 +83,7 @@ describe('misbehaving clients', () => {
       const now = greedy.reduce((sum, { socket }) => sum + (socket.destroyed ? 0 : socket.writableLength), 0);
       quiet = now === left ? quiet + 1 : 0;
       left = now;
-      return quiet === 30 ? true : undefined;
+      return quiet === 30;
     });
     // Most commands stay queued in the server or in socket buffers. Their replies, a thousand times as large, are never
     // built.
@@ -103,7 +103,7 @@ describe('misbehaving clients', () => {
       const [last, now] = [before, await processed()];
       before = now;
       // The server has paused if the only command between two polls is the INFO itself.
-      return now === last + 1 ? true : undefined;
+      return now === last + 1;
     });
     late.socket.resume();
     for (const [n, reply] of (await Promise.all(replies)).entries()) {

@@ -8,16 +8,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const minPauseMs = 5;
 const maxPauseMs = 100;
 
-/** Resolves to the first result of `ask` that is not `undefined`. */
+/** Resolves to the first result of `ask` that is neither `undefined` nor `false`. */
 export async function until<T>(
   what: string,
   limitMs: number,
-  ask: () => T | undefined | Promise<T | undefined>,
+  ask: () => T | false | undefined | Promise<T | false | undefined>,
 ): Promise<T> {
   const beganMs = performance.now();
   for (;;) {
     const answer = await ask();
-    if (answer !== undefined) return answer;
+    if (answer !== undefined && answer !== false) return answer;
     const waitedMs = performance.now() - beganMs;
     if (waitedMs > limitMs) throw new Error(`${what}: not within ${limitMs} ms`);
     await sleep(Math.min(Math.max(waitedMs / 20, minPauseMs), maxPauseMs));

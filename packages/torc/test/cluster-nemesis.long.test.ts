@@ -85,7 +85,7 @@ for (const nodes of [3, 5]) {
       ring.mend();
       if (victim.state !== 'up') await victim.start();
       const enough = load.answeredCalls + 200;
-      await until(`calls are answered after ${name}`, LIMIT_MS, () => load.answeredCalls >= enough || undefined);
+      await until(`calls are answered after ${name}`, LIMIT_MS, () => load.answeredCalls >= enough);
     }
     await load.finish();
     const disorders = await checkLinearizability(load.histories, callerAt(ring.node(1), 'strict'));
@@ -102,7 +102,7 @@ test('the linearizability checker detects a stale read at consistency level ONE 
   const answered = (number: number, level: Level, ...words: ModelCommandArgs): Promise<true> =>
     until(words.join(' '), LIMIT_MS, async () => {
       const { kind } = await history.call(callerAt(ring.node(number), level), [words]);
-      return kind === 'answered' || undefined;
+      return kind === 'answered';
     });
   await until('every node is a replica in use', LIMIT_MS, () =>
     ring.store.put(history.keys[1], 'v', { level: 'all' }).catch(() => undefined),

@@ -140,7 +140,7 @@ describe('open', () => {
     await Promise.all(keys.map((key) => cache.put(key, Buffer.alloc(1000))));
     await until('keys are evicted', 60_000, async () => {
       const left = (await Promise.all(keys.map((key) => cache.get(key)))).filter((value) => value !== undefined);
-      return (left.length >= 10 && left.length <= 20) || undefined;
+      return left.length >= 10 && left.length <= 20;
     });
     await cache.close();
   });

@@ -51,11 +51,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     const n4 = await ring.standby('n4');
     const { shares } = await backUpWith('split', n1.port, 7, async () => {
       await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
-      await until(
-        'the split',
-        60_000,
-        async () => (await fetchTorcProcessStatus(n1)).ring?.partitions === 64 || undefined,
-      );
+      await until('the split', 60_000, async () => (await fetchTorcProcessStatus(n1)).ring?.partitions === 64);
     });
     assert.deepEqual(new Set(shares.map(({ first, last }) => 2 ** 32 / (last - first + 1))), new Set([16, 64]));
     await sh('torc backup create split', n4.port);

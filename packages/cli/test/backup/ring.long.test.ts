@@ -73,11 +73,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     const victim = source.node(Number(databases[1]?.leader.slice(1)));
     const entry = source.ports.find((one) => one !== victim.port) ?? 0;
     const load = new Transfers(entry);
-    await until(
-      'every account has transfers',
-      60_000,
-      async () => load.counts.every((count) => count > 5) || undefined,
-    );
+    await until('every account has transfers', 60_000, async () => load.counts.every((count) => count > 5));
     acknowledged = [...load.counts];
     const link = new (class extends NodeConnections {
       override async read(...[share, words]: Parameters<NodeConnections['read']>): ReturnType<NodeConnections['read']> {
@@ -174,18 +170,10 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     );
 
     await other.kill();
-    await until(
-      'a hint is accepted',
-      60_000,
-      async () => (await client.command('SET', 'hinted', 'x')) === 'OK' || undefined,
-    );
+    await until('a hint is accepted', 60_000, async () => (await client.command('SET', 'hinted', 'x')) === 'OK');
     const creating = place.sh('torc backup create hinted', survivor.port);
     // The backup writes its first file once it has given up waiting for the hint.
-    await until(
-      'the backup has begun',
-      60_000,
-      async () => (await place.sh('ls hinted/*/running')).code === 0 || undefined,
-    );
+    await until('the backup has begun', 60_000, async () => (await place.sh('ls hinted/*/running')).code === 0);
     await other.restart();
     const { code, text, err } = await creating;
     assert.match(text, /^created the backup/, err);

@@ -18,7 +18,7 @@ test('torc db cache gives a database a budget, and torc db uncache removes it', 
   using client = await RawRespClient.connect(port);
   await client.command('SELECT', '1');
   await Promise.all(Array.from({ length: 200 }, (_, n) => client.command('SET', `k${n}`, '.'.repeat(1000))));
-  await until('keys are evicted', 60_000, async () => Number(await client.command('DBSIZE')) < 64 || undefined);
+  await until('keys are evicted', 60_000, async () => Number(await client.command('DBSIZE')) < 64);
 
   const uncached = await sandbox.sh('torc db uncache 1', port);
   assert.equal(uncached.code, 0, uncached.text);

@@ -3,17 +3,18 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { logSegmentFileName } from '@torc/storage/commit-log/names';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { torcArgs } from '@torc/testkit/processes/torc-command';
+import { until } from '@torc/testkit/until';
 
 const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];
@@ -42,27 +43,16 @@ async function dev(port: number, wanted = /^torc cluster ready/m, data = folder)
       running.output += chunk.toString('utf8');
     });
   }
-  await until(`it prints ${wanted.source}`, () => {
+  await until(`it prints ${wanted.source}`, LIMIT_MS, () => {
     assert.equal(child.exitCode, null, running.output);
     return wanted.test(running.output);
   });
   return running;
 }
 
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + LIMIT_MS;
-  while (!condition()) {
-    assert.ok(performance.now() < deadline, `${what}: not within ${LIMIT_MS} ms`);
-    await sleep(20);
-  }
-}
-
 async function ask(port: number, line: string): Promise<string> {
-  const socket = connect({ host: '127.0.0.1', port });
-  socket.write(`${line}\r\n`);
-  const [answer] = (await once(socket, 'data')) as [Buffer];
-  socket.destroy();
-  return answer.toString('utf8');
+  using client = await RawRespClient.connect(port);
+  return await sendCommandLine(client, line);
 }
 
 /** Reads the nodes' process ids from their lock files. */
@@ -98,13 +88,13 @@ test('torc dev starts three nodes, which stop cleanly when torc dev gets SIGTERM
   // Wait for `torc cluster ready`. The nodes' own `torc ready` lines come too early if they are slow to connect.
   const first = await dev(port, /^torc cluster ready.*\n/m);
   // Write immediately, as a script would: the ring must be usable as soon as that line appears.
-  assert.equal(await ask(port, 'SET greeting hello'), '+OK\r\n');
+  assert.equal(await ask(port, 'SET greeting hello'), 'OK');
   assert.equal(first.output.match(/^torc ready resp=/gm)?.length, 3, first.output);
   assert.equal(first.output.match(/^torc http http:/gm)?.length, 3, first.output);
-  assert.equal(await ask(port + 1, 'MSETNX a 1 b 2'), ':1\r\n');
+  assert.equal(await ask(port + 1, 'MSETNX a 1 b 2'), '1');
   const last = first.output.match(/^torc .*/gm)?.at(-1);
   assert.equal(last, `torc cluster ready nodes=3 resp=127.0.0.1:${port}-${port + 2}`);
-  assert.equal(await ask(port + 2, 'GET greeting'), '$5\r\nhello\r\n');
+  assert.equal(await ask(port + 2, 'GET greeting'), 'hello');
   const firstPids = pids();
   first.child.kill('SIGTERM');
   await once(first.child, 'exit');
@@ -119,12 +109,12 @@ test('torc dev starts three nodes, which stop cleanly when torc dev gets SIGTERM
   );
 
   const second = await dev(port);
-  assert.equal(await ask(port + 1, 'GET greeting'), '$5\r\nhello\r\n');
+  assert.equal(await ask(port + 1, 'GET greeting'), 'hello');
   await lookAtIt(port);
   const secondPids = pids();
   await bringBack(port);
   second.child.kill('SIGKILL');
-  await until('the nodes have noticed', () => secondPids.every((pid) => !isAlive(pid)));
+  await until('the nodes have noticed', LIMIT_MS, () => secondPids.every((pid) => !isAlive(pid)));
   assert.ok(
     ['n1', 'n3'].every((node) => !existsSync(join(folder, node, 'LOCK'))),
     'each stopped cleanly',
@@ -147,7 +137,7 @@ test('the "still connecting" message of torc dev avoids the word "ready", which 
 async function lookAtIt(port: number): Promise<void> {
   // On a busy machine, a node may briefly be considered down.
   let well = torc('status', '--port', String(port));
-  await until('all is well', () => {
+  await until('all is well', LIMIT_MS, () => {
     if (well.code !== 0) well = torc('status', '--port', String(port));
     return well.code === 0;
   });
@@ -164,11 +154,11 @@ async function lookAtIt(port: number): Promise<void> {
   assert.match(torc('ring', '--port', String(port)).out, /B {2}n2 +active +dc1 +rack1 +n2 +1 +272 +33\.3 %/);
 
   process.kill(pids()[1] as number, 'SIGKILL');
-  await until('n2 is gone', () => torc('ring', '--port', String(port)).out.includes('B  n2    down'));
+  await until('n2 is gone', LIMIT_MS, () => torc('ring', '--port', String(port)).out.includes('B  n2    down'));
   const degraded = torc('status', '--port', String(port));
   assert.equal(degraded.code, 1, degraded.out + degraded.err);
   assert.match(degraded.out, /problem: n2 is not responding \(nothing is listening on .*restart it/);
-  await until('nothing else is wrong', () => {
+  await until('nothing else is wrong', LIMIT_MS, () => {
     const { out } = torc('status', '--json', '--port', String(port));
     const { problems } = JSON.parse(out) as { readonly problems: readonly string[] };
     // A second problem about n2 appears after five seconds.
@@ -177,19 +167,19 @@ async function lookAtIt(port: number): Promise<void> {
   const gone = torc('status', '--port', String(port + 1));
   assert.deepEqual([gone.code, gone.out], [2, '']);
   assert.match(gone.err, /^torc: nothing is listening on .*: start a node/);
-  assert.equal(await ask(port + 2, 'GET greeting'), '$5\r\nhello\r\n');
+  assert.equal(await ask(port + 2, 'GET greeting'), 'hello');
 }
 
 /** Runs `torc dev` again while n2 is dead. It must start n2 and leave the other nodes alone. */
 async function bringBack(port: number): Promise<void> {
   const again = await dev(port);
-  await until('the nodes that run are named', () => again.output.includes('n3 is already running'));
+  await until('the nodes that run are named', LIMIT_MS, () => again.output.includes('n3 is already running'));
   assert.match(
     again.output,
     /^torc: n1 is already running as process \d+, and is not restarted\ntorc: n3 is already running/,
   );
   assert.equal(again.output.match(/^torc ready resp=/gm)?.length, 1, again.output);
-  assert.equal(await ask(port + 1, 'GET greeting'), '$5\r\nhello\r\n');
+  assert.equal(await ask(port + 1, 'GET greeting'), 'hello');
   const all = torc('dev', '--port', String(port), '--data', folder);
   assert.deepEqual([all.code, all.out], [1, '']);
   assert.match(all.err, /^torc: all 3 nodes of .* are already running: use them, or stop them first$/m);

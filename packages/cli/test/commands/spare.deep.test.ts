@@ -4,17 +4,18 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { pollNumberUntil, until } from '@torc/testkit/until';
 
 interface RingJson {
   readonly classes: readonly { readonly seats: readonly (readonly number[])[] }[];
   readonly moves: { readonly underWay: number; readonly displaced: Readonly<Record<string, number>> };
 }
 
+const TIMEOUT_MS = 480_000;
 const KEYS = 'a b c d e f';
 
-test('other nodes take over the replicas of a killed node until it returns', { timeout: 480_000 }, async () => {
+test('other nodes take over the replicas of a killed node until it returns', { timeout: TIMEOUT_MS }, async () => {
   await using ring = await TorcRing.start({ nodes: 4, layout: 'sharded', flags: ['--spare-after', '2s'] });
   const run = async (line: string, code: number): Promise<string> => (await ring.run(line, code)).text;
   const topology = async (): Promise<RingJson> =>
@@ -28,8 +29,10 @@ test('other nodes take over the replicas of a killed node until it returns', { t
   const home = replicasOf(await topology());
 
   await fourth.kill();
-  for (let now = await topology(); now.moves.displaced['n4'] !== 192 || now.moves.underWay > 0; now = await topology())
-    await sleep(1000);
+  await until('other nodes hold the replicas of n4', TIMEOUT_MS, async () => {
+    const { moves } = await topology();
+    return moves.displaced['n4'] === 192 && moves.underWay === 0;
+  });
   assert.match(
     await run('torc status', 1),
     /temporarily hold 192 replicas of n4: they move back when that node returns/,
@@ -50,7 +53,7 @@ test('other nodes take over the replicas of a killed node until it returns', { t
     const { text } = await ring.place.sh('torc status', first.port);
     return [...text.matchAll(/^n\d +up(?: +\S+){5} +(\d+) /gm)].reduce((sum, [, keys]) => sum + Number(keys), 0);
   };
-  while ((await storedKeyCount()) !== 15) await sleep(1000);
+  await pollNumberUntil('the spares drop their copies', TIMEOUT_MS, storedKeyCount, (keys) => keys === 15);
   await run(`torc get a --level one --port ${fourth.port}`, 1);
   assert.match(await run(`torc get f --level one --port ${fourth.port}`, 0), /^after/);
 });

@@ -44,7 +44,7 @@ test("the manual's steps deploy a ring with TLS and a user limited to app:*, and
   for (const line of commands) {
     // `torc status` has no expected output: it exits with 0 only if the ring is healthy.
     const says = line.split(' # ')[1] ?? (line === 'torc status' ? 'db3' : assert.fail(line));
-    await laptop.eventually(`${variables}\n${line}`, new RegExp(`^${says}\\b`, 'm'));
+    await laptop.retry(`${variables}\n${line}`, new RegExp(`^${says}\\b`, 'm'));
   }
   const app = `${variables}; redis-cli -h db1 -p 7379 --tls --cacert certs/ca.crt --user app`;
   for (const words of ['set other 1', 'flushall', 'acl list'])
@@ -58,7 +58,7 @@ test("the manual's steps deploy a ring with TLS and a user limited to app:*, and
   await added.waitForOutput(/^torc forming/m);
   const [add, status] = grow.split('\n');
   await laptop.sh(`${variables}\n${add}`);
-  await laptop.eventually(`${variables}\n${status}`, /^db4\b/m);
-  await laptop.eventually(`${app.replace('-h db1', '-h db4')} get app:a`, /^1$/);
+  await laptop.retry(`${variables}\n${status}`, /^db4\b/m);
+  await laptop.retry(`${app.replace('-h db1', '-h db4')} get app:a`, /^1$/);
   assert.deepEqual(await Promise.all([...nodes, added].map((node) => node.stop())), [0, 0, 0, 0]);
 });

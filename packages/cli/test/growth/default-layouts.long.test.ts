@@ -120,7 +120,7 @@ test(
     assert.equal(await unshardedOf(ring), '0-15');
     await ring.waitForKeyCount(1);
     const n4 = await ring.join('n4');
-    await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15' || undefined);
+    await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15');
     assert.equal(await ask(n4, 'GET', 'greeting'), 'hello');
   },
 );
@@ -129,6 +129,6 @@ test('database 0 is sharded when three nodes join a ring of one at the same time
   await using ring = await TorcRing.start({ nodes: 1, flags: FLAGS });
   await ask(ring.node('n1'), 'SET', 'greeting', 'hello');
   await Promise.all(['n2', 'n3', 'n4'].map((name) => ring.join(name)));
-  await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15' || undefined);
+  await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15');
   assert.equal(await ask(ring.node('n4'), 'GET', 'greeting'), 'hello');
 });

@@ -71,7 +71,11 @@ class Scenario {
       using client = await this.#connect();
       for (let key = writer * KEYS_PER_MSET; key < this.keys; key += WRITERS * KEYS_PER_MSET) {
         const pairs = Array.from({ length: KEYS_PER_MSET }, (_, n) => [`bulk:${key + n}`, bulkValue(key + n)]);
-        await this.#until('MSET succeeds', async () => (await client.command('MSET', ...pairs.flat())) === 'OK');
+        await until(
+          'MSET succeeds',
+          this.#timeoutMs,
+          async () => (await client.command('MSET', ...pairs.flat())) === 'OK',
+        );
       }
     };
     await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
@@ -118,16 +122,16 @@ class Scenario {
     const replicasLeft = async (): Promise<number> =>
       (await this.#ask<MembershipChangeStatus[]>('TORC.MOVES')).reduce((sum, change) => sum + change.replicasLeft, 0);
     if (this.#options.kills) await this.#killAfterProgress(replicasLeft);
-    await this.#until('both nodes are added', async () =>
+    await until('both nodes are added', this.#timeoutMs, async () =>
       (await this.#ask<MembershipChangeStatus[]>('TORC.MOVES')).every(({ state }) => state === 'done'),
     );
-    await this.#untilLayout('sharded');
+    await this.#waitForLayout('sharded');
   }
 
   async unshard(): Promise<void> {
     await this.#ring.run('torc db unshard 0 --no-wait');
     if (this.#options.kills) await this.#killAfterProgress(() => this.#partitionsLeft());
-    await this.#untilLayout('unsharded');
+    await this.#waitForLayout('unsharded');
   }
 
   async keyCounts(): Promise<number[]> {
@@ -142,11 +146,11 @@ class Scenario {
   async #killAfterProgress(left: () => Promise<number>): Promise<void> {
     const first = await left();
     assert.ok(first > 0, 'the step is unfinished before the kill');
-    await this.#until('a replica has moved', async () => (await left()) !== first);
+    await until('a replica has moved', this.#timeoutMs, async () => (await left()) !== first);
     const n1 = this.#ring.node('n1');
     await n1.kill();
     assert.ok((await left()) > 0, 'the step is unfinished after the kill');
-    await this.#until('n1 is reported as down', async () =>
+    await until('n1 is reported as down', this.#timeoutMs, async () =>
       /^ *n1 .*\bdown\b/m.test((await this.#ring.place.sh('torc status', this.#ring.node('n2').port)).text),
     );
     await n1.restart();
@@ -157,15 +161,11 @@ class Scenario {
     return change === undefined ? 0 : change.partitions - change.placed;
   }
 
-  #untilLayout(layout: string): Promise<void> {
-    return this.#until(`database 0 is ${layout}`, async () => {
+  async #waitForLayout(layout: string): Promise<void> {
+    await until(`database 0 is ${layout}`, this.#timeoutMs, async () => {
       const database = await this.#database();
       return database.layout === layout && database.change === undefined;
     });
-  }
-
-  async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    await until(what, this.#timeoutMs, async () => (await holds()) || undefined);
   }
 
   async #database(): Promise<DatabaseStatus> {

@@ -35,7 +35,7 @@ test('an open SCAN returns every key although the partitions are split while cli
   const n4 = await ring.standby('n4');
   await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
   await n4.ready();
-  await until('there are 64 partitions', 60_000, async () => (await partitions()) === 64 || undefined);
+  await until('there are 64 partitions', 60_000, async () => (await partitions()) === 64);
   await ring.run('torc converge --timeout 1m');
   await load.check();
   assert.deepEqual(load.violations, []);

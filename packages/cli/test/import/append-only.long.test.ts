@@ -85,7 +85,7 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
       await sendCommandOrFail(source, 'BGREWRITEAOF');
       await until('the file is rewritten', 60_000, async () => {
         const info = replyToText(await sendCommandOrFail(source, 'INFO', 'persistence'));
-        return /aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/.test(info) || undefined;
+        return /aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/.test(info);
       });
       await sendRewrittenWrites(source, 'logged');
       if (!isRedis6) {

@@ -74,7 +74,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     using target = await RawRespClient.connect(port);
     await until('the target has the expiries, or they have passed', LIMIT_MS, async () => {
       const hasExpiry = Number(await sendCommandOrFail(target, 'PTTL', 'emptied')) > 0;
-      return hasExpiry || !(await has(source, 'clock')) || undefined;
+      return hasExpiry || !(await has(source, 'clock'));
     });
     importer.child.kill('SIGSTOP');
     await run(
@@ -83,7 +83,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       'LPUSH a new; LMOVE a moved RIGHT LEFT',
       'ZINCRBY emptied 1 a; ZREMRANGEBYSCORE emptied 10 20',
     );
-    await until('the expiries pass', LIMIT_MS, async () => !(await has(source, 'clock')) || undefined);
+    await until('the expiries pass', LIMIT_MS, async () => !(await has(source, 'clock')));
     importer.child.kill('SIGCONT');
     assert.equal(await importer.stop(), 0, importer.output);
     await assertSameDatabase(redis.port, port, 0);
@@ -98,7 +98,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     let next = 0;
     await until('the import notices the deletions', 20_000, async () => {
       await sendCommandOrFail(source, 'DEL', next++);
-      return /^no longer safe/m.test(importer.output) || undefined;
+      return /^no longer safe/m.test(importer.output);
     });
     assert.equal(await importer.stop(), 0, importer.output);
   });
@@ -199,7 +199,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     for (const client of [one, two]) {
       const isUp = async (): Promise<boolean> =>
         replyToText(await sendCommandOrFail(client, 'CLUSTER', 'INFO')).includes('state:ok');
-      await until('the cluster is up', LIMIT_MS, async () => (await isUp()) || undefined);
+      await until('the cluster is up', LIMIT_MS, isUp);
       const rights = '+psync +replconf +info +ping +cluster|slots +cluster|nodes'.split(' ');
       await sendCommandOrFail(client, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
       // Each master accepts its own keys, and redirects the others.
@@ -240,11 +240,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, ...tls, ...cluster);
     using source = await RawRespClient.connect(redis.port);
     await sendCommandOrFail(source, 'CLUSTER', 'ADDSLOTSRANGE', 0, 16_383);
-    await until(
-      'the cluster is up',
-      LIMIT_MS,
-      async () => (await source.command('SET', 'a', '1')) === 'OK' || undefined,
-    );
+    await until('the cluster is up', LIMIT_MS, async () => (await source.command('SET', 'a', '1')) === 'OK');
     const run = (host: string, more = ''): Promise<ShellResult> =>
       place.sh(`torc import rediss://${host}:${tlsPort} --source-tls-ca ${authority.caFile} --dry-run ${more}`);
     const [byName, byAddress] = [await run('localhost'), await run('127.0.0.1')];
@@ -268,7 +264,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await until(
       'the import is under way',
       LIMIT_MS,
-      async () => (await sendCommandOrFail(target, 'EXISTS', 'list:3')) === 1 || undefined,
+      async () => (await sendCommandOrFail(target, 'EXISTS', 'list:3')) === 1,
     );
     await ring.node(1).kill();
     const { code, text, err } = await importing;

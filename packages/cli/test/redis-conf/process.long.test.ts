@@ -38,7 +38,7 @@ test('a daemon keeps its pid file and its log, through SIGHUP, a failed second s
 
   renameSync(at('torc.log'), at('torc.log.1'));
   process.kill(pid, 'SIGTERM');
-  await until('the pid file is removed', 60_000, () => !existsSync(at('torc.pid')) || undefined);
+  await until('the pid file is removed', 60_000, () => !existsSync(at('torc.pid')));
   assert.match(readFileSync(at('torc.log.1'), 'utf8'), /"event":"ready"/);
   assert.match(readFileSync(at('torc.log'), 'utf8'), /"event":"stopped"/);
 });

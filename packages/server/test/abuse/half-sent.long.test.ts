@@ -44,11 +44,11 @@ test('clients that stall in the middle of large commands do not block writes by 
     assert.deepEqual(await other.command('GET', 'whole'), value);
   }
   await until('all have sent what they will', 60_000, () =>
-    silent.every(({ socket }) => socket.destroyed || socket.writableLength === 0) ? true : undefined,
+    silent.every(({ socket }) => socket.destroyed || socket.writableLength === 0),
   );
   const cut = await infoNumber(other, 'torc_unfinished_input_cut');
   assert.ok(cut > 0 && cut < SILENT, `${cut} were cut`);
-  await until('they are told', 60_000, () => (told.length >= cut ? true : undefined));
+  await until('they are told', 60_000, () => told.length >= cut);
   for (const reply of told) {
     assert.ok(reply instanceof ErrorReply);
     assert.match(reply.message, /^ERR other connections needed the memory of this unfinished command/);

@@ -147,7 +147,7 @@ async function restOf(other: RawRespClient): Promise<void> {
     // This loop accounts for six commands: five GETs and the INFO.
     quiet = now === last + 6 ? quiet + 1 : 0;
     last = now;
-    return quiet >= 10 ? true : undefined;
+    return quiet >= 10;
   });
 }
 

@@ -49,12 +49,12 @@ export class BlockedClients implements AsyncDisposable {
     const client = await this.connect();
     const id = await sendCommandLine(client, 'CLIENT ID');
     const reply = sendCommandLine(client, command).catch(() => 'closed');
-    await until(command, 5000, () => this.server.info.client(Number(id))?.session.blocked?.hasWaited || undefined);
+    await until(command, 5000, () => this.server.info.client(Number(id))?.session.blocked?.hasWaited);
     return { client, id, reply };
   }
 
   async untilBlocked(count: number): Promise<void> {
-    await until(`${count} blocked clients`, 5000, () => this.server.info.blockedClients === count || undefined);
+    await until(`${count} blocked clients`, 5000, () => this.server.info.blockedClients === count);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

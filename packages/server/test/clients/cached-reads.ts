@@ -78,7 +78,7 @@ class Readers implements Disposable {
         assert.ok(line.done !== true, `${name} has ended`);
         const stale = line.value.split(' ').find((read) => read !== value && read !== 'error');
         assert.ok(mayBeStale || stale === undefined, `${name} still reads ${stale} instead of ${value}`);
-        return line.value === expected || undefined;
+        return line.value === expected;
       }),
     );
     await Promise.all(waits);
@@ -89,7 +89,7 @@ class Readers implements Disposable {
     await until('all programs read from their caches', LIMIT_MS, async () => {
       const before = await commandCount(nodes);
       await this.untilAllRead(value);
-      return (await commandCount(nodes)) - before < KEY_COUNT / 4 || undefined;
+      return (await commandCount(nodes)) - before < KEY_COUNT / 4;
     });
   }
 
@@ -113,8 +113,7 @@ async function commandCount(nodes: readonly TorcProcess[]): Promise<number> {
  */
 async function writeAll(port: number, value: string): Promise<void> {
   using client = await RawRespClient.connect(port);
-  const write = async (key: string): Promise<true | undefined> =>
-    replyToText(await client.command('SET', key, value)) === 'OK' || undefined;
+  const write = async (key: string): Promise<boolean> => replyToText(await client.command('SET', key, value)) === 'OK';
   for (const db of DATABASES) {
     await client.command('SELECT', String(db));
     await Promise.all(keysOf(db).map((key) => until(`${key} is set`, LIMIT_MS, () => write(key))));

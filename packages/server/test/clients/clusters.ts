@@ -43,7 +43,7 @@ async function waitForReplies(
 ): Promise<void> {
   await until(`CLUSTER ${subcommand} satisfies ${String(holds)}`, LIMIT_MS, async () => {
     const replies = await Promise.all(ports.map((port) => ask(port, 'CLUSTER', subcommand)));
-    return replies.every((reply) => holds(replyToText(reply))) || undefined;
+    return replies.every((reply) => holds(replyToText(reply)));
   });
 }
 
@@ -53,7 +53,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
   const changesEnded = (): Promise<unknown> =>
     until('all changes have ended', LIMIT_MS, async () => {
       const changes = await ring.changes();
-      return (changes.length > 0 && changes.every(({ state }) => state === 'done')) || undefined;
+      return changes.length > 0 && changes.every(({ state }) => state === 'done');
     });
   return {
     seedPort,
@@ -66,7 +66,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
       await ask(seedPort, 'TORC.QUIESCE', 'n2', 3_600_000);
       await until('n2 leads nothing', LIMIT_MS, async () => {
         const { leads } = JSON.parse(replyToText(await ask(seedPort, 'TORC.QUIESCE', 'n2'))) as { leads: number };
-        return leads === 0 || undefined;
+        return leads === 0;
       });
     },
     async leave() {
@@ -112,7 +112,7 @@ export async function startRedis(): Promise<Cluster> {
   for (const port of founders.slice(3)) {
     const isLinked = async (): Promise<boolean> =>
       replyToText(await ask(port, 'INFO')).includes('master_link_status:up');
-    await until('a replica is in sync', LIMIT_MS, async () => (await isLinked()) || undefined);
+    await until('a replica is in sync', LIMIT_MS, isLinked);
   }
 
   const allSlots = await Promise.all(KEY_TAGS.map(async (tag) => Number(await ask(first, 'CLUSTER', 'KEYSLOT', tag))));

@@ -121,9 +121,9 @@ export class QueueRun implements Disposable {
 
   async #until(what: string, holds: () => boolean): Promise<void> {
     const { name } = this.#queue;
-    const check = (): true | undefined => {
+    const check = (): boolean => {
       assert.ok(this.#worker.exitCode === null && !this.#producer.exitCode, `a program of ${name} has ended`);
-      return holds() || undefined;
+      return holds();
     };
     await until(`${name}: ${what}`, LIMIT_MS, check).catch((error: unknown) =>
       assert.fail(`${String(error)}\n${this.#log}`),

@@ -23,7 +23,7 @@ async function outputOf({ folder }: InstalledPrograms, file: string, program: st
 
 async function empty(ring: TorcRing): Promise<void> {
   using client = await RawRespClient.connect(ring.node(1).port);
-  await until('the ring is empty', LIMIT_MS, async () => (await client.command('FLUSHALL')) === 'OK' || undefined);
+  await until('the ring is empty', LIMIT_MS, async () => (await client.command('FLUSHALL')) === 'OK');
 }
 
 describe('programs with client libraries on a ring of three', { skip: skipUnlessTorc }, () => {

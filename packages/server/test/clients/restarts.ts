@@ -92,8 +92,8 @@ class Clients implements Disposable {
     const value = `round-${this.#round}`;
     using writer = await RawRespClient.connect(master.port);
     // A write can time out on a busy machine.
-    const write = async (key: string): Promise<true | undefined> =>
-      replyToText(await writer.command('SET', key, value)) === 'OK' || undefined;
+    const write = async (key: string): Promise<boolean> =>
+      replyToText(await writer.command('SET', key, value)) === 'OK';
     for (const key of KEYS) await until(`${key} is set`, LIMIT_MS, () => write(key));
     const staleUntilMs = performance.now() + MAX_STALE_MS;
     for (const { port } of this.#ring.nodes.filter(({ isRunning }) => isRunning)) {
@@ -123,7 +123,7 @@ class Clients implements Disposable {
       const answer = await this.#java.ask(`read ${cache} ${KEYS.join(' ')}`);
       const isCurrent = answer.split(' ').every((read) => read === value);
       assert.ok(isCurrent || mayBeStale, `the cache ${cache} returns ${answer} instead of ${value}`);
-      return isCurrent || undefined;
+      return isCurrent;
     });
   }
 }

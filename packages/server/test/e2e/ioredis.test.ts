@@ -106,7 +106,7 @@ describe('ioredis', () => {
     const redis = await client({ port: relay.port, retryStrategy: () => 20, maxRetriesPerRequest: null });
     assert.equal(await redis.set('io:restart', 'before'), 'OK');
     await torc.kill();
-    await until('the client notices', 60_000, () => (redis.status === 'ready' ? undefined : true));
+    await until('the client notices', 60_000, () => redis.status !== 'ready');
     const early = redis.get('io:restart');
     await torc.restart();
     assert.equal(await early, 'before');

@@ -165,7 +165,7 @@ describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
     await until(
       'n2 is shown as down',
       waitMs,
-      async () => metricValueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0 || undefined,
+      async () => metricValueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0,
     );
     assert.equal((await requestFromMetricsServer(first, '/ready')).status, 200);
     assert.equal((await requestFromMetricsServer(first, '/caught-up')).status, 503);
@@ -174,7 +174,7 @@ describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
     await until(
       'n2 has caught up',
       waitMs,
-      async () => (await requestFromMetricsServer(second, '/caught-up')).status === 200 || undefined,
+      async () => (await requestFromMetricsServer(second, '/caught-up')).status === 200,
     );
     assert.equal((await line(first, 'peer-back'))['peer'], 'n2');
   });

@@ -86,9 +86,9 @@ describe('node-redis', () => {
     const redis = await client({ port: relay.port });
     assert.equal(await redis.set('nr:restart', 'before'), 'OK');
     await torc.kill();
-    await until('the client notices', 60_000, () => (redis.isReady ? undefined : true));
+    await until('the client notices', 60_000, () => !redis.isReady);
     await torc.restart();
-    await until('the client is back', 60_000, () => (redis.isReady ? true : undefined));
+    await until('the client is back', 60_000, () => redis.isReady);
     assert.equal(await redis.get('nr:restart'), 'before');
     assert.equal(await redis.set('nr:restart', 'after'), 'OK');
     redis.destroy();

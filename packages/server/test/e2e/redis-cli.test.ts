@@ -55,7 +55,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
 
   test('a key that has expired through PX is missing for GET, EXISTS and TTL', async () => {
     await cli('set', 'cli:px', 'v', 'PX', '50');
-    await until('the key expires', 60_000, async () => ((await cli('get', 'cli:px')) === '' ? true : undefined));
+    await until('the key expires', 60_000, async () => (await cli('get', 'cli:px')) === '');
     assert.equal(await cli('exists', 'cli:px'), '0');
     assert.equal(await cli('ttl', 'cli:px'), '-2');
     assert.equal(await cli('set', 'cli:px', 'again', 'NX'), 'OK');

@@ -65,7 +65,7 @@ describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
       const from = wrote();
       await until(`${more} more writes`, LIMIT_MS, () => {
         assert.equal(load.child.exitCode, null, load.output);
-        return wrote() >= from + more ? true : undefined;
+        return wrote() >= from + more;
       });
     };
     await writes(400);
@@ -91,13 +91,13 @@ describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
     await load('set', 10_000).done();
     // redis-benchmark exits on the first error reply.
     const reads = load('get', 1_000_000_000);
-    await until('it reads', LIMIT_MS, () => (/GET: rps=[1-9]/.test(reads.output) ? true : undefined));
+    await until('it reads', LIMIT_MS, () => /GET: rps=[1-9]/.test(reads.output));
     await ring.node(2).kill();
     await ring.waitForFailover();
     const from = reads.output.length;
     await until('it reads on', LIMIT_MS, () => {
       assert.equal(reads.child.exitCode, null, reads.output);
-      return (reads.output.slice(from).match(/GET: rps=[1-9]/g)?.length ?? 0) >= 4 || undefined;
+      return (reads.output.slice(from).match(/GET: rps=[1-9]/g)?.length ?? 0) >= 4;
     });
     reads.child.kill();
     await reads.ended;
@@ -111,7 +111,7 @@ describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
     await waitUntilReplicasCaughtUp(ring.nodes);
     const port = String(ring.node(1).port);
     const writes = new Running('redis-benchmark', ...`-p ${port} -t set -n 40000 -r 2000 -c 20 -P 4`.split(' '));
-    await until('it writes', LIMIT_MS, () => (/SET: rps=[1-9]/.test(writes.output) ? true : undefined));
+    await until('it writes', LIMIT_MS, () => /SET: rps=[1-9]/.test(writes.output));
     await ring.node(3).kill();
     await writes.ended;
     // Writes in flight at the kill may or may not have been applied. They get an error reply, on which redis-benchmark

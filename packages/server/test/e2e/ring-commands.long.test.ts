@@ -121,9 +121,7 @@ describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissin
         for (let n = 0; n < 20; n += 1) {
           const value = `${how} ${port} ${n}`;
           await writer.set(`k${n}`, value);
-          await until('the copy has it', ELECTED_MS, async () =>
-            (await reader.get(`k${n}`)) === value ? true : undefined,
-          );
+          await until('the copy has it', ELECTED_MS, async () => (await reader.get(`k${n}`)) === value);
         }
       }
       for (const client of [writer, reader]) client.disconnect();

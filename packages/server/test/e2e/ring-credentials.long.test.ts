@@ -19,7 +19,7 @@ const NAMES = ['n1', 'n2', 'n3'] as const;
 const [FIRST, SECOND] = ['1'.repeat(32), '2'.repeat(32)];
 
 async function says(node: TorcProcess, what: RegExp, from: number = 0): Promise<void> {
-  await until(what.source, LIMIT_MS, () => what.test(node.output.slice(from)) || undefined);
+  await until(what.source, LIMIT_MS, () => what.test(node.output.slice(from)));
 }
 
 /** Sends INCRs to the node until `work` is done. They use level `strict`, so each needs a majority. */
@@ -136,12 +136,12 @@ test('nodes bootstrap a ring over their peer ports while clients need passwords 
   using secure = await RawRespClient.connectTls(tlsPortOf(n1), { ca: authority.cert });
   assert.equal(await portsFor(plain), `${one},${two}`);
   const tlsPorts = `${tlsPortOf(n1)},${tlsPortOf(n2)}`;
-  await until('TLS ports are named', LIMIT_MS, async () => (await portsFor(secure)) === tlsPorts || undefined);
+  await until('TLS ports are named', LIMIT_MS, async () => (await portsFor(secure)) === tlsPorts);
 
   // A node with a certificate becomes a member of the formed ring.
   await using n3 = await TorcProcess.start(...(await flags('n3', three)), ...joins);
   await waitUntilJoined(n3);
-  await until('it is named', LIMIT_MS, async () => (await portsFor(plain)).includes(`${three}`) || undefined);
+  await until('it is named', LIMIT_MS, async () => (await portsFor(plain)).includes(`${three}`));
 });
 
 test('loopback nodes with only a client password can form a ring', { skip: skipUnlessTorc }, async () => {

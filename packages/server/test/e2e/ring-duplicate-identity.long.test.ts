@@ -31,7 +31,7 @@ test('a paused member stops with an explanation when a copy has taken over its i
   await waitUntilJoined(twin);
 
   process.kill(original.pid, 'SIGCONT');
-  await until('the original ends', 30_000, () => (original.isRunning ? undefined : true));
+  await until('the original ends', 30_000, () => !original.isRunning);
   assert.equal(original.exitStatus, 1);
   await original.waitForOutput(/torc: stopped because another process is running as this member: n[12] /);
 

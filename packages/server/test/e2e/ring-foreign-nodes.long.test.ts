@@ -69,7 +69,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
         [FRAME_KIND_BYE, 'unknown-version'],
       );
     }
-    await until('it is in the log', LIMIT_MS, () => (/unknown-version/.test(ring.node(1).output) ? true : undefined));
+    await until('it is in the log', LIMIT_MS, () => /unknown-version/.test(ring.node(1).output));
     assert.equal(await redisCliOutput(ring.node(2).port, 'set', 'a', '1'), 'OK');
     assert.equal(await redisCliOutput(ring.node(1).port, 'get', 'a'), '1');
   });
@@ -87,7 +87,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     await rm(node.folder, { recursive: true });
     await cp(copy, node.folder, { recursive: true });
     await node.restart();
-    await until('its replicas lose their votes', LIMIT_MS, async () => (await status(1)).epoch > epoch || undefined);
+    await until('its replicas lose their votes', LIMIT_MS, async () => (await status(1)).epoch > epoch);
     using client = await RawRespClient.connect(node.port);
     for (let n = 0; n < KEYS; n += 1) assert.equal(replyToText(await client.command('get', `k${n}`)), 'new');
     await waitUntilReplicasCaughtUp(ring.nodes);

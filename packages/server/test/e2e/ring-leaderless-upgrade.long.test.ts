@@ -74,9 +74,9 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
     }
     await until('the node has met both', ELECTION_TIMEOUT_MS, async () => {
       const reply = await client.command('GET', 'k0');
-      return (reply instanceof ErrorReply && /^UNAVAILABLE .*n1, n2 .*stop all nodes/.test(reply.message)) || undefined;
+      return reply instanceof ErrorReply && /^UNAVAILABLE .*n1, n2 .*stop all nodes/.test(reply.message);
     });
-    await until('it is in the log', ELECTION_TIMEOUT_MS, () => node.output.includes('leaders-differ') || undefined);
+    await until('it is in the log', ELECTION_TIMEOUT_MS, () => node.output.includes('leaders-differ'));
     assert.doesNotMatch(node.output, /^torc joined/m);
   });
 

@@ -18,7 +18,7 @@ const keyOf = (n: number): string => `counter-${n}`;
 async function waitForLeaders(client: RawRespClient): Promise<void> {
   await until('every key has a leader', ELECTED_MS, async () => {
     const replies = await Promise.all(Array.from({ length: KEYS }, (_, n) => client.command('INCRBY', keyOf(n), '0')));
-    return replies.every((reply) => typeof reply === 'number') ? true : undefined;
+    return replies.every((reply) => typeof reply === 'number');
   });
 }
 
@@ -119,7 +119,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
     await until(
       'every replica has the keys',
       ELECTED_MS,
-      async () => (await client.command('MSET', 'a', '1', 'b', '2', 'c', '3')) === 'OK' || undefined,
+      async () => (await client.command('MSET', 'a', '1', 'b', '2', 'c', '3')) === 'OK',
     );
     await Promise.all([ring.node(2).kill(), ring.node(3).kill()]);
     for (const level of ['quorum', 'one']) {

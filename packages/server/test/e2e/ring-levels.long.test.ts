@@ -24,8 +24,8 @@ async function expect(
   }
 }
 
-async function eventually(client: RawRespClient, line: string, reply: string): Promise<void> {
-  await until(`${line} answers ${reply}`, LIMIT_MS, async () => (await ask(client, line)) === reply || undefined);
+async function waitForReply(client: RawRespClient, line: string, reply: string): Promise<void> {
+  await until(`${line} answers ${reply}`, LIMIT_MS, async () => (await ask(client, line)) === reply);
 }
 
 test('a write at consistency level ONE is immediately visible through the same node, also to INCR', {
@@ -85,12 +85,12 @@ test('the only surviving node accepts unconditional writes, and keeps them acros
   await ring.node(1).beginRestart();
   await ring.node(1).listening();
   using again = await RawRespClient.connect(ring.node(1).port);
-  await eventually(again, ...all);
+  await waitForReply(again, ...all);
   await Promise.all([2, 3].map((number) => ring.node(number).restart()));
   await waitUntilJoined(ring.node(2));
   using other = await RawRespClient.connect(ring.node(2).port);
   await expect(other, ['TORC.LEVEL READ strict', 'read,strict,write,quorum']);
-  await eventually(other, ...all);
+  await waitForReply(other, ...all);
   assert.ok(Number(await ask(other, 'TTL timed')) > 0);
 });
 

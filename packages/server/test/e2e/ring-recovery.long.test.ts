@@ -57,9 +57,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
     process.kill(ring.node(3).pid, 'SIGSTOP');
     try {
       for (const key of KEYS) {
-        await until(key, LIMIT_MS, async () =>
-          textOf(await client.command('SET', key, VALUE)) === 'OK' ? true : undefined,
-        );
+        await until(key, LIMIT_MS, async () => textOf(await client.command('SET', key, VALUE)) === 'OK');
       }
     } finally {
       process.kill(ring.node(3).pid, 'SIGCONT');
@@ -67,7 +65,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
     await until('a write reaches all', LIMIT_MS, async () => {
       await client.command('TORC.LEVEL', 'write', 'all');
       const replies = await Promise.all(KEYS.map((key) => client.command('SET', `{${key}}last`, '')));
-      return replies.every((reply) => textOf(reply) === 'OK') ? true : undefined;
+      return replies.every((reply) => textOf(reply) === 'OK');
     });
     await assertHeld(3);
   });

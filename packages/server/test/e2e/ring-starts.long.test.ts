@@ -85,7 +85,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     const [first = ''] = ring.peers.split(',');
     const list = `n3=127.0.0.1:${peer}/resp=${resp},${first}`;
     await using foreignNode = await TorcProcess.start('--bootstrap', ...flagsOf('n3', list, resp));
-    await until('it is refused', LIMIT_MS, () => (/another-cluster/.test(ring.node(1).output) ? true : undefined));
+    await until('it is refused', LIMIT_MS, () => /another-cluster/.test(ring.node(1).output));
     assert.ok(!/torc joined/.test(foreignNode.output));
     assert.equal(await redisCliOutput(ring.node(2).port, 'set', 'a', '1'), 'OK');
     assert.match(await redisCliOutput(foreignNode.port, 'set', 'a', '2'), /UNAVAILABLE|UNKNOWN|TIMEOUT/);

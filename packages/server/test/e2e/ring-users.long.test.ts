@@ -38,7 +38,7 @@ describe('a ring of three with a password', { skip: skipUnlessTorc }, () => {
 
   test('permissions apply to forwarded commands, transactions and ring-wide scans', async () => {
     const pairs = KEYS.map((key) => `${key} 1 other:${key} 1`).join(' ');
-    await until('leaders', LIMIT_MS, async () => (await asAdmin(1, `MSET ${pairs}`)) === 'OK' || undefined);
+    await until('leaders', LIMIT_MS, async () => (await asAdmin(1, `MSET ${pairs}`)) === 'OK');
     using app = await connectAndLogIn(ring.node(2).port, 'app one');
     for (const key of KEYS) {
       assert.equal(await sendCommandLine(app, `GET ${key}`), '1');
@@ -68,7 +68,7 @@ describe('a ring of three with a password', { skip: skipUnlessTorc }, () => {
     await asAdmin(2, 'ACL SETUSER app <one >two');
     await ring.node(3).restart();
     // A starting node waits one second for its peers' users. On a busy machine they may arrive later, so poll.
-    await until('the change', 60_000, async () => (await canLogIn(ring.node(3).port, 'app two')) || undefined);
+    await until('the change', 60_000, () => canLogIn(ring.node(3).port, 'app two'));
     assert.deepEqual([await everywhere('app one'), await everywhere('gone g')].flat(), Array(6).fill(false));
   });
 
@@ -83,6 +83,6 @@ describe('a ring of three with a password', { skip: skipUnlessTorc }, () => {
     assert.equal(await asAdmin(3, 'ACL SETUSER app off'), 'OK');
     await Promise.all([1, 2].map((number) => ring.node(number).restart()));
     await Promise.all(ring.nodes.map(waitUntilJoined));
-    await until('the change', LIMIT_MS, async () => !(await everywhere('app two')).includes(true) || undefined);
+    await until('the change', LIMIT_MS, async () => !(await everywhere('app two')).includes(true));
   });
 });

@@ -312,13 +312,11 @@ describe('a ring of three processes', { skip: skipUnlessTorc || redisCliMissing 
       }
     };
     const loads = [load(one, 'a'), load(three, 'b')];
-    await until('some writes', LIMIT_MS, () => (written.size > 200 ? true : undefined));
+    await until('some writes', LIMIT_MS, () => written.size > 200);
     await ring.node(2).kill();
     const before = written.size;
     await ring.waitForFailover();
-    await until('writes go on', LIMIT_MS, () =>
-      written.size > before + 100 || written.size === 800 ? true : undefined,
-    );
+    await until('writes go on', LIMIT_MS, () => written.size > before + 100 || written.size === 800);
     // Multi-key and whole-keyspace commands also keep working without the killed node.
     const many = single(ring.node(3).port);
     await many.select(9);

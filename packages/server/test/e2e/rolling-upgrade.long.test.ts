@@ -79,7 +79,7 @@ class Loads implements AsyncDisposable {
     ];
     const wanted = counts().map((count) => count + WRITES_PER_STAGE);
     const isEnough = (): boolean => counts().every((count, at) => count >= (wanted[at] ?? 0));
-    await until('enough writes are acknowledged', TIMEOUT_MS, () => isEnough() || undefined);
+    await until('enough writes are acknowledged', TIMEOUT_MS, isEnough);
   }
 
   async stop(): Promise<void> {
@@ -195,7 +195,7 @@ async function assertPubSub({ port }: TorcProcess, isOffered: boolean): Promise<
   using client = await RawRespClient.connect(port);
   await until(`PUBLISH is ${isOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
     const reply = await client.command('PUBLISH', 'news', 'hello');
-    return (isOffered ? reply === 0 : reply instanceof ErrorReply && /older release/.test(reply.message)) || undefined;
+    return isOffered ? reply === 0 : reply instanceof ErrorReply && /older release/.test(reply.message);
   });
 }
 
@@ -204,7 +204,7 @@ async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promis
   using client = await RawRespClient.connect(port);
   await until(`EVAL is ${areOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
     const reply = await client.command('EVAL', 'return 7', '1', 'key');
-    return (areOffered ? reply === 7 : reply instanceof ErrorReply && /older release/.test(reply.message)) || undefined;
+    return areOffered ? reply === 7 : reply instanceof ErrorReply && /older release/.test(reply.message);
   });
 }
 

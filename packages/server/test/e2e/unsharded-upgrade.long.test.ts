@@ -32,7 +32,7 @@ async function changeLayout(node: TorcProcess, db: number, layout: string): Prom
   await until(`database ${db} has changed its layout`, TIMEOUT_MS, async () => {
     const [json = ''] = await ask(node, 'TORC.DB LIST');
     const database = (JSON.parse(json) as DatabaseStatus[])[db] as DatabaseStatus;
-    return (database.layout === layout && database.change === undefined) || undefined;
+    return database.layout === layout && database.change === undefined;
   });
 }
 
@@ -81,6 +81,6 @@ test('in a rolling upgrade, DBSIZE and FLUSHDB work, and whether sharding is saf
 
   await n3.stop();
   await n3.restartRelease(release.checkout);
-  await until('the record has a gap', TIMEOUT_MS, async () => (await verdictAt(n1)) === 'unknown' || undefined);
+  await until('the record has a gap', TIMEOUT_MS, async () => (await verdictAt(n1)) === 'unknown');
   assert.match((await ask(n1, 'MULTI', 'KEYS *', 'EXEC')).join(), /not allowed inside a transaction/);
 });

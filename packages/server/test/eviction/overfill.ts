@@ -74,7 +74,7 @@ export async function overfillRing(t: TestContext, options: OverfillOptions): Pr
     await client.command('TORC.LEVEL', 'READ', 'one');
     assert.deepEqual(((await client.command('LRANGE', 'queue', '0', '-1')) as Buffer[]).map(String), JOBS);
     const isNearBudget = async (): Promise<boolean> => Math.abs((await usedBytesOf(client)) / budgetBytes - 1) < 0.1;
-    await until(`${machine.name} knows the size of the cache`, 30_000, async () => (await isNearBudget()) || undefined);
+    await until(`${machine.name} knows the size of the cache`, 30_000, isNearBudget);
     assert.deepEqual(machine.crashes, []);
   }
 }

@@ -94,7 +94,7 @@ describe('HOTKEYS on a standalone node', () => {
     const [, bytes] = (await tracked(client, 'METRICS 1 NET SAMPLE 10', lines))['by-net-bytes'] as [string, number];
     assert.ok(Math.abs(bytes / MISS_BYTES - 400) < 100, String(bytes));
     await sendCommandLine(client, 'HOTKEYS START METRICS 1 CPU DURATION 1');
-    await until('it stops', 60_000, async () => (await report(client))['tracking-active'] === 0 || undefined);
+    await until('it stops', 60_000, async () => (await report(client))['tracking-active'] === 0);
   });
 
   test('rejects malformed options, and subcommands in the wrong state', async () => {

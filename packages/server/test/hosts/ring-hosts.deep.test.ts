@@ -27,7 +27,7 @@ function strictly(host: string, command: string): string {
 }
 
 function allIsWell(client: NetNamespaceHost, host: string): Promise<string> {
-  return client.eventually(`TORC_PASSWORD=sesame torc status --host ${host}`, /all is well/);
+  return client.retry(`TORC_PASSWORD=sesame torc status --host ${host}`, /all is well/);
 }
 
 describe('five hosts with host names and a shared secret', { skip }, () => {
@@ -74,8 +74,8 @@ describe('five hosts with host names and a shared secret', { skip }, () => {
   test('a disconnected host rejects strict writes while the others continue, and later catches up', async () => {
     const cut = network.host('db5');
     await cut.cutFrom(names.slice(0, 4).map((name) => network.host(name)));
-    await client.eventually(redis('db1', 'cluster info'), /torc_nodes_up:4/);
-    await client.eventually(strictly('db1', 'set k7 during'), /^OK$/);
+    await client.retry(redis('db1', 'cluster info'), /torc_nodes_up:4/);
+    await client.retry(strictly('db1', 'set k7 during'), /^OK$/);
     assert.match(await client.sh(strictly('db5', 'set k7 alone')), /^(UNAVAILABLE|TIMEOUT|UNKNOWN)/);
     await cut.heal();
     await allIsWell(client, 'db5');
@@ -102,7 +102,7 @@ describe('five hosts with host names and a shared secret', { skip }, () => {
 
   test('a host whose address changes while its node runs is found again by name', async () => {
     await network.host('db2').moveTo(22);
-    await client.eventually(strictly('db2', 'set k7 moved'), /^OK$/);
+    await client.retry(strictly('db2', 'set k7 moved'), /^OK$/);
     await allIsWell(client, 'db1');
     assert.equal(await client.sh(strictly('db3', 'get k7')), 'moved');
   });
@@ -150,9 +150,9 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
     const joins = "--join '[2001:db8::1]:7379'";
     const left = [start('n2', joins), start('n3', `${joins} --peer-port 7000`)];
     await Promise.all(left.map((node) => node.waitForOutput(/^torc ready/m)));
-    await client.eventually(strictly('2001:db8::12', 'set k second'), /^OK$/);
+    await client.retry(strictly('2001:db8::12', 'set k second'), /^OK$/);
     const asks = 'torc.join n1=[2001:db8::4]:17379';
-    await client.eventually(redis('2001:db8::12', asks), /"admitted"/);
+    await client.retry(redis('2001:db8::12', asks), /"admitted"/);
     await start('n1', "--join '[2001:db8::12]:7379'", network.host('spare')).waitForOutput(/^torc joined/m);
     assert.match(await allIsWell(client, '2001:db8::4'), /n1 +up +\[2001:db8::4\]:7379/);
     assert.equal(await client.sh(strictly('2001:db8::4', 'get k')), 'second');

@@ -35,14 +35,14 @@ test('unanswered DNS queries neither keep members from connecting nor delay shut
     assert.equal(await until('the node exits', STOP_MS, () => node.child.exitCode ?? undefined), 0);
   };
   const connected = (name: string, count: number): Promise<string> =>
-    network.host(name).eventually('redis-cli -p 7379 cluster info', new RegExp(`torc_nodes_up:${count}`));
+    network.host(name).retry('redis-cli -p 7379 cluster info', new RegExp(`torc_nodes_up:${count}`));
 
   const [n1, n2, n3] = [start('n1'), start('n2'), start('n3')];
   await Promise.all(servers.map((server) => server.waitForOutput(/^query$/m)));
   await n1.waitForOutput(/^torc ready/m);
   await connected('n1', 3);
   // The command line asks every member by its name, too.
-  await network.host('n1').eventually('timeout 20 torc status || test $? = 1', /^n2 +up .*\nn3 +up /m);
+  await network.host('n1').retry('timeout 20 torc status || test $? = 1', /^n2 +up .*\nn3 +up /m);
   await stop(n2);
 
   // From now on the name of n2 is not answered either, so n1 needs its last known address.

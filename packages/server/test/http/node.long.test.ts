@@ -206,5 +206,5 @@ function message(line: string, body = '', headers = ''): string {
 async function untilBlocked(resp: RawRespClient, count: number): Promise<void> {
   const isReached = async (): Promise<boolean> =>
     replyToText(await resp.command('INFO', 'clients')).includes(`blocked_clients:${count}\r`);
-  await until(`${count} blocked clients`, LIMIT_MS, async () => (await isReached()) || undefined);
+  await until(`${count} blocked clients`, LIMIT_MS, isReached);
 }

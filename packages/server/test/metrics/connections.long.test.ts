@@ -46,7 +46,7 @@ describe('the metrics port', { skip: skipUnlessTorc, timeout: 300_000 }, () => {
     const sockets = await hold(context, 3 * MAX_CONNECTIONS, '');
     for (const socket of sockets) socket.resume();
     const open = (): number => sockets.filter(({ closed }) => !closed).length;
-    await until('the oldest connections are closed', 60_000, () => open() <= MAX_CONNECTIONS || undefined);
+    await until('the oldest connections are closed', 60_000, () => open() <= MAX_CONNECTIONS);
     // A connection that times out instead is sent status 408.
     assert.ok(sockets.filter(({ closed, bytesRead }) => closed && bytesRead === 0).length >= 2 * MAX_CONNECTIONS);
   });

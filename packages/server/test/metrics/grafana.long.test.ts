@@ -56,10 +56,10 @@ describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing },
     assert.ok(targets.length > 20);
     using client = await RawRespClient.connect(ring.node(1).port);
     let defects: string[] = [];
-    const check = async (): Promise<true | undefined> => {
+    const check = async (): Promise<boolean> => {
       for (const command of [['SET', 'key', 'value'], ['GET', 'key'], ['GET']]) await client.command(...command);
       defects = (await Promise.all(targets.map(defectOf))).filter((defect) => defect !== undefined);
-      return defects.length === 0 || undefined;
+      return defects.length === 0;
     };
     await until('all panels have data', 60_000, check).catch((error: unknown) => {
       throw new Error(defects.join('\n'), { cause: error });

@@ -62,18 +62,14 @@ test('the election monitor reports an election that happens while no fault is sc
   const over = new AbortController();
   t.after(() => over.abort());
   const watching = elections.watch(Number.POSITIVE_INFINITY, over.signal);
-  await until('the calm period begins', 120_000, () => elections.calmMs > 0 || undefined);
+  await until('the calm period begins', 120_000, () => elections.calmMs > 0);
 
   const [stalled] = ring.machines;
   using client = new NemesisClient(ring.ports.slice(1), new SimRandom(seed), true);
   stalled?.signal('SIGSTOP');
   // Some of these keys are led by the stalled node, so their writes need an election.
   for (let key = 0; key < 30; key += 1) {
-    await until(
-      'a write succeeds',
-      120_000,
-      async () => (await client.ask(['INCR', `k${key}`])).kind === 'answered' || undefined,
-    );
+    await until('a write succeeds', 120_000, async () => (await client.ask(['INCR', `k${key}`])).kind === 'answered');
   }
   stalled?.signal('SIGCONT');
   await until('the election is reported', 120_000, () =>

@@ -136,11 +136,7 @@ async function round(ring: TorcRing, fault: Fault): Promise<number> {
   const contests = cast.histories.map((history) => new Contest(history, cast.asked.port));
   let overwritten: Promise<unknown> | undefined;
   try {
-    await until(
-      'all writers write',
-      LIMIT_MS,
-      () => contests.every(({ acknowledged }) => acknowledged >= 5) || undefined,
-    );
+    await until('all writers write', LIMIT_MS, () => contests.every(({ acknowledged }) => acknowledged >= 5));
   } finally {
     // The next write of each key reaches the followers' sockets, and cannot be committed or answered.
     const followers = ring.nodes.filter((node) => node !== cast.leader && node !== cast.asked);

@@ -56,7 +56,7 @@ test('a ring on small disks frees the space of expired values that nobody reads'
     `${WRITTEN_BYTES / MB} MB in ${seconds.toFixed(0)} s; at most ${(peakBytes / MB).toFixed(0)} MB on a disk`,
   );
 
-  await until('the disks are nearly empty', 60_000, () => usedBytes() < EMPTY_BYTES || undefined);
+  await until('the disks are nearly empty', 60_000, () => usedBytes() < EMPTY_BYTES);
   t.diagnostic(`${(usedBytes() / MB).toFixed(0)} MB at the end`);
   assert.deepEqual(
     ring.machines.flatMap(({ crashes }) => crashes),

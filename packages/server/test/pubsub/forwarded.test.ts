@@ -54,7 +54,7 @@ describe('publishing from forwarded commands', () => {
     const held: (() => void)[] = [];
     talk.node.leaders.interceptor = (_command, _ended, carry) => void held.push(carry);
     const replies = talk.ask('PUBLISH c 1', 'ANNOUNCE a 2', 'PUBLISH c 3', 'ANNOUNCE b 4', 'PUBLISH c 5');
-    await until('both commands are forwarded', 10_000, () => held.length === 2 || undefined);
+    await until('both commands are forwarded', 10_000, () => held.length === 2);
     assert.deepEqual(heard, ['1']);
     for (const carry of held.reverse()) carry();
     assert.deepEqual(await replies, Array(5).fill(':"1"'));

@@ -60,11 +60,7 @@ test("another client's PING stays fast during scripts that never end or exceed a
     let reply: string | undefined;
     void ask(node, 'EVAL', `redis.call('SET', 'k', 'left') ${source}`, '0').then((text) => (reply = text));
     if (ENDLESS.includes(source)) {
-      await until(
-        'GET is rejected',
-        LIMIT_MS,
-        async () => (await ask(node, 'EXISTS', 'k')).includes('BUSY') || undefined,
-      );
+      await until('GET is rejected', LIMIT_MS, async () => (await ask(node, 'EXISTS', 'k')).includes('BUSY'));
       for (let n = 0; n < 50; n += 1) await ping();
       assert.equal(await ask(node, 'SCRIPT', 'KILL'), 'OK');
     }
@@ -111,10 +107,6 @@ test('FUNCTION LOAD needs a majority, survives a crash, and reaches a node that 
   assert.match(await ask(ring.node(1), 'FUNCTION', 'LOAD', library('lost')), /UNAVAILABLE .*majority/);
   await ring.node(1).kill();
   await Promise.all([ring.node(1).restart(), ring.node(3).restart()]);
-  await until(
-    'n3 has the new library',
-    LIMIT_MS,
-    async () => (await ask(ring.node(3), 'FCALL', 'new', '0')) === '7' || undefined,
-  );
+  await until('n3 has the new library', LIMIT_MS, async () => (await ask(ring.node(3), 'FCALL', 'new', '0')) === '7');
   for (const number of [1, 3]) assert.match(await ask(ring.node(number), 'FCALL', 'old', '0'), /Function not found/);
 });

@@ -50,7 +50,7 @@ async function startRedis(stack: AsyncDisposableStack): Promise<number> {
   const master = stack.use(await RedisProcess.start('--repl-diskless-sync-delay', '0'));
   stack.use(await RedisProcess.start('--replicaof', '127.0.0.1', String(master.port)));
   await until('the replica is connected', LIMIT_MS, async () => {
-    return (await repliesOf(master.port, 'INFO replication')).join().includes('state=online') || undefined;
+    return (await repliesOf(master.port, 'INFO replication')).join().includes('state=online');
   });
   const ports = await freePorts(2);
   for (const port of ports) {
@@ -62,7 +62,7 @@ async function startRedis(stack: AsyncDisposableStack): Promise<number> {
   await until('the Sentinel knows the others', LIMIT_MS, async () => {
     const asked = ['INFO sentinel', 'SENTINEL replicas cache', 'SENTINEL sentinels cache'];
     const text = (await repliesOf(port, ...asked).catch(() => [])).join();
-    return (/slaves=1,sentinels=2.*"ok"/s.test(text) && !text.includes('disconnected')) || undefined;
+    return /slaves=1,sentinels=2.*"ok"/s.test(text) && !text.includes('disconnected');
   });
   return port;
 }

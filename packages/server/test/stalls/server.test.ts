@@ -30,7 +30,7 @@ test('a slow sync on the event loop appears in LATENCY and in the metrics', asyn
 
   await until('a stall is recorded', 30_000, async () => {
     await client.command('SET', 'key', 'value');
-    return replyToText(await client.command('LATENCY', 'LATEST')).includes('stall-sync') || undefined;
+    return replyToText(await client.command('LATENCY', 'LATEST')).includes('stall-sync');
   });
   const [[, latencyMs]] = (await client.command('LATENCY', 'HISTORY', 'stall-sync')) as [[number, number]];
   assert.ok(latencyMs >= SYNC_MS);

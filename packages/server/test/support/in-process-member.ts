@@ -90,7 +90,7 @@ export class InProcessMember implements AsyncDisposable {
     member.begin(server.runner);
     const port = await server.listen();
     places.set(name, { host: '127.0.0.1', respPort: port, peerPort: 0 });
-    await until('every partition has a leader', 60_000, () => ringHost.ring.isJoined || undefined);
+    await until('every partition has a leader', 60_000, () => ringHost.ring.isJoined);
     return new InProcessMember(server, leaders, setting.shutdownRequested, async () => {
       server.finish();
       await server.idle();

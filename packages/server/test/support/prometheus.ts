@@ -38,7 +38,7 @@ export class Prometheus implements AsyncDisposable {
     process.on('exit', () => child.kill('SIGKILL'));
     await until('Prometheus is ready', 60_000, async () => {
       const response = await fetch(`http://${address}/-/ready`).catch(() => undefined);
-      return response?.ok === true || undefined;
+      return response?.ok === true;
     });
     return new Prometheus(child, folder, address);
   }

@@ -90,7 +90,7 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
       /torc_tls_certificate_days:100\r\ntorc_tls_authority_days:1000\r/,
     );
     await authority.node('n1', { endsMs: Date.now() + 5.5 * DAY_MS });
-    await until('it is read', LIMIT_MS, () => node.output.includes('"certificates-end","days":5') || undefined);
+    await until('it is read', LIMIT_MS, () => node.output.includes('"certificates-end","days":5'));
     assert.match(replyToText(await open.command('TORC.STATUS')), /"tls":\{"certificateDays":5,"authorityDays":1000\}/);
     using later = await RawRespClient.connectTls(port, app.pem);
     const [first, second] = [open, later].map(({ socket }) => (socket as TLSSocket).getPeerCertificate().serialNumber);
@@ -124,11 +124,7 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
     const silent = [1, 2, 3].map(() =>
       connectPlain({ host: '127.0.0.1', port: tlsPort, localAddress: '127.0.0.2' }).on('error', () => {}),
     );
-    await until(
-      'it is full',
-      LIMIT_MS,
-      async () => replyToText(await first.command('INFO')).includes('waiting:3') || undefined,
-    );
+    await until('it is full', LIMIT_MS, async () => replyToText(await first.command('INFO')).includes('waiting:3'));
     await assert.rejects(
       ping(tlsPort, {
         ...app.pem,

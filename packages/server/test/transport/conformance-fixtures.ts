@@ -6,6 +6,7 @@ import type { TransportFixture } from '@torc/testkit/conformance/transport-fixtu
 import type { PeerIdentity, Transport, TransportLimits } from '@torc/base/ports/transport';
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '@torc/testkit/until';
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { PeerPort, tcpTransport } from '../../src/ports/transport-tcp.ts';
@@ -62,7 +63,7 @@ export async function tcpFixture(): Promise<TransportFixture> {
       opened.push(transport);
       return { transport, address };
     },
-    until,
+    until: holdsInTime,
     rest: () => sleep(REST_MS),
     reset: () => relays.forEach((relay) => relay.reset()),
     hold: () => relays.forEach((relay) => relay.hold()),
@@ -94,7 +95,7 @@ export async function memoryFixture(): Promise<TransportFixture> {
       opened.push(transport);
       return { transport, address };
     },
-    until,
+    until: holdsInTime,
     rest: () => sleep(REST_MS),
     reset: () => network.reset(),
     hold: () => network.hold(),
@@ -107,13 +108,9 @@ export async function memoryFixture(): Promise<TransportFixture> {
   };
 }
 
-export async function until(condition: () => boolean): Promise<boolean> {
-  const deadline = performance.now() + PATIENCE_MS;
-  while (!condition()) {
-    if (performance.now() > deadline) return false;
-    await sleep(1);
-  }
-  return true;
+/** Resolves to `false` on a timeout, as the conformance suite expects. */
+function holdsInTime(condition: () => boolean): Promise<boolean> {
+  return until('the condition holds', PATIENCE_MS, condition).catch(condition);
 }
 
 /** Returns a port with no listener, by binding a free port and closing it. */

@@ -82,17 +82,17 @@ test(`${MALFORMED_CONNECTIONS} malformed connections do not affect a peer connec
     }),
   );
   talking.begin();
-  await until('the two talk', LIMIT_MS, () => (talking.answers() > 0 ? true : undefined));
+  await until('the two talk', LIMIT_MS, () => talking.answers() > 0);
   const random = new SimRandom(SEED);
   let heardSomething = 0;
   for (let done = 0; done < MALFORMED_CONNECTIONS; done += AT_ONCE) {
     const before = talking.answers();
     const visits = await Promise.all(Array.from({ length: AT_ONCE }, () => visit(port.port, random)));
     heardSomething += visits.filter((bytes) => bytes > 0).length;
-    await until('the two go on', LIMIT_MS, () => (talking.answers() > before ? true : undefined));
+    await until('the two go on', LIMIT_MS, () => talking.answers() > before);
     assert.deepEqual(talking.faults, [], `after ${done} strangers`);
   }
   assert.ok(heardSomething > MALFORMED_CONNECTIONS / 20, `only ${heardSomething} got as far as an answer`);
-  await until('all strangers are gone', LIMIT_MS, () => (port.taken.length === 1 ? true : undefined));
+  await until('all strangers are gone', LIMIT_MS, () => port.taken.length === 1);
   assert.deepEqual(talking.faults, []);
 });

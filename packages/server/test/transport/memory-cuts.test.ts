@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Connection, ConnectionHandler } from '@torc/base/ports/transport';
+import { until } from '@torc/testkit/until';
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
-import { identityOf, SMALL_LIMITS, until } from './conformance-fixtures.ts';
+import { identityOf, SMALL_LIMITS } from './conformance-fixtures.ts';
 
 interface Ends {
   readonly log: string[];
@@ -29,7 +30,7 @@ function send(connection: Connection, text: string): void {
 }
 
 async function comes(condition: () => boolean): Promise<void> {
-  assert.ok(await until(condition), `never came: ${condition.toString()}`);
+  await until(condition.toString(), 60_000, condition);
 }
 
 async function three(

@@ -64,13 +64,15 @@ test('pending handshakes are limited to a few dozen, and established peers stay 
   await using port = await openPort(identityOf('a'));
   const friend = await RawPeer.connect(port.port);
   friend.socket.write(helloFrame(identityOf('b')));
-  await until('the friend is taken', LIMIT_MS, () => (port.taken.length === 1 ? true : undefined));
+  await until('the friend is taken', LIMIT_MS, () => port.taken.length === 1);
   const unknownPeers = await Promise.all(Array.from({ length: 200 }, () => RawPeer.connect(port.port)));
-  await until('most are turned away', LIMIT_MS, () =>
-    unknownPeers.filter(({ socket }) => socket.destroyed).length >= 136 ? true : undefined,
+  await until(
+    'most are turned away',
+    LIMIT_MS,
+    () => unknownPeers.filter(({ socket }) => socket.destroyed).length >= 136,
   );
   friend.socket.write(frameOf(FRAME_KIND_MESSAGE, 1, Uint8Array.of(1, 2, 3)));
-  await until('the friend is answered', LIMIT_MS, () => (friend.heard.length > 60 ? true : undefined));
+  await until('the friend is answered', LIMIT_MS, () => friend.heard.length > 60);
   for (const raw of [friend, ...unknownPeers]) raw.socket.destroy();
 });
 
@@ -78,7 +80,7 @@ test('the handshake reply echoes the connection type, even if a message arrives 
   await using port = await openPort(identityOf('a'));
   const raw = await RawPeer.connect(port.port);
   raw.socket.write(Buffer.concat([helloFrame(identityOf('b')), frameOf(FRAME_KIND_MESSAGE, 1, Uint8Array.of(7))]));
-  await until('it is answered', LIMIT_MS, () => (raw.heard.length > 60 ? true : undefined));
+  await until('it is answered', LIMIT_MS, () => raw.heard.length > 60);
   const reader = new FrameReader();
   reader.feed(raw.heard);
   assert.equal(reader.next(), FRAME_READY);
@@ -97,9 +99,9 @@ test('a connection is refused if a node other than the dialed one answers', asyn
     drained: () => {},
     closed: (reason) => reasons.push(reason),
   });
-  await until('it was refused', LIMIT_MS, () => (reasons.length > 0 ? true : undefined));
+  await until('it was refused', LIMIT_MS, () => reasons.length > 0);
   assert.deepEqual(reasons, ['wrong-peer']);
-  await until('the other side let go', LIMIT_MS, () => (port.taken.length === 0 ? true : undefined));
+  await until('the other side let go', LIMIT_MS, () => port.taken.length === 0);
 });
 
 test('startup fails if the peer port is in use', async () => {

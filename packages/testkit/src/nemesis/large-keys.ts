@@ -141,7 +141,7 @@ export class LargeCollectionChecker {
   async judge(client: Client): Promise<void> {
     await until(`the healed ring reads ${this.#tag}`, HEAL_MS, async () => {
       await this.#removeAddedSets(client);
-      return ((await this.observe(client)) && this.#addedSets.size === 0) || undefined;
+      return (await this.observe(client)) && this.#addedSets.size === 0;
     });
     for (const [id, outcome] of this.#outcomes) {
       const runs = Number(plain(await retryUntilAnswered(client, ['HGET', this.#key('runs'), id])));

@@ -103,7 +103,7 @@ async function readKeys(history: KeyPairLinearizabilityHistory, reader: Transact
   for (const key of history.keys) {
     await until(`the healed ring answers GET ${key}`, HEAL_MS, async () => {
       const { kind } = await history.call(reader, [['GET', key]]);
-      return kind === 'answered' || kind === 'wrong' ? true : undefined;
+      return kind === 'answered' || kind === 'wrong';
     });
   }
 }

@@ -94,7 +94,7 @@ export class NetNamespaceHost {
   }
 
   /** Reruns a script until it succeeds and its output matches `wanted`. */
-  async eventually(lines: string, wanted: RegExp): Promise<string> {
+  async retry(lines: string, wanted: RegExp): Promise<string> {
     let last = '';
     const holds = async (): Promise<string | undefined> => {
       const shell = this.begin(lines);

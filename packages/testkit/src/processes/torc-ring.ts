@@ -168,7 +168,7 @@ export class TorcRing implements AsyncDisposable {
   async waitForNodesUp(number: number, up: number): Promise<void> {
     await until(`node ${number} sees ${up} nodes`, DETECTION_TIMEOUT_MS, async () => {
       using client = await RawRespClient.connect(this.node(number).port);
-      return replyToText(await client.command('CLUSTER', 'INFO')).includes(`torc_nodes_up:${up}\r\n`) || undefined;
+      return replyToText(await client.command('CLUSTER', 'INFO')).includes(`torc_nodes_up:${up}\r\n`);
     });
   }
 
@@ -190,7 +190,7 @@ export class TorcRing implements AsyncDisposable {
 
   /** Waits until a removed node has exited on its own, and drops it from `nodes`. */
   async waitUntilRemoved(node: TorcProcess): Promise<void> {
-    await until(`${node.name} stops`, CHANGE_TIMEOUT_MS, () => !node.isRunning || undefined);
+    await until(`${node.name} stops`, CHANGE_TIMEOUT_MS, () => !node.isRunning);
     // The node prints this whether it learns of its removal at startup or while running.
     await node.waitForOutput(/was removed from/);
     this.forget(node);
@@ -202,7 +202,7 @@ export class TorcRing implements AsyncDisposable {
     let held: number[] = [];
     await until('the copies add up', CHANGE_TIMEOUT_MS, async () => {
       held = (await Promise.all(this.nodes.map(fetchTorcProcessStatus))).map(({ engine }) => engine.keys);
-      return held.reduce((sum, count) => sum + count, 0) === wanted || undefined;
+      return held.reduce((sum, count) => sum + count, 0) === wanted;
     }).catch((error: unknown) => assert.fail(`${String(error)}: ${held.join(' + ')} is not ${wanted}`));
   }
 
@@ -244,10 +244,8 @@ async function waitForStatus(
   nodes: readonly TorcProcess[],
   holds: (status: NodeStatus) => boolean,
 ): Promise<void> {
-  await until(
-    what,
-    CATCH_UP_TIMEOUT_MS,
-    async () => (await Promise.all(nodes.map(fetchTorcProcessStatus))).every(holds) || undefined,
+  await until(what, CATCH_UP_TIMEOUT_MS, async () =>
+    (await Promise.all(nodes.map(fetchTorcProcessStatus))).every(holds),
   );
 }
 

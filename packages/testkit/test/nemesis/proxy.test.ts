@@ -27,7 +27,7 @@ test('the proxy holds back data and EOF in a blocked direction until it is unblo
 
   forth.delayMs = Infinity;
   near.write('one ');
-  await until('the proxy has the bytes', LIMIT_MS, () => forth.delayedChunks > 0 || undefined);
+  await until('the proxy has the bytes', LIMIT_MS, () => forth.delayedChunks > 0);
   near.end('two');
   far.write('back');
   assert.equal(String(await once(near, 'data')), 'back');

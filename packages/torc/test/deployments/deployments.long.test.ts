@@ -95,7 +95,7 @@ describe('the container image', {
     await deployment.probe?.(network.host(names[0] ?? ''), client);
     const torc = (words: string, name: string | undefined): string =>
       `TORC_PASSWORD=sesame torc ${words} --host ${name} --user admin --tls-ca ca.crt`;
-    await client.eventually(torc('status', names[0]), /all is well/);
+    await client.retry(torc('status', names[0]), /all is well/);
     assert.match(await client.sh(`${torc('put k value', names[1])}; ${torc('get k', names[2])}`), /value$/);
     assert.deepEqual(await Promise.all(nodes.map((node) => node.stop())), [0, 0, 0]);
   }
@@ -147,7 +147,7 @@ describe('the container image', {
       },
       async probe(host, client) {
         const command = services[host.name]?.healthcheck.test.slice(1) ?? [];
-        await until('it is healthy', LIMIT_MS, async () => (await image?.exec(host, command)) === 0 || undefined);
+        await until('it is healthy', LIMIT_MS, async () => (await image?.exec(host, command)) === 0);
         assert.equal(await image?.exec(client, command), 1, 'a host without a node is not healthy');
       },
     });
@@ -176,7 +176,7 @@ describe('the container image', {
       async probe(host, client) {
         for (const { httpGet } of [startupProbe, livenessProbe, readinessProbe]) {
           const url = `http://${host.name}:${ports.find(({ name }) => name === httpGet.port)?.containerPort}${httpGet.path}`;
-          await client.eventually(
+          await client.retry(
             `'${process.execPath}' -e 'fetch("${url}").then(({ status }) => console.log(status))'`,
             /^200$/,
           );

@@ -44,7 +44,7 @@ export async function startMinio(context: TestContext): Promise<Minio> {
   const endpoint = `http://127.0.0.1:${port}`;
   await until('minio serves', 60_000, () =>
     fetch(`${endpoint}/minio/health/cluster`).then(
-      ({ ok }) => ok || undefined,
+      ({ ok }) => ok,
       () => undefined,
     ),
   );

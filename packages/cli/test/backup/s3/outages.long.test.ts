@@ -54,7 +54,7 @@ function stallAt(file: string, port: number, command: string): NodeConnections {
     if (!key.endsWith(file)) return serve();
     // The command blocks after at most two more parts, so only keep-alives can raise the count this far.
     const wanted = (await callCount()) + 60;
-    await until('keep-alives', 20_000, async () => (await callCount()) >= wanted || undefined);
+    await until('keep-alives', 20_000, async () => (await callCount()) >= wanted);
     return serve();
   };
   return new NodeConnections({ host: '127.0.0.1', port, credentials: {} }, 10);

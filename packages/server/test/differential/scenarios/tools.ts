@@ -42,7 +42,7 @@ async function monitored(port: number): Promise<string> {
   for (const line of ['CONFIG GET save', 'select 3', 'AUTH a b', 'NOPE', 'GET', 'MULTI', 'get k', 'EXEC', 'ECHO end']) {
     await sendCommandLine(client, line);
   }
-  await until('the last line', 60_000, () => text.includes('"end"') || undefined);
+  await until('the last line', 60_000, () => text.includes('"end"'));
   return text.replaceAll(/^\+\d+\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\]/gm, '$1');
 }
 

@@ -62,7 +62,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     const slow = visit.card('Slow commands').getByText(`GET "${SCRIPT}"`).first();
     await until('the key is hot and slow', 60_000, async () => {
       await Promise.all(Array.from({ length: 50 }, () => other.command('GET', SCRIPT)));
-      return ((await hot.isVisible()) && (await slow.isVisible())) || undefined;
+      return (await hot.isVisible()) && (await slow.isVisible());
     });
     assert.equal(await visit.page.locator('main img, main script').count(), 0);
     assert.deepEqual(visit.faults, []);

@@ -120,7 +120,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   });
 
   test('history is recorded before the page is first opened', async () => {
-    await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_INTERVAL_MS || undefined);
+    await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_INTERVAL_MS);
     using feed = await DashboardFeedClient.open(url);
     const { samples } = await until('an update', 60_000, () => feed.updates[0]);
     assert.ok(samples.length > 1 && samples.every(({ memoryBytes }) => memoryBytes > 0));

@@ -120,7 +120,7 @@ export class FaultInjectableMachine {
     await this.#network.up(this.index);
     await until(`${this.name} is ready`, READY_MS, () => {
       if (!this.isRunning) throw new Error(`${this.name} ended before it was ready: ${output.slice(-1500)}`);
-      return isReady || undefined;
+      return isReady;
     });
     start.toMs = Date.now();
   }

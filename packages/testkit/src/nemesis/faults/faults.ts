@@ -211,7 +211,7 @@ async function replaceDisk({ ring, victim, note }: FaultContext, copy: string | 
   await victim.start();
   return until(`the ring notices the disk of ${victim.name}`, GREETING_MS, async () => {
     const now = (await victim.status())?.ring;
-    return (now?.standing === 'sound' && now.epoch > epoch) || undefined;
+    return now?.standing === 'sound' && now.epoch > epoch;
   });
 }
 
