@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { usageOf } from './cluster/usage.ts';
+import { usageOf } from './usage.ts';
 
 /** Values by name. A metric's name has no labels: the series of one metric are added up. */
 export type Counters = Readonly<Record<string, number>>;

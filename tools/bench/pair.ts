@@ -1,14 +1,11 @@
 /** Compares Torc with Redis, and optionally Kvrocks, under one load, in rounds that alternate between them. */
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from './cluster/contenders/contender.ts';
-import { startWithTwoReplicas } from './cluster/contenders/redis.ts';
-import { startRing } from './cluster/contenders/torc.ts';
-import { respConnectionOpener } from './cluster/resp-connection.ts';
-import { findServer, type RedisPrograms } from './redis-programs.ts';
-import { startContender, startKvrocks } from './resp/contenders.ts';
+import { type Cluster, respCluster } from './contenders/contender.ts';
+import { startKvrocks, startRedis, startWithTwoReplicas } from './contenders/redis.ts';
+import { startRing, startTorc } from './contenders/torc.ts';
+import { findServer, type RedisPrograms } from './contenders/redis-programs.ts';
 import { mainFileOf, ringNodeCommands } from './ring.ts';
-import { type ServerProcess, totalCpuMs } from './server-process.ts';
+import { totalCpuMs } from './server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from './statistics.ts';
 
 export type TorcAndRedis<T = Cluster> = Readonly<Record<'torc' | 'redis', T> & { kvrocks?: T }>;
@@ -21,9 +18,10 @@ export interface Measurement {
 
 /** A standalone node, and redis-server at appendfsync always. */
 export async function startStandalonePair(dataRoot: string, programs: RedisPrograms): Promise<TorcAndRedis> {
-  const start = async (name: 'torc' | 'redis-always'): Promise<Cluster> =>
-    clusterOf(await startContender({ name, dataRoot, programs, valueBytes: 0, torcMain: mainFileOf() }));
-  return { torc: await start('torc'), redis: await start('redis-always') };
+  return {
+    torc: respCluster([await startTorc(mainFileOf(), join(dataRoot, 'torc'))]),
+    redis: respCluster([await startRedis(programs.redis, 'always', join(dataRoot, 'redis'))]),
+  };
 }
 
 /** Returns the name and version of Kvrocks. If it is not installed, prints how to install it instead. */
@@ -41,24 +39,22 @@ export async function startSyncedKvrocks(
   fill: (cluster: Cluster) => Promise<unknown>,
 ): Promise<Cluster> {
   const folder = join(dataRoot, 'kvrocks');
-  mkdirSync(folder);
   const unsynced = await startKvrocks(programs.kvrocks, false, folder);
-  await fill(clusterOf(unsynced));
+  await fill(respCluster([unsynced]));
   await unsynced.stop();
-  return clusterOf(await startKvrocks(programs.kvrocks, true, folder));
+  return respCluster([await startKvrocks(programs.kvrocks, true, folder)]);
 }
 
-/** A ring of three nodes that start with these flags, and redis-server with two replicas. */
+/** A ring of three nodes, and redis-server with two replicas. */
 export async function startReplicatedPair(
   folder: string,
   programs: RedisPrograms,
-  flags: readonly string[] = [],
+  layout: { readonly sharded: boolean },
 ): Promise<TorcAndRedis> {
-  const [torcFolder, redisFolder] = [join(folder, 'torc'), join(folder, 'redis')];
-  for (const one of [torcFolder, redisFolder]) mkdirSync(one);
-  const nodes = await ringNodeCommands(torcFolder, mainFileOf());
-  const torc = await startRing(nodes.map((node) => ({ ...node, args: [...node.args, ...flags] })));
-  return { torc, redis: await startWithTwoReplicas(redisFolder, programs.redis) };
+  return {
+    torc: await startRing(await ringNodeCommands(join(folder, 'torc'), mainFileOf(), layout)),
+    redis: await startWithTwoReplicas(join(folder, 'redis'), programs.redis),
+  };
 }
 
 export async function stopPair(pair: TorcAndRedis): Promise<void> {
@@ -110,8 +106,4 @@ export function summaryOf(measured: TorcAndRedis<readonly Measurement[]>): strin
     cpus.push(`Kvrocks ${cpu('kvrocks')}`);
   }
   return `${rate} per second, ${ratios.join(', ')}; ${cpu('torc')} µs of CPU each, ${cpus.join(', ')}`;
-}
-
-function clusterOf(server: ServerProcess): Cluster {
-  return { servers: [server], ports: [server.port], open: respConnectionOpener(false) };
 }

@@ -37,7 +37,7 @@ test('an invalid value is rejected with the valid range or choices', () => {
   for (const [line, message] of [
     ['resp --rounds 1.5', /--rounds.* an integer from 1 to 1000/],
     ['resp --seconds 61', /--seconds.* a number from 0.1 to 60/],
-    ['page --rates 1,,2', /--rates.* an integer from 0 to 100000/],
+    ['cluster --pipelines 1,,2', /--pipelines.* an integer from 1 to 1000/],
     ['queue --rows ring,rung', /--rows.* standalone, ring/],
   ] as const) {
     const { outcome, output } = parse(line);

@@ -1,4 +1,4 @@
-/** Starts a ring of Torc nodes with sharded databases. All benchmarks that need a ring use it. */
+/** The command lines of a ring of Torc nodes. All benchmarks that need a ring use them. */
 import { torcMainFile } from '@torc/testkit/processes/torc-command';
 import { join } from 'node:path';
 import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
@@ -25,11 +25,12 @@ export function profileFlags(folder: string | undefined): readonly string[] {
 
 /**
  * Returns the command that starts each of the ring's nodes. `main` is Torc's entry file. If its name ends in `.ts`,
- * Torc runs from source.
+ * Torc runs from source. `sharded` shards every database; otherwise the ring has the default layout.
  */
 export async function ringNodeCommands(
   folder: string,
   main: string,
+  { sharded }: { readonly sharded: boolean },
   runtimeFlags: readonly string[] = [],
   names: readonly string[] = NODE_NAMES,
 ): Promise<readonly Program[]> {
@@ -41,7 +42,7 @@ export async function ringNodeCommands(
     file: process.execPath,
     args: [...runtime, main, 'start', '--bootstrap', '--node', name, '--peers', peers, '--data', join(folder, name)],
     // Unlike the flag, the variable does not stop a release that lacks the setting.
-    env: { TORC_UNSHARDED: 'none' },
+    env: sharded ? { TORC_UNSHARDED: 'none' } : {},
     ready: /^torc joined/m,
     port: ports[i] as number,
   }));

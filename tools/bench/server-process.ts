@@ -21,8 +21,6 @@ export interface Program {
 
 export interface ServerProcess {
   readonly port: number;
-  /** The TLS endpoint, if the load should use TLS. */
-  readonly tls?: { readonly port: number; readonly caFile: string };
   readonly pid: number;
   /** CPU time of all of the server's threads so far, or 0 if `/proc` does not provide it. */
   cpuMs(): number;

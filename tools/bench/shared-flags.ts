@@ -51,6 +51,14 @@ export function quickFlag(defaults: Readonly<Record<string, number | readonly nu
 
 export const KEEP_FLAG = booleanFlag('--keep', 'keep the loaded data in --dir, for later runs of the same size');
 
+export const SHARDED_FLAG = booleanFlag('--sharded', "shard the ring's databases, which are unsharded by default");
+
+export const BASELINE_FLAG = optionalFlag(
+  '--baseline <file>',
+  'main file of another built package of Torc, to run as well',
+  absolutePath,
+);
+
 export const PROFILE_FLAG = optionalFlag('--profile <folder>', 'folder for CPU profiles of Torc', absolutePath);
 
 export const TORC_FLAG = optionalFlag(

@@ -2,16 +2,6 @@
 import type { Machine } from './machine.ts';
 import type { MinMedianMax } from './statistics.ts';
 
-/** A target, and whether it was met. */
-export interface TargetOutcome {
-  readonly met: boolean;
-  readonly row: string;
-  /** The contender that Torc was compared with. */
-  readonly against: string;
-  readonly atLeast: number;
-  readonly ratio: MinMedianMax;
-}
-
 export function machineText(machine: Machine, software: string): string {
   const { filesystem, fdatasync } = machine;
   const lines = [
@@ -62,17 +52,4 @@ export function ratioTable<Name extends string, Row extends { readonly torcOver:
     rows.map((row) => [rowName(row), ...others.map((name) => minMedianMaxText(row.torcOver[name], ratioText))]),
   );
   return `\nRatios, one a round: median (least - most)\n${table}`;
-}
-
-export function targetTable(verdicts: readonly TargetOutcome[]): string {
-  return renderTable(
-    ['', 'row', 'ratio', 'aim', 'median'],
-    verdicts.map(({ met, row, against, atLeast, ratio: { median } }) => [
-      met ? 'met' : 'MISSED',
-      row,
-      `torc / ${against}`,
-      `>= ${atLeast}`,
-      ratioText(median),
-    ]),
-  );
 }

@@ -23,7 +23,7 @@ export function benchmarkChart(page: string): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="13">`,
     `<rect width="${WIDTH}" height="${height}" fill="#fff"/>`,
-    '<text x="12" y="24" font-weight="bold">Throughput of three Torc nodes / Redis with two replicas</text>',
+    '<text x="12" y="24" font-weight="bold">Throughput of a sharded ring of three / Redis with two replicas</text>',
     ...bars.flatMap((bar, row) => drawBar(bar, TOP + row * ROW_HEIGHT, scale)),
     `<path d="M${redisX} ${TOP - 6}V${bottom}" stroke="#222" stroke-dasharray="4 3"/>`,
     `<text x="${redisX}" y="${bottom + 16}" text-anchor="middle">Redis = 1</text>`,

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { dashboardUrlOf } from '@torc/testkit/clients/dashboard-feed';
 import { launchChromium } from '@torc/testkit/processes/chromium';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { SteadyLoad } from '../bench/page/steady-load.ts';
+import { SteadyLoad } from './steady-load.ts';
 import { root } from '../root.ts';
 
 const FILE = join(root, 'docs', 'operating', 'live-page.png');

@@ -2,8 +2,9 @@
 import { join } from 'node:path';
 import { type CacheResult, exactLruHitRate, replayOnRedis, replayOnTorc } from '@torc/testkit/cache-trace';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { requireRedis } from '../redis-programs.ts';
-import { startRedis, startTorc } from '../resp/contenders.ts';
+import { requireRedis } from '../contenders/redis-programs.ts';
+import { startRedis } from '../contenders/redis.ts';
+import { startTorc } from '../contenders/torc.ts';
 import { mainFileOf } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { renderTable } from '../text.ts';

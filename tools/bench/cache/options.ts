@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- cache`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { integer } from '../../flag-parsers.ts';
-import { redisPrograms } from '../redis-programs.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
 import { outputFlags, REDIS_FLAGS } from '../shared-flags.ts';
 
 export const CACHE_COMMAND = defineCommand({

@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../cluster/contenders/contender.ts';
+import type { Cluster } from '../contenders/contender.ts';
 import {
   findKvrocks,
   runAlternatingRounds,
@@ -16,8 +16,8 @@ import {
   stopPair,
   summaryOf,
 } from '../pair.ts';
-import { runRedisBenchmark } from '../redis-benchmark.ts';
-import { requireRedis } from '../redis-programs.ts';
+import { runRedisBenchmark } from '../load/redis-benchmark.ts';
+import { requireRedis } from '../contenders/redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import type { CollectionsBenchOptions } from './options.ts';
 import { type CollectionWorkload, WORKLOADS } from './workloads.ts';
@@ -44,8 +44,7 @@ export async function benchCollections(options: CollectionsBenchOptions): Promis
     await load.warmUp(pair);
     for (const pipeline of options.pipelines.toSorted((a, b) => b - a)) {
       const measured = await load.compare(pair, pipeline);
-      const aim = row.writes && pipeline === 1 ? 1 : 0.7;
-      console.log(`${name}, pipeline ${pipeline}: ${summaryOf(measured)}; the aim is ${aim}`);
+      console.log(`${name}, pipeline ${pipeline}: ${summaryOf(measured)}`);
       rows.push({ row: name, pipeline, ...measured });
     }
     await stopPair(pair);

@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- collections`. */
 import { defineCommand, type OptionsOf } from '../../command-line.ts';
-import { redisPrograms } from '../redis-programs.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
 import {
   KVROCKS_FLAG,
   outputFlags,

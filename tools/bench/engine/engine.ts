@@ -11,7 +11,7 @@ import type { EngineBenchOptions } from './options.ts';
 import { engineReport } from './report.ts';
 import { measureEngine, type WorkloadResult } from './rounds.ts';
 import { storeNames, type StoreName } from './stores/names.ts';
-import { checkTargets, summarise } from './summary.ts';
+import { summarise } from './summary.ts';
 
 export async function benchEngine(options: EngineBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
@@ -22,10 +22,9 @@ export async function benchEngine(options: EngineBenchOptions): Promise<void> {
   const measurements: WorkloadResult[] = [];
   for (const valueBytes of options.values) measurements.push(...(await measureEngine(plan, valueBytes)));
   const rows = summarise(measurements);
-  const aims = checkTargets(rows);
   const versions = storeVersions();
-  process.stdout.write(engineReport({ rounds, seconds, keys, stores, versions }, machine, rows, aims));
-  const content = { bench: 'engine', machine, versions, rounds, seconds, keys, rows, aims, measurements };
+  process.stdout.write(engineReport({ rounds, seconds, keys, stores, versions }, machine, rows));
+  const content = { bench: 'engine', machine, versions, rounds, seconds, keys, rows, measurements };
   writeResult(options.jsonFile, content);
   say(`numbers: ${options.jsonFile}`);
 }

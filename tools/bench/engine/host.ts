@@ -1,21 +1,11 @@
 /** Runs in a store's process, and executes the benchmark's requests one at a time. */
 import { mkdirSync, rmSync } from 'node:fs';
-import { seededRandom } from '@torc/base/distributions/random';
 import { sampleKeyIndexes, runClients, runFill, runGets, runScans } from './load.ts';
-import type {
-  StoreStatistics,
-  FillMeasurement,
-  FillRequest,
-  Measurement,
-  OpenMeasurement,
-  Operation,
-  Requests,
-  WorkloadRequest,
-} from './protocol.ts';
+import type { FillMeasurement, FillRequest, Measurement, Operation, Requests, WorkloadRequest } from './protocol.ts';
 import { workloads, type WorkloadName } from './workloads.ts';
-import type { BenchStore, BatchWriteMethod, OpenOptions } from './store.ts';
+import type { BenchStore, OpenOptions } from './store.ts';
 import { openStore, type StoreName } from './stores/names.ts';
-import { deviceWrittenBytes, diskBytes, residentBytes, waitUntilIdle, writtenBytes } from './usage.ts';
+import { diskBytes, waitUntilIdle, writtenBytes } from './usage.ts';
 
 type Handlers = {
   readonly [Name in Operation]: (request: Requests[Name]['request']) => Promise<Requests[Name]['result']>;
@@ -23,46 +13,23 @@ type Handlers = {
 
 export class StoreRequestHandler {
   readonly handlers: Handlers = {
-    open: (request) => this.#open(request),
-    fill: ({ from, to }) => this.#fill(to - from, (i) => from + i),
-    verify: ({ from, to }) => {
-      for (let number = from; number < to; number += 1) this.#opened.get(number);
-      return Promise.resolve(to - from);
-    },
-    overwrite: ({ keys, count, seed }) => {
-      const random = seededRandom(seed);
-      return this.#fill(count, () => Math.floor(random() * keys));
-    },
+    open: (request) => this.#openStore(request.store, request).then(() => undefined),
+    fill: ({ keys }) => runFill(at(this.#opened.fills, 0), this.#openedWith.valueBytes, keys),
     warm: (request) => this.#warm(request),
     measure: (request) => this.#measure(request, this.#fastest.get(request.row) ?? 0),
     measureFill: (request) => this.#measureFill(request),
-    settle: () => waitUntilIdle().then(() => this.#figures()),
-    figures: () => Promise.resolve(this.#figures()),
-    close: () => this.#close(),
+    settle: () => waitUntilIdle(),
   };
   #store: BenchStore | undefined;
   #options: OpenOptions | undefined;
   /** For each workload, the index of the fastest of the store's alternative APIs (`ways`). */
   readonly #fastest = new Map<WorkloadName, number>();
 
-  async #open(request: Requests['open']['request']): Promise<OpenMeasurement> {
-    const began = performance.now();
-    const store = await this.#openStore(request.store, request);
-    const openMs = performance.now() - began;
-    if (request.probe !== undefined) store.get(request.probe);
-    return { openMs, firstGetMs: performance.now() - began };
-  }
-
   async #openStore(name: StoreName, options: OpenOptions): Promise<BenchStore> {
     mkdirSync(options.folder, { recursive: true });
     this.#store = await openStore(name, options);
     this.#options = options;
     return this.#store;
-  }
-
-  #fill(count: number, numberAt: (i: number) => number): Promise<Measurement> {
-    const [way] = this.#opened.fills;
-    return runFill(way as BatchWriteMethod, this.#openedWith.valueBytes, count, numberAt);
   }
 
   async #warm(request: WorkloadRequest): Promise<readonly Measurement[]> {
@@ -112,29 +79,17 @@ export class StoreRequestHandler {
   #fillEmpty(request: FillRequest, way: number): Promise<FillMeasurement> {
     return this.#withEmpty(request, async (store) => {
       globalThis.gc?.();
-      const before = this.#figures();
-      const { parts = 1, keys, valueBytes } = request;
-      const partCpuMs: number[] = [];
-      const results: Measurement[] = [];
-      for (let part = 0; part < parts; part += 1) {
-        const from = Math.round((keys * part) / parts);
-        const to = Math.round((keys * (part + 1)) / parts);
-        const cpu = process.cpuUsage();
-        results.push(await runFill(at(store.fills, way), valueBytes, to - from, (i) => from + i));
-        await waitUntilIdle();
-        const { user, system } = process.cpuUsage(cpu);
-        partCpuMs.push((user + system) / 1000);
-      }
+      const before = { rss: process.memoryUsage.rss(), written: writtenBytes() };
+      const measurement = await runFill(at(store.fills, way), request.valueBytes, request.keys);
+      await waitUntilIdle();
       globalThis.gc?.();
-      const after = this.#figures();
-      for (let number = 0; number < request.keys; number += 97) store.get(number);
-      return {
-        ...together(results),
-        ...(parts === 1 ? {} : { partCpuMs }),
-        memoryBytes: after.rssBytes - before.rssBytes,
-        writtenBytes: after.writtenBytes - before.writtenBytes,
-        diskBytes: after.diskBytes,
+      const costs = {
+        memoryBytes: process.memoryUsage.rss() - before.rss,
+        writtenBytes: writtenBytes() - before.written,
+        diskBytes: diskBytes(request.folder),
       };
+      for (let number = 0; number < request.keys; number += 97) store.get(number);
+      return { ...measurement, ...costs };
     });
   }
 
@@ -144,28 +99,10 @@ export class StoreRequestHandler {
     try {
       return await run(store);
     } finally {
-      await this.#close();
+      this.#store = undefined;
+      await store.close();
       rmSync(request.folder, { recursive: true, force: true });
     }
-  }
-
-  #figures(): StoreStatistics {
-    const own = this.#store?.writtenBytes?.();
-    const device = deviceWrittenBytes(this.#openedWith.folder);
-    return {
-      rssBytes: residentBytes(process.pid).now,
-      writtenBytes: writtenBytes(),
-      ...(own === undefined ? {} : { storeWrittenBytes: own }),
-      ...(device === undefined ? {} : { deviceWrittenBytes: device }),
-      diskBytes: diskBytes(this.#openedWith.folder),
-    };
-  }
-
-  async #close(): Promise<StoreStatistics> {
-    const store = this.#opened;
-    this.#store = undefined;
-    await store.close();
-    return this.#figures();
   }
 
   get #opened(): BenchStore {
@@ -183,14 +120,6 @@ function at<Way>(ways: readonly Way[], way: number): Way {
   const found = ways[way];
   if (found === undefined) throw new RangeError(`there is no way ${way}`);
   return found;
-}
-
-function together(results: readonly Measurement[]): Measurement {
-  const [first] = results as [Measurement, ...Measurement[]];
-  if (results.length === 1) return first;
-  const operations = results.reduce((sum, result) => sum + result.operations, 0);
-  const seconds = results.reduce((sum, result) => sum + result.seconds, 0);
-  return { way: first.way, operations, seconds, opsPerSec: operations / seconds };
 }
 
 function fastestOf(tried: readonly Measurement[]): number {

@@ -1,10 +1,10 @@
 /** The workloads of the engine benchmark, run in the store's process. Each yields to the event loop regularly. */
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { seededRandom } from '@torc/base/distributions/random';
 import { zipfian } from '@torc/base/distributions/zipf';
 import type { Measurement } from './protocol.ts';
 import type { BenchStore, BatchWriteMethod, GetMethod, PutMethod, ScanMethod } from './store.ts';
-import { watchEventLoopStalls, type EventLoopStalls } from './stalls.ts';
 
 const batchKeys = 1000;
 const batchBytes = 1024 * 1024;
@@ -57,12 +57,7 @@ class Turns {
 }
 
 /** Writes `count` keys in batches, each durable before the next begins. */
-export async function runFill(
-  way: BatchWriteMethod,
-  valueBytes: number,
-  count: number,
-  numberAt: (i: number) => number,
-): Promise<Measurement> {
+export async function runFill(way: BatchWriteMethod, valueBytes: number, count: number): Promise<Measurement> {
   const size = Math.max(1, Math.min(batchKeys, Math.floor(batchBytes / valueBytes)));
   const batch = new Uint32Array(size);
   const turns = new Turns();
@@ -70,7 +65,7 @@ export async function runFill(
   const began = performance.now();
   for (let first = 0; first < count; first += size) {
     const length = Math.min(size, count - first);
-    for (let i = 0; i < length; i += 1) batch[i] = numberAt(first + i);
+    for (let i = 0; i < length; i += 1) batch[i] = first + i;
     await way.putBatch(batch, 0, length);
     if (turns.isDue(performance.now())) await turns.take();
   }
@@ -136,7 +131,17 @@ export async function runScans(way: ScanMethod, seconds: number, keys: number): 
   return measured(way.way, done, began);
 }
 
-function measured(way: string, operations: number, began: number, stalls?: EventLoopStalls): Measurement {
+/** Starts measuring the longest stall of the event loop. The returned function stops, and returns the result. */
+function watchEventLoopStalls(): () => { readonly stallMs: number } {
+  const histogram = monitorEventLoopDelay({ resolution: 1 });
+  histogram.enable();
+  return () => {
+    histogram.disable();
+    return { stallMs: histogram.count === 0 ? 0 : histogram.max / 1e6 };
+  };
+}
+
+function measured(way: string, operations: number, began: number, stalls?: Pick<Measurement, 'stallMs'>): Measurement {
   const seconds = (performance.now() - began) / 1000;
   return { way, operations, seconds, opsPerSec: operations / seconds, ...stalls };
 }

@@ -1,20 +1,15 @@
 /** Formats the report of the engine benchmark. */
 import type { Machine } from '../machine.ts';
-import { targetTable, machineText, rateText, ratioText, minMedianMaxText, renderTable, ratioTable } from '../text.ts';
+import { machineText, rateText, ratioText, minMedianMaxText, renderTable, ratioTable } from '../text.ts';
 import type { BenchPlan } from './rounds.ts';
 import type { StoreName } from './stores/names.ts';
-import type { EngineTargetResult, WorkloadSummary } from './summary.ts';
+import type { WorkloadSummary } from './summary.ts';
 
 export interface ReportHeader extends Pick<BenchPlan, 'rounds' | 'seconds' | 'keys' | 'stores'> {
   readonly versions: Readonly<Record<StoreName, string>>;
 }
 
-export function engineReport(
-  heading: ReportHeader,
-  machine: Machine,
-  rows: readonly WorkloadSummary[],
-  verdicts: readonly EngineTargetResult[],
-): string {
+export function engineReport(heading: ReportHeader, machine: Machine, rows: readonly WorkloadSummary[]): string {
   const { stores, rounds, seconds, keys } = heading;
   const others = stores.filter((name) => name !== 'torc' && stores.includes('torc'));
   const grid = (cell: (row: WorkloadSummary, name: StoreName) => string): string =>
@@ -39,7 +34,6 @@ export function engineReport(
     );
   }
   if (rows.some(({ cost }) => cost !== undefined)) parts.push(costTable(rows, stores));
-  if (verdicts.length > 0) parts.push('\nAims\n', targetTable(verdicts));
   const software = [machine.runtime, ...stores.map((name) => `${name} ${heading.versions[name]}`)].join(', ');
   parts.push(`\n${machineText(machine, software)}`);
   return parts.join('');
@@ -50,13 +44,12 @@ function costTable(rows: readonly WorkloadSummary[], stores: readonly StoreName[
     stores.flatMap((name) => {
       const cost = row.cost?.[name];
       if (cost === undefined) return [];
-      const { writeAmplification, spaceAmplification, memoryBytesPerKey, growth } = cost;
-      const grown = growth === undefined ? '-' : ratioText(growth);
+      const { writeAmplification, spaceAmplification, memoryBytesPerKey } = cost;
       const memory = memoryBytesPerKey.toFixed(0);
-      return [[rowName(row), name, ratioText(writeAmplification), ratioText(spaceAmplification), memory, grown]];
+      return [[rowName(row), name, ratioText(writeAmplification), ratioText(spaceAmplification), memory]];
     }),
   );
-  const heading = ['row', 'store', 'written / byte put', 'disk / byte put', 'memory a key, B', 'later key / first'];
+  const heading = ['row', 'store', 'written / byte put', 'disk / byte put', 'memory a key, B'];
   return `\nWhat it cost, settled\n${renderTable(heading, lines)}`;
 }
 

@@ -48,7 +48,6 @@ interface Work extends BenchPlan {
   readonly budgetBytes: number;
 }
 
-const GROW_PARTS = 10;
 const HEARTBEAT_MS = 30_000;
 const coldFraction = 10;
 const hotMultiple = 4;
@@ -71,7 +70,7 @@ async function measureSet(
 ): Promise<readonly WorkloadResult[]> {
   const keysHere = keyCountFor(valueBytes, plan.keys);
   const dataBytes = keysHere * (keyBytes + valueBytes);
-  const wanted = set === 'cold' || set === 'grow' ? dataBytes / coldFraction : dataBytes * hotMultiple;
+  const wanted = set === 'cold' ? dataBytes / coldFraction : dataBytes * hotMultiple;
   const work = { ...plan, valueBytes, keysHere, budgetBytes: Math.max(minBudgetBytes, Math.round(wanted)) };
   const running = plan.stores.map((name) => ({
     name,
@@ -101,12 +100,12 @@ async function prepare(
   const { say, valueBytes, budgetBytes, keysHere } = work;
   say(`warm-up: ${name}, ${set}, ${valueBytes} B`);
   const options = { store: name, folder, budgetBytes, valueBytes };
-  if (set === 'fill' || set === 'grow') {
+  if (set === 'fill') {
     await process.call('measureFill', { ...options, keys: Math.ceil(keysHere / 10), compare: true });
     return;
   }
   await process.call('open', options);
-  await process.call('fill', { from: 0, to: keysHere });
+  await process.call('fill', { keys: keysHere });
   await process.call('settle', {});
   for (const row of rows) {
     const seconds = Math.min(work.seconds, 0.5);
@@ -147,10 +146,9 @@ async function measureRounds(
 
 function measureOne(work: Work, one: Running, row: Workload, round: number): Promise<Measurement> {
   const { valueBytes, budgetBytes, keysHere: keys, seconds } = work;
-  if (row.work === 'fill' || row.work === 'grow') {
+  if (row.work === 'fill') {
     const { name: store, folder } = one;
-    const parts = row.work === 'grow' ? { parts: GROW_PARTS } : {};
-    return one.process.call('measureFill', { store, folder, budgetBytes, valueBytes, keys, compare: false, ...parts });
+    return one.process.call('measureFill', { store, folder, budgetBytes, valueBytes, keys, compare: false });
   }
   return one.process.call('measure', { row: row.name, keys, seconds, seed: round + 2 });
 }

@@ -5,7 +5,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { root } from '../../root.ts';
 import type { RequestMessage, Operation, ReplyMessage, Requests } from './protocol.ts';
 
 const running = new Set<ChildProcess>();
@@ -26,7 +25,7 @@ export class StoreProcess {
   #nextId = 1;
 
   constructor() {
-    const file = join(root, 'tools', 'bench', 'store-server.ts');
+    const file = join(import.meta.dirname, 'store-server.ts');
     this.#child = fork(file, [], {
       execArgv: ['--conditions=torc-src', '--expose-gc'],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
@@ -35,10 +34,6 @@ export class StoreProcess {
     this.#child.on('message', (reply: ReplyMessage) => this.#answered(reply));
     this.#child.on('error', (error) => this.#ended(error));
     this.#child.on('exit', (code, signal) => this.#ended(new Error(`a store's process ended with ${code ?? signal}`)));
-  }
-
-  get pid(): number {
-    return this.#child.pid ?? 0;
   }
 
   call<Name extends Operation>(operation: Name, request: Requests[Name]['request']): Promise<Requests[Name]['result']> {
@@ -52,14 +47,6 @@ export class StoreProcess {
       this.#pending.set(id, { resolve: (result) => resolve(result as Requests[Name]['result']), reject });
       this.#child.send(call);
     });
-  }
-
-  /** Kills the process with SIGKILL. */
-  async kill(): Promise<void> {
-    if (!running.has(this.#child)) return;
-    const gone = once(this.#child, 'exit');
-    this.#child.kill('SIGKILL');
-    await gone;
   }
 
   /** Stops the process after its store was closed, and kills it if it does not exit in time. */

@@ -11,8 +11,6 @@ export interface OpenOptions {
   readonly folder: string;
   /** The size of the store's cache. */
   readonly budgetBytes: number;
-  /** Whether `budgetBytes` limits all of the store's memory, instead of only its cache. */
-  readonly holdsAll?: boolean;
   readonly valueBytes: number;
 }
 
@@ -56,7 +54,5 @@ export interface BenchStore {
   readonly scans: readonly ScanMethod[];
   /** Reads and checks one key synchronously. Used by the mixed workloads. */
   get(number: number): void;
-  /** Bytes written according to the store's own statistics, if it has any. */
-  writtenBytes?(): number;
   close(): Promise<void>;
 }

@@ -1,17 +1,17 @@
-/** Tests the ratios and verdicts computed from measurements, where an inverted ratio would go unnoticed. */
+/** Tests the ratios and costs computed from measurements, where an inverted ratio would go unnoticed. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { FillMeasurement, Measurement } from './protocol.ts';
 import type { WorkloadResult } from './rounds.ts';
 import { keyCountFor, workloadsFor } from './workloads.ts';
-import { checkTargets, summarise } from './summary.ts';
+import { summarise } from './summary.ts';
 
 function at(...rates: readonly number[]): readonly Measurement[] {
   return rates.map((opsPerSec) => ({ way: 'some', operations: 1, seconds: 1, opsPerSec, stallMs: opsPerSec / 100 }));
 }
 
-function row(stores: WorkloadResult['stores'], valueBytes = 100): WorkloadResult {
-  return { row: 'put-16', valueBytes, keys: 10, stores };
+function row(stores: WorkloadResult['stores']): WorkloadResult {
+  return { row: 'put-16', valueBytes: 100, keys: 10, stores };
 }
 
 describe('engine summary', () => {
@@ -23,19 +23,6 @@ describe('engine summary', () => {
     assert.equal(summary?.stallMs.torc, 6);
   });
 
-  test('a performance target is checked against the median ratio, and only for 100-byte values', () => {
-    const stores = { torc: at(300), 'classic-level': at(100), lmdb: at(101) };
-    const verdicts = checkTargets(summarise([row(stores)]));
-    assert.deepEqual(
-      verdicts.map(({ against, met }) => [against, met]),
-      [
-        ['classic-level', true],
-        ['lmdb', false],
-      ],
-    );
-    assert.deepEqual(checkTargets(summarise([row(stores, 1024)])), []);
-  });
-
   test('write and space amplification are computed per user byte, and memory per key', () => {
     const [measured] = at(1);
     const fill = { ...measured, memoryBytes: 500, writtenBytes: 2320, diskBytes: 1740 } as FillMeasurement;
@@ -43,15 +30,6 @@ describe('engine summary', () => {
     assert.deepEqual(summary?.cost, {
       torc: { writeAmplification: 2, spaceAmplification: 1.5, memoryBytesPerKey: 50 },
     });
-  });
-
-  test('the CPU growth of a bulk load is the mean CPU time of its later phases divided by that of the first', () => {
-    const [measured] = at(1);
-    const fill = { ...measured, memoryBytes: 0, writtenBytes: 0, diskBytes: 0, partCpuMs: [10, 90, 10, 20] };
-    const [summary] = summarise([
-      { row: 'grow', valueBytes: 100, keys: 10, stores: { torc: [fill as FillMeasurement] } },
-    ]);
-    assert.equal(summary?.cost?.torc?.growth, 4);
   });
 });
 

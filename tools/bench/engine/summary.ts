@@ -1,10 +1,9 @@
-/** Summarizes the rounds of the engine benchmark: medians and ranges, per-round ratios, targets and costs. */
+/** Summarizes the rounds of the engine benchmark: medians and ranges, per-round ratios and costs. */
 import { ratioMinMedianMax, minMedianMaxOf, type MinMedianMax } from '../statistics.ts';
-import { engineTargets, type EngineTarget } from './targets.ts';
 import { keyBytes } from './data.ts';
 import type { FillMeasurement, Measurement } from './protocol.ts';
 import type { WorkloadResult } from './rounds.ts';
-import { standardValueBytes, type WorkloadName } from './workloads.ts';
+import type { WorkloadName } from './workloads.ts';
 import type { StoreName } from './stores/names.ts';
 
 type ByStore<Value> = Readonly<Partial<Record<StoreName, Value>>>;
@@ -39,16 +38,6 @@ export interface FillCost {
   /** Bytes taken up on disk for each byte of key and value. */
   readonly spaceAmplification: number;
   readonly memoryBytesPerKey: number;
-  /**
-   * The factor by which writes become more expensive as the store fills. The keys are written in equal stages. The
-   * factor is the mean CPU time of the later stages divided by the CPU time of the first stage.
-   */
-  readonly growth?: number;
-}
-
-export interface EngineTargetResult extends EngineTarget {
-  readonly ratio: MinMedianMax;
-  readonly met: boolean;
 }
 
 export function summarise(results: readonly WorkloadResult[]): readonly WorkloadSummary[] {
@@ -66,15 +55,6 @@ export function summarise(results: readonly WorkloadResult[]): readonly Workload
       stallMs: byStore(result, (measured) => longestStall(measured)),
       ...(Object.keys(cost).length === 0 ? {} : { cost }),
     };
-  });
-}
-
-/** Checks the targets. They apply only to workloads with the standard value size. */
-export function checkTargets(summaries: readonly WorkloadSummary[]): readonly EngineTargetResult[] {
-  return engineTargets.flatMap((aim) => {
-    const found = summaries.find(({ row, valueBytes }) => row === aim.row && valueBytes === standardValueBytes);
-    const ratio = found?.torcOver[aim.against];
-    return ratio === undefined ? [] : [{ ...aim, ratio, met: ratio.median >= aim.atLeast }];
   });
 }
 
@@ -97,22 +77,7 @@ function fillCost(measured: readonly (Measurement | FillMeasurement)[], result: 
     writeAmplification: median((fill) => fill.writtenBytes) / userBytes,
     spaceAmplification: median((fill) => fill.diskBytes) / userBytes,
     memoryBytesPerKey: median((fill) => fill.memoryBytes) / result.keys,
-    ...(fills.some(({ partCpuMs }) => partCpuMs === undefined) ? {} : { growth: median(growthOf) }),
   };
-}
-
-/**
- * Returns the factor by which the CPU cost of writes grows as a store fills up. The store is filled in equal stages.
- * The factor is the mean CPU time of the later stages, divided by the CPU time of the first stage. Averaging is needed
- * because compactions are rare and expensive.
- *
- * The mean is computed twice: over all stages after the first, and over the second half of the stages. The higher mean
- * is used, so that the factor does not drop just because a compaction happens in an earlier stage.
- */
-function growthOf({ partCpuMs = [] }: FillMeasurement): number {
-  const meanFrom = (first: number): number =>
-    partCpuMs.slice(first).reduce((sum, ms) => sum + ms, 0) / (partCpuMs.length - first);
-  return Math.max(meanFrom(1), meanFrom(Math.floor(partCpuMs.length / 2))) / (partCpuMs[0] ?? 0);
 }
 
 function byStore<Value>(

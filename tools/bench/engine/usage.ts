@@ -1,7 +1,8 @@
-/** The resources of a process and a folder: memory, disk, bytes written. Read from Linux's /proc. */
-import { lstatSync, readdirSync, readFileSync } from 'node:fs';
+/** The resources of a process and a folder: disk space and bytes written. Read from Linux's /proc. */
+import { lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { usageOf } from '../usage.ts';
 
 const blockBytes = 512;
 
@@ -26,13 +27,7 @@ export function diskBytes(folder: string): number {
 
 /** Bytes that this process caused to be written to disk. A page that is modified again before writeback counts once. */
 export function writtenBytes(): number {
-  return field(readText('/proc/self/io'), 'write_bytes');
-}
-
-/** Returns a process's current and peak resident memory, or zeros if it has exited. */
-export function residentBytes(pid: number): { readonly now: number; readonly peak: number } {
-  const status = readText(`/proc/${pid}/status`);
-  return { now: field(status, 'VmRSS') * 1024, peak: field(status, 'VmHWM') * 1024 };
+  return usageOf([process.pid]).diskBytes;
 }
 
 /**
@@ -49,31 +44,4 @@ export async function waitUntilIdle(): Promise<void> {
     quiet = now.written === last.written && cpuMs < STEP_MS / 10 ? quiet + 1 : 0;
     last = now;
   }
-}
-
-/**
- * Returns the bytes written since boot to the device that holds `folder`, or `undefined` if unavailable. The count
- * includes all processes, so it is accurate only on an otherwise idle device.
- *
- * This count is needed because the kernel's per-process counter is too high. When a process changes a few bytes, that
- * counter adds the size of the whole page-cache unit (folio), which can be several hundred KiB.
- */
-export function deviceWrittenBytes(folder: string): number | undefined {
-  const { dev } = lstatSync(folder);
-  const name = `${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`;
-  const sectors = readText(`/sys/dev/block/${name}/stat`).trim().split(/\s+/)[6];
-  return sectors === undefined ? undefined : Number(sectors) * blockBytes;
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    if (error instanceof Error && 'code' in error) return '';
-    throw error;
-  }
-}
-
-function field(text: string, name: string): number {
-  return Number(new RegExp(`^${name}:\\s*(\\d+)`, 'm').exec(text)?.[1] ?? 0);
 }

@@ -2,7 +2,6 @@
 
 export const workloadNames = [
   'fill',
-  'grow',
   'put-1',
   'put-16',
   'put-64',
@@ -18,18 +17,18 @@ export type WorkloadName = (typeof workloadNames)[number];
 
 /**
  * The names of the workload groups. The workloads of one group share a store and a process.
- * - `fill` and `grow` open an empty store for each measurement.
- * - In `grow` and `cold`, the store's memory is a tenth of the size of its data.
+ * - `fill` opens an empty store for each measurement.
+ * - In `cold`, the store's memory is a tenth of the size of its data.
  * - In `hot`, the store's memory is several times the size of its data.
  */
-export const workloadGroups = ['fill', 'grow', 'hot', 'cold'] as const;
+export const workloadGroups = ['fill', 'hot', 'cold'] as const;
 
 export type WorkloadGroup = (typeof workloadGroups)[number];
 
 export interface Workload {
   readonly name: WorkloadName;
   readonly set: WorkloadGroup;
-  readonly work: 'fill' | 'grow' | 'put' | 'get' | 'scan' | 'mixed';
+  readonly work: 'fill' | 'put' | 'get' | 'scan' | 'mixed';
   /** Number of concurrent clients. */
   readonly clients: number;
   readonly draw: 'uniform' | 'zipfian';
@@ -51,15 +50,6 @@ export const workloads: Readonly<Record<WorkloadName, Workload>> = {
     draw: 'uniform',
     puts: 1,
     about: 'an empty store filled in batches of 1000 (at most 1 MiB), random key order, each batch durable',
-  },
-  grow: {
-    name: 'grow',
-    set: 'grow',
-    work: 'grow',
-    clients: 1,
-    draw: 'uniform',
-    puts: 1,
-    about: 'the same in ten parts, each settled before the next: does a new key cost more in a large store?',
   },
   'put-1': { ...put, name: 'put-1', clients: 1, about: 'durable puts over keys that are there, one at a time' },
   'put-16': { ...put, name: 'put-16', clients: 16, about: 'the same, 16 at the same time' },
@@ -84,7 +74,7 @@ export const workloads: Readonly<Record<WorkloadName, Workload>> = {
  * The standard value size, with which every workload runs. Other value sizes run only a subset of the workloads,
  * because the remaining ones would add no information.
  */
-export const standardValueBytes = 100;
+const standardValueBytes = 100;
 
 const rowsOfOtherSizes: readonly WorkloadName[] = ['fill', 'put-16', 'hot-get', 'scan', 'ycsb-a'];
 

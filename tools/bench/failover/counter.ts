@@ -1,6 +1,6 @@
 /** A client that sends INCRs sequentially on its own connection. */
-import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 
 export class IncrementingClient {
   readonly key: string;
@@ -18,17 +18,20 @@ export class IncrementingClient {
 
   /** Increments the counter until `stop` is called. */
   async count(port: number): Promise<void> {
-    const socket = connect({ port, host: '127.0.0.1', noDelay: true });
-    for (this.#isOver = false; !this.#isOver; ) {
+    this.#isOver = false;
+    using client = await RawRespClient.connect(port);
+    while (!this.#isOver) {
       const beganMs = performance.now();
-      const reply = await this.#ask(socket, 1);
+      const reply = await client.command('INCR', this.key);
       this.longestMs = Math.max(this.longestMs, performance.now() - beganMs);
-      if (reply.startsWith('-')) process.stderr.write(`${this.key}: ${reply.slice(1)}\n`);
-      if (reply.startsWith(':')) this.acknowledged += 1;
-      else if (reply.startsWith('-UNKNOWN')) this.unknown += 1;
+      if (typeof reply === 'number') {
+        this.acknowledged += 1;
+        continue;
+      }
+      process.stderr.write(`${this.key}: ${replyToText(reply)}\n`);
+      if (replyToText(reply).includes('UNKNOWN')) this.unknown += 1;
       else this.refused += 1;
     }
-    socket.destroy();
   }
 
   stop(): void {
@@ -37,19 +40,8 @@ export class IncrementingClient {
 
   /** Returns the counter's value, or NaN on an error reply. */
   async value(port: number): Promise<number> {
-    const socket = connect({ port, host: '127.0.0.1' });
-    const reply = await this.#ask(socket, 0).finally(() => socket.destroy());
-    return Number(reply.slice(1));
-  }
-
-  /** Sends INCRBY, and returns the one-line reply: a number or an error. */
-  async #ask(socket: Socket, more: number): Promise<string> {
-    socket.write(`INCRBY ${this.key} ${more}\r\n`);
-    let reply = '';
-    while (!reply.endsWith('\r\n')) {
-      const [chunk] = (await once(socket, 'data')) as [Buffer];
-      reply += chunk.toString('latin1');
-    }
-    return reply.trim();
+    using client = await RawRespClient.connect(port);
+    const reply = await client.command('INCRBY', this.key, '0');
+    return typeof reply === 'number' ? reply : Number.NaN;
   }
 }

@@ -2,8 +2,9 @@
  * `npm run bench -- failover`: how long clients wait when the leader of their keys is killed, and whether any write is
  * lost or applied twice.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Progress } from '../../progress.ts';
-import { keysByLeader } from '../cluster/leaders.ts';
+import { keysByLeader } from '../load/leaders.ts';
 import { describeMachine } from '../machine.ts';
 import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
@@ -18,13 +19,11 @@ import type { FailoverBenchOptions } from './options.ts';
  * finish.
  */
 const CALM_MS = 700;
-/** The target for the median time that clients wait during a failover. */
-const AIM_MS = 200;
 
 export async function benchFailover(options: FailoverBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
-  const programs = await ringNodeCommands(dataRoot, mainFileOf());
+  const programs = await ringNodeCommands(dataRoot, mainFileOf(), options);
   const nodes = await Promise.all(programs.map((program) => startServer(program)));
   const ports = nodes.map(({ port }) => port);
   const keys = Array.from({ length: options.clients }, (_, n) => `counter-${n}`);
@@ -57,14 +56,12 @@ export async function benchFailover(options: FailoverBenchOptions): Promise<void
   const lines = [
     machineText(machine, `Node ${process.version}`),
     `${options.kills} kills, ${options.clients} clients: the longest wait for a reply, each time`,
-    `median ${median.toFixed(0)} ms, least ${min.toFixed(0)}, most ${max.toFixed(0)}; aim: a median below ${AIM_MS}: ${
-      median < AIM_MS ? 'met' : 'not met'
-    }`,
+    `median ${median.toFixed(0)} ms, minimum ${min.toFixed(0)}, maximum ${max.toFixed(0)}`,
     `${counted.acknowledged} increments acknowledged, ${counted.unknown} of unknown outcome, ${counted.refused} refused`,
     ...(wrong.length === 0 ? ['every counter is what was acknowledged'] : wrong),
   ];
   process.stdout.write(`${lines.join('\n')}\n`);
-  writeResult(options.jsonFile, { bench: 'failover', machine, aimMs: AIM_MS, pausesMs, ...counted, wrong });
+  writeResult(options.jsonFile, { bench: 'failover', machine, pausesMs, ...counted, wrong });
   if (wrong.length > 0) process.exitCode = 1;
 }
 
@@ -78,15 +75,11 @@ async function pauseOf(
   counters: readonly IncrementingClient[],
 ): Promise<number> {
   const counting = counters.map((counter, n) => counter.count(others[n % others.length] as number));
-  await calm();
+  await sleep(CALM_MS);
   for (const counter of counters) counter.longestMs = 0;
   await node.kill();
-  await calm();
+  await sleep(CALM_MS);
   for (const counter of counters) counter.stop();
   await Promise.all(counting);
   return Math.max(...counters.map(({ longestMs }) => longestMs));
-}
-
-function calm(): Promise<void> {
-  return new Promise((resolve) => void setTimeout(resolve, CALM_MS));
 }

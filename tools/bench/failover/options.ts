@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- failover`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { integer } from '../../flag-parsers.ts';
-import { outputFlags } from '../shared-flags.ts';
+import { outputFlags, SHARDED_FLAG } from '../shared-flags.ts';
 
 export const FAILOVER_COMMAND = defineCommand({
   name: 'failover',
@@ -13,6 +13,7 @@ export const FAILOVER_COMMAND = defineCommand({
   flags: {
     kills: flag('--kills <n>', 'number of kills', integer(1, 10_000), '50'),
     clients: flag('--clients <n>', 'number of clients', integer(1, 1000), '12'),
+    sharded: SHARDED_FLAG,
     ...outputFlags('failover'),
   },
 });

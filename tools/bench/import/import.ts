@@ -6,10 +6,10 @@ import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFil
 import { dirname, join } from 'node:path';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { Redis } from 'ioredis';
-import type { Cluster } from '../cluster/contenders/contender.ts';
-import { startWithTwoReplicas } from '../cluster/contenders/redis.ts';
-import { startRing } from '../cluster/contenders/torc.ts';
-import { findServer } from '../redis-programs.ts';
+import type { Cluster } from '../contenders/contender.ts';
+import { startWithTwoReplicas } from '../contenders/redis.ts';
+import { startRing } from '../contenders/torc.ts';
+import { findServer } from '../contenders/redis-programs.ts';
 import { mainFileOf, profileFlags, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { ratioMinMedianMax } from '../statistics.ts';
@@ -19,7 +19,6 @@ import type { ImportBenchOptions } from './options.ts';
 
 const KEY_BYTES = 16;
 const WRITE_BYTES = 4_000_000;
-const MEMORY_AIM_BYTES = 256 * 2 ** 20;
 /** Makes the importer print its own resource usage, which includes the exact peak of its memory. */
 const REPORT_USAGE =
   '--import=data:text/javascript,process.on("exit",()=>console.log(JSON.stringify(process.resourceUsage())))';
@@ -63,8 +62,8 @@ export async function benchImport(options: ImportBenchOptions): Promise<void> {
   const rates = (name: 'torc' | 'redis'): number[] => rounds.map((round) => megabytes / round[name].seconds);
   const speed = ratioMinMedianMax(rates('torc'), rates('redis'));
   const peakBytes = Math.max(...rounds.map(({ torc }) => torc.importerPeakBytes));
-  console.log(`speed: ${minMedianMaxText(speed, ratioText)} of Redis; the aim is 1`);
-  console.log(`importer's peak memory: ${mebibytesText(peakBytes)}; the aim is ${mebibytesText(MEMORY_AIM_BYTES)}`);
+  console.log(`speed: ${minMedianMaxText(speed, ratioText)} of Redis`);
+  console.log(`importer's peak memory: ${mebibytesText(peakBytes)}`);
   writeResult(options.jsonFile, { bench: 'import', redis: server.software, megabytes, valueBytes, keyCount, rounds });
 }
 
@@ -93,8 +92,6 @@ async function loadRedis(
   mkdirSync(folder);
   const cluster = await startWithTwoReplicas(folder, programs.redis);
   const client = new Redis({ host: '127.0.0.1', port: cluster.ports[0] as number });
-  // A replica that falls behind must not be dropped, which would save Redis work.
-  await client.config('SET', 'client-output-buffer-limit', 'replica 0 0 0');
   const cli = programs.redis.includes('/') ? join(dirname(programs.redis), 'redis-cli') : 'redis-cli';
   const commands = openSync(input.commandFile, 'r');
   const { load } = await timed(cluster, cli, ['-p', String(cluster.ports[0]), '--pipe'], commands);
@@ -110,11 +107,15 @@ async function loadRedis(
   return load;
 }
 
-async function loadRing(folder: string, input: Input, { profileFolder }: ImportBenchOptions): Promise<TorcLoad> {
+async function loadRing(
+  folder: string,
+  input: Input,
+  { profileFolder, sharded }: ImportBenchOptions,
+): Promise<TorcLoad> {
   const flags = profileFlags(profileFolder);
-  const cluster = await startRing(await ringNodeCommands(folder, mainFileOf(), flags));
+  const cluster = await startRing(await ringNodeCommands(folder, mainFileOf(), { sharded }, flags));
   const port = cluster.ports[0] as number;
-  const runtime = ['--conditions=torc-src', REPORT_USAGE, ...flags.filter((flag) => flag.startsWith('--cpu-prof'))];
+  const runtime = [REPORT_USAGE, ...flags.filter((flag) => flag.startsWith('--cpu-prof'))];
   const args = [...runtime, mainFileOf(), 'import', input.rdbFile, '--host', '127.0.0.1', '--port', String(port)];
   const { load, output } = await timed(cluster, process.execPath, args, 'ignore');
   const usage = JSON.parse(output.slice(output.lastIndexOf('{'))) as NodeJS.ResourceUsage;

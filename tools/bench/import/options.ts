@@ -1,8 +1,16 @@
 /** The command line of `npm run bench -- import`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { integer } from '../../flag-parsers.ts';
-import { redisPrograms } from '../redis-programs.ts';
-import { outputFlags, PROFILE_FLAG, quickFlag, REDIS_FLAGS, roundsFlag, valueBytesFlag } from '../shared-flags.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
+import {
+  outputFlags,
+  PROFILE_FLAG,
+  quickFlag,
+  REDIS_FLAGS,
+  roundsFlag,
+  valueBytesFlag,
+  SHARDED_FLAG,
+} from '../shared-flags.ts';
 
 export const IMPORT_COMMAND = defineCommand({
   name: 'import',
@@ -19,6 +27,7 @@ export const IMPORT_COMMAND = defineCommand({
     quick: quickFlag({ rounds: 1, megabytes: 10 }),
     profileFolder: PROFILE_FLAG,
     ...REDIS_FLAGS,
+    sharded: SHARDED_FLAG,
     ...outputFlags('import'),
   },
   derive: (values) => ({ programs: redisPrograms(values) }),

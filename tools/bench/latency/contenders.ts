@@ -1,5 +1,5 @@
 /** The servers that the latency benchmark compares. All of them sync a write before they acknowledge it. */
-import { findServer, type RedisPrograms, type RedisProduct } from '../redis-programs.ts';
+import { findServer, type RedisPrograms, type RedisProduct } from '../contenders/redis-programs.ts';
 
 export const CONTENDER_NAMES = [
   'torc-sharded',

@@ -3,12 +3,11 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { bulkLoad } from '../bulk-load.ts';
+import { bulkLoad } from '../load/bulk-load.ts';
 import { nodeArgsOf, runTorcCommand } from '../built-torc.ts';
-import { startWithTwoReplicas } from '../cluster/contenders/redis.ts';
+import { startKvrocks, startRedis, startWithTwoReplicas } from '../contenders/redis.ts';
 import { type Counters, increasePerOperation, readMetrics, readProcessCounters, sumOf } from '../counters.ts';
-import type { RedisPrograms } from '../redis-programs.ts';
-import { startContender, startKvrocks } from '../resp/contenders.ts';
+import type { RedisPrograms } from '../contenders/redis-programs.ts';
 import { ringNodeCommands } from '../ring.ts';
 import { freePorts, type Program, type ServerProcess, startServer } from '../server-process.ts';
 import type { Contender } from './contenders.ts';
@@ -66,8 +65,7 @@ export class Deployment {
       // Kvrocks syncs each command of a pipeline separately, so it is loaded without syncs, and then restarted.
       this.#servers = [await startKvrocks(this.#programs.kvrocks, this.#isLoaded, this.folder)];
     } else if (name === 'redis-always') {
-      const options = { name, dataRoot: this.folder, programs: this.#programs, valueBytes: 0, torcMain: '' };
-      this.#servers = [await startContender(options)];
+      this.#servers = [await startRedis(this.#programs.redis, 'always', this.folder)];
     } else {
       this.#servers = [...(await startWithTwoReplicas(this.folder, this.#programs.redis)).servers];
     }
@@ -146,13 +144,12 @@ export class Deployment {
   async #planTorcNodes(main: string): Promise<readonly TorcNode[]> {
     const args = [...nodeArgsOf(main), 'start', '--port', '0', '--data', join(this.folder, 'n1')];
     const standalone: Program = { file: process.execPath, args, ready: /^torc ready resp=\S+:(\d+)/m };
-    const programs = this.isTorcRing ? await ringNodeCommands(this.folder, main) : [standalone];
+    const layout = { sharded: this.contender.name === 'torc-sharded' };
+    const programs = this.isTorcRing ? await ringNodeCommands(this.folder, main, layout) : [standalone];
     const metricsPorts = await freePorts(programs.length);
     return programs.map((program, n) => {
       const metricsPort = metricsPorts[n] as number;
-      // The environment of `ringNodeCommands` shards the databases.
-      const env = this.contender.name === 'torc-sharded' ? { ...program.env } : {};
-      return { program: { ...program, env, args: [...program.args, '--metrics-port', `${metricsPort}`] }, metricsPort };
+      return { program: { ...program, args: [...program.args, '--metrics-port', `${metricsPort}`] }, metricsPort };
     });
   }
 }

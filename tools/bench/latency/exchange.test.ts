@@ -1,7 +1,7 @@
 /** Tests that the latency benchmark finds the end of every reply, and accepts only the correct one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Dataset } from '../dataset.ts';
+import { Dataset } from '../load/dataset.ts';
 import { Exchange, type ReplyState } from './exchange.ts';
 
 const dataset = new Dataset(100_000_000, 300);

@@ -1,5 +1,5 @@
 /** Encodes one connection's requests, one at a time, and checks the replies. It allocates nothing for a request. */
-import type { Dataset } from '../dataset.ts';
+import type { Dataset } from '../load/dataset.ts';
 
 const WAIT = '*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n';
 const [LF, DOLLAR, MINUS, ZERO] = [0x0a, 0x24, 0x2d, 0x30];

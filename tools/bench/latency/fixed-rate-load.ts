@@ -4,8 +4,8 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { REPLY_TIMEOUT_MS } from '../cluster/load-connection.ts';
-import type { Dataset } from '../dataset.ts';
+import { REPLY_TIMEOUT_MS } from '../load/load-connection.ts';
+import type { Dataset } from '../load/dataset.ts';
 import { Exchange } from './exchange.ts';
 import { isSet, type Latencies, Schedule, TICK_MS } from './schedule.ts';
 

@@ -4,7 +4,7 @@
  */
 import { mainFileOf } from '../ring.ts';
 import { join } from 'node:path';
-import { Dataset } from '../dataset.ts';
+import { Dataset } from '../load/dataset.ts';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { machineText } from '../text.ts';

@@ -1,8 +1,9 @@
 /** The command line of `npm run bench -- latency`. */
-import { defineCommand, flag, helpList, optionalFlag, type OptionsOf } from '../../command-line.ts';
-import { absolutePath, decimal, integer, subsetOf } from '../../flag-parsers.ts';
-import { redisPrograms } from '../redis-programs.ts';
+import { defineCommand, flag, helpList, type OptionsOf } from '../../command-line.ts';
+import { decimal, integer, subsetOf } from '../../flag-parsers.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
 import {
+  BASELINE_FLAG,
   TORC_FLAG,
   KVROCKS_FLAG,
   outputFlags,
@@ -45,7 +46,7 @@ export const LATENCY_COMMAND = defineCommand({
     keys: flag('--keys <n>', 'number of keys', integer(1, 100_000_000), '500000'),
     valueBytes: valueBytesFlag(16, 1024 * 1024),
     torcMain: TORC_FLAG,
-    baseline: optionalFlag('--baseline <file>', 'main file of another build of Torc, to run as well', absolutePath),
+    baseline: BASELINE_FLAG,
     redis: REDIS_FLAGS.redis,
     kvrocks: KVROCKS_FLAG,
     ...outputFlags('latency'),

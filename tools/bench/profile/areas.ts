@@ -1,5 +1,5 @@
 /** Assigns each line of `perf report --sort dso,sym` to an area of the code. This file does no I/O. */
-import { shortSymbolName } from '../perf.ts';
+import { shortSymbolName } from './perf.ts';
 
 /**
  * The regular expressions that assign each line of `perf report` to an area of the code. A line belongs to the first

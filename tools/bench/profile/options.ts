@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- profile`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { decimal, integer } from '../../flag-parsers.ts';
-import { outputFlags, pipelinesFlag, secondsFlag, subsetFlag } from '../shared-flags.ts';
+import { outputFlags, pipelinesFlag, secondsFlag, subsetFlag, SHARDED_FLAG } from '../shared-flags.ts';
 
 const SETUPS = ['lone', 'leader', 'one-node'] as const;
 
@@ -20,6 +20,7 @@ export const PROFILE_COMMAND = defineCommand({
     seconds: secondsFlag(2),
     warmSeconds: flag('--warm <s>', 'duration of the warm-up before each profile', decimal(0.1, 600), '6'),
     functions: flag('--functions <n>', 'also list the n most expensive functions of each row', integer(0, 200), '0'),
+    sharded: SHARDED_FLAG,
     ...outputFlags('profile'),
   },
   footer: `Setups:

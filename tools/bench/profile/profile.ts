@@ -2,16 +2,14 @@
 import { root } from '../../root.ts';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../cluster/contenders/contender.ts';
-import { startRing } from '../cluster/contenders/torc.ts';
-import { fillCluster, runClusterLoad, openLoadConnections } from '../cluster/load.ts';
-import { respConnectionOpener } from '../cluster/resp-connection.ts';
-import { type ClusterWorkload, workloadName } from '../cluster/workloads.ts';
+import { type Cluster, respCluster } from '../contenders/contender.ts';
+import { startRing, startTorc } from '../contenders/torc.ts';
+import { fillCluster, runClusterLoad, openLoadConnections } from '../load/closed-loop.ts';
+import { type Workload, workloadName } from '../throughput/workloads.ts';
 import { describeMachine } from '../machine.ts';
-import { PERF_FLAGS, runPerf, perfRecord, requirePerf } from '../perf.ts';
+import { PERF_FLAGS, runPerf, perfRecord, requirePerf } from './perf.ts';
 import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { freePort, startServer } from '../server-process.ts';
 import { machineText, rateText, renderTable } from '../text.ts';
 import { CODE_AREAS, percentByArea, type SampledFunction, parsePerfReport } from './areas.ts';
 import type { ProfileOptions, Setup } from './options.ts';
@@ -35,7 +33,7 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
   for (const setup of options.setups) {
     const folder = join(dataRoot, setup);
     mkdirSync(folder);
-    const cluster = await start(setup, folder);
+    const cluster = await start(setup, folder, options);
     await fillCluster(cluster, SIZE.keys);
     for (const command of options.commands) {
       for (const pipeline of options.pipelines) {
@@ -52,25 +50,14 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
   writeResult(options.jsonFile, { bench: 'profile', machine, options, rows });
 }
 
-async function start(setup: Setup, folder: string): Promise<Cluster> {
-  if (setup !== 'lone') return startRing(await ringNodeCommands(folder, SOURCES, PERF_FLAGS));
-  const port = await freePort();
-  const args = [
-    '--conditions=torc-src',
-    ...PERF_FLAGS,
-    SOURCES,
-    'start',
-    `--port=${port}`,
-    '--data',
-    join(folder, 'data'),
-  ];
-  const server = await startServer({ file: process.execPath, args, ready: /^torc ready/m, port });
-  return { servers: [server], ports: [port], open: respConnectionOpener(false) };
+async function start(setup: Setup, folder: string, options: ProfileOptions): Promise<Cluster> {
+  if (setup !== 'lone') return startRing(await ringNodeCommands(folder, SOURCES, options, PERF_FLAGS));
+  return respCluster([await startTorc(SOURCES, join(folder, 'data'), [], PERF_FLAGS)]);
 }
 
 async function profile(
   cluster: Cluster,
-  row: Pick<ClusterWorkload, 'command' | 'pipeline' | 'clients'>,
+  row: Pick<Workload, 'command' | 'pipeline' | 'clients'>,
   { seconds, warmSeconds }: ProfileOptions,
   file: string,
 ): Promise<Omit<Profiled, 'name'>> {
@@ -79,7 +66,7 @@ async function profile(
   const pids = cluster.servers.map(({ pid }) => pid);
   const [{ opsPerSec }] = await Promise.all([
     runClusterLoad(shares, { ...row, seconds }),
-    perfRecord({ pids, threads: 'all', perSecond: 2000, seconds, file }),
+    perfRecord({ pids, perSecond: 2000, seconds, file }),
   ]);
   return { opsPerSec, sampled: parsePerfReport(await runPerf('report', '-i', file, '--sort', 'dso,sym', '--stdio')) };
 }

@@ -1,8 +1,8 @@
 /** The command line of `npm run bench -- pubsub`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { integer } from '../../flag-parsers.ts';
-import { redisPrograms } from '../redis-programs.ts';
-import { outputFlags, pipelinesFlag, REDIS_FLAGS, roundsFlag, secondsFlag } from '../shared-flags.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
+import { outputFlags, pipelinesFlag, REDIS_FLAGS, roundsFlag, secondsFlag, SHARDED_FLAG } from '../shared-flags.ts';
 
 export const PUBSUB_COMMAND = defineCommand({
   name: 'pubsub',
@@ -17,6 +17,7 @@ export const PUBSUB_COMMAND = defineCommand({
     rounds: roundsFlag(5),
     seconds: secondsFlag(1, 600),
     ...REDIS_FLAGS,
+    sharded: SHARDED_FLAG,
     ...outputFlags('pubsub'),
   },
   derive: (values) => ({ programs: redisPrograms(values) }),

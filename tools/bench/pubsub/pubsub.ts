@@ -1,6 +1,8 @@
 /** `npm run bench -- pubsub`: the rate at which messages reach many subscribers, beside Redis. */
-import { requireRedis } from '../redis-programs.ts';
-import { startContender } from '../resp/contenders.ts';
+import { join } from 'node:path';
+import { requireRedis } from '../contenders/redis-programs.ts';
+import { startRedis } from '../contenders/redis.ts';
+import { startTorc } from '../contenders/torc.ts';
 import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type ServerProcess, startServer, totalCpuMs } from '../server-process.ts';
@@ -44,13 +46,12 @@ export async function benchPubSub(options: PubSubBenchOptions): Promise<void> {
   await Promise.all(contenders.flatMap(({ servers }) => servers.map((server) => server.stop())));
 }
 
-async function startAll({ dataFolder, programs, subscribers }: PubSubBenchOptions): Promise<Contender[]> {
+async function startAll({ dataFolder, programs, subscribers, sharded }: PubSubBenchOptions): Promise<Contender[]> {
   const dataRoot = makeDataRoot(dataFolder);
-  const shared = { dataRoot, programs, valueBytes: 0, torcMain: mainFileOf() };
   const started = {
-    redis: [await startContender({ ...shared, name: 'redis-off' })],
-    torc: [await startContender({ ...shared, name: 'torc' })],
-    ring: await Promise.all((await ringNodeCommands(dataRoot, shared.torcMain)).map(startServer)),
+    redis: [await startRedis(programs.redis, 'off', join(dataRoot, 'redis'))],
+    torc: [await startTorc(mainFileOf(), join(dataRoot, 'torc'))],
+    ring: await Promise.all((await ringNodeCommands(dataRoot, mainFileOf(), { sharded })).map(startServer)),
   };
   const contenders: Contender[] = [];
   for (const [name, servers] of Object.entries(started)) {

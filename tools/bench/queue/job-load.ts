@@ -43,7 +43,7 @@ export async function runJobs(
   port: number,
   seconds: number,
 ): Promise<{ readonly operations: number; readonly opsPerSec: number }> {
-  const connection = { host: '127.0.0.1', port, db: 1 };
+  const connection = { host: '127.0.0.1', port };
   const queue = new Queue('bench', { connection });
   const worker = new Worker('bench', () => Promise.resolve(), { connection, concurrency: CONCURRENCY });
   const beganMs = performance.now();

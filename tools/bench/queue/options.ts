@@ -1,15 +1,15 @@
 /** The command line of `npm run bench -- queue`. */
 import { defineCommand, type OptionsOf } from '../../command-line.ts';
-import { redisPrograms } from '../redis-programs.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
 import { outputFlags, quickFlag, REDIS_FLAGS, roundsFlag, secondsFlag, subsetFlag } from '../shared-flags.ts';
 
 export const QUEUE_COMMAND = defineCommand({
   name: 'queue',
   summary: "BullMQ's jobs per second on one node and on a ring, compared with Redis",
   description:
-    "Measures BullMQ's completed jobs per second, in database 1: one producer keeps 200 jobs queued, and one " +
+    "Measures BullMQ's completed jobs per second: one producer keeps 200 jobs queued, and one " +
     'worker runs 50 empty jobs at a time. A standalone node is compared with redis-server at appendfsync always. ' +
-    'A ring of three with an unsharded database is compared with redis-server with two replicas and no WAIT, as ' +
+    'A ring of three with the default layout is compared with redis-server with two replicas and no WAIT, as ' +
     'under Sentinel. The clients connect to a node that does not lead the database at the start. BullMQ is ' +
     'installed into build/bench.',
   flags: {

@@ -3,7 +3,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { partitionOf, ringPositionOf } from '@torc/base/position';
 import { Redis } from 'ioredis';
-import { keyNameOf } from '../cluster/load-connection.ts';
+import { keyNameOf } from '../load/load-connection.ts';
 
 const PIPELINE = 100;
 const TRIES = 10;
@@ -38,9 +38,13 @@ export async function writeUntilKilled(ports: readonly number[], { count, valueB
   await Promise.all(ports.map(connect).map(write));
 }
 
-/** Writes every hundredth key once. The writes are spread over the nodes at `ports`. */
-export async function writeOnePercent(ports: readonly number[], { count, valueBytes }: KeySetOptions): Promise<void> {
-  const left = Array.from({ length: Math.ceil(count / 100) }, (_, n) => 100 * n);
+/** Writes every `step`-th key once. The writes are spread over the nodes at `ports`. */
+export async function writeKeys(
+  ports: readonly number[],
+  { count, valueBytes }: KeySetOptions,
+  step: number,
+): Promise<void> {
+  const left = Array.from({ length: Math.ceil(count / step) }, (_, n) => step * n);
   const write = async (client: Redis): Promise<void> => {
     while (left.length > 0) {
       const keys = left.splice(-PIPELINE);

@@ -1,7 +1,15 @@
 /** The command line of `npm run bench -- recovery`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { decimal, integer } from '../../flag-parsers.ts';
-import { KEEP_FLAG, outputFlags, roundsFlag, subsetFlag, valueBytesFlag, TORC_FLAG } from '../shared-flags.ts';
+import {
+  KEEP_FLAG,
+  outputFlags,
+  roundsFlag,
+  subsetFlag,
+  valueBytesFlag,
+  TORC_FLAG,
+  SHARDED_FLAG,
+} from '../shared-flags.ts';
 
 export const RECOVERY_COMMAND = defineCommand({
   name: 'recovery',
@@ -20,6 +28,7 @@ export const RECOVERY_COMMAND = defineCommand({
     parts: subsetFlag('--only <list>', 'parts to run; fill only prepares data for --keep', ['fill', 'crash', 'return']),
     torcMain: TORC_FLAG,
     keeps: KEEP_FLAG,
+    sharded: SHARDED_FLAG,
     ...outputFlags('recovery'),
   },
 });

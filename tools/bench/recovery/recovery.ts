@@ -6,14 +6,14 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { fillRing } from '../grow/clients.ts';
+import { nodeArgsOf } from '../built-torc.ts';
 import { describeMachine } from '../machine.ts';
 import { NODE_NAMES, ringNodeCommands, mainFileOf } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type Program, type ServerProcess, startServer, totalCpuMs } from '../server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
 import { machineText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
-import { type KeySetOptions, readEveryPartition, writeOnePercent, writeUntilKilled } from './clients.ts';
+import { type KeySetOptions, readEveryPartition, writeKeys, writeUntilKilled } from './clients.ts';
 import type { RecoveryOptions } from './options.ts';
 
 const SMALL_MEGABYTES = 30;
@@ -63,18 +63,21 @@ class Ring {
   static async filled(
     parent: string,
     megabytes: number,
-    { torcMain = mainFileOf(), valueBytes }: RecoveryOptions,
+    { torcMain = mainFileOf(), valueBytes, sharded }: RecoveryOptions,
   ): Promise<Ring> {
     const count = Math.ceil((megabytes * 1e6) / (valueBytes + ENTRY_BYTES));
-    const folder = join(parent, `recovery-${count}-${valueBytes}`);
-    const ring = new Ring(torcMain, folder, await ringNodeCommands(folder, torcMain), { count, valueBytes });
+    const folder = join(parent, `recovery-${count}-${valueBytes}${sharded ? '-sharded' : ''}`);
+    const ring = new Ring(torcMain, folder, await ringNodeCommands(folder, torcMain, { sharded }), {
+      count,
+      valueBytes,
+    });
     const doneFile = join(folder, 'filled');
     if (existsSync(doneFile)) return ring;
     process.stderr.write(`filling a ring with ${count} keys\n`);
     rmSync(folder, { recursive: true, force: true });
     await ring.start();
     await ring.converge();
-    await fillRing(ring.ports, count, valueBytes);
+    await writeKeys(ring.ports, ring.keys, 1);
     await ring.settle();
     await ring.stop();
     writeFileSync(doneFile, '');
@@ -95,8 +98,8 @@ class Ring {
   }
 
   async torc(...words: string[]): Promise<string> {
-    const args = ['--conditions=torc-src', this.#main, ...words, '--port', String(this.ports[0])];
-    return (await promisify(execFile)(process.execPath, this.#main.endsWith('.ts') ? args : args.slice(1))).stdout;
+    const args = [...nodeArgsOf(this.#main), ...words, '--port', String(this.ports[0])];
+    return (await promisify(execFile)(process.execPath, args)).stdout;
   }
 
   async converge(): Promise<void> {
@@ -155,7 +158,7 @@ async function leaveAndReturn(ring: Ring, rewrites: number): Promise<Return> {
   await ring.start();
   await ring.settle();
   await ring.servers.pop()?.kill();
-  for (let pass = 0; pass < rewrites; pass += 1) await writeOnePercent(ring.ports, ring.keys);
+  for (let pass = 0; pass < rewrites; pass += 1) await writeKeys(ring.ports, ring.keys, 100);
   // One node is down and has missed the writes above. Compact the other nodes, so that those writes are merged into
   // older SSTables. Otherwise the leaders would find all missed writes in their newest SSTables, which would make the
   // catch-up unusually cheap. Note that the writes may also remain in the last flushed memtable, which is kept as a
@@ -200,7 +203,7 @@ function crashReport({ small, large }: Crashes, { megabytes }: RecoveryOptions):
   return [
     'All nodes are killed under load, and started again\n',
     renderTable(heading, [row(SMALL_MEGABYTES, small), row(megabytes, large)]),
-    `Time until strict serves all, large over small: ${minMedianMaxText(ratioMinMedianMax(times(large), times(small)), ratioText)}; aim: 2\n`,
+    `Time until strict serves all, large over small: ${minMedianMaxText(ratioMinMedianMax(times(large), times(small)), ratioText)}\n`,
   ];
 }
 
@@ -213,7 +216,7 @@ function returnReport(returned: Return, { megabytes, rewrites }: RecoveryOptions
   return [
     `A node returns after 1 % of the keys were written ${rewrites} times, and catches up in ${seconds(returned.tookMs)} s\n`,
     renderTable(
-      ['read by', 'MB', '% of the data; aim: 10'],
+      ['read by', 'MB', '% of the data'],
       [
         row('the leaders together', returned.leadersReadBytes),
         row('the follower, with its start', returned.followerReadBytes),

@@ -1,7 +1,15 @@
 /** The command line of `npm run bench -- script`. */
 import { defineCommand, type OptionsOf } from '../../command-line.ts';
-import { redisPrograms } from '../redis-programs.ts';
-import { outputFlags, pipelinesFlag, quickFlag, REDIS_FLAGS, roundsFlag, secondsFlag } from '../shared-flags.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
+import {
+  outputFlags,
+  pipelinesFlag,
+  quickFlag,
+  REDIS_FLAGS,
+  roundsFlag,
+  secondsFlag,
+  SHARDED_FLAG,
+} from '../shared-flags.ts';
 
 export const SCRIPT_COMMAND = defineCommand({
   name: 'script',
@@ -17,6 +25,7 @@ export const SCRIPT_COMMAND = defineCommand({
     seconds: secondsFlag(2.5),
     quick: quickFlag({ rounds: 1, seconds: 0.3 }),
     ...REDIS_FLAGS,
+    sharded: SHARDED_FLAG,
     ...outputFlags('script'),
   },
   derive: (values) => ({ programs: redisPrograms(values), warmSeconds: values.quick ? 0.3 : 20 }),

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { REPLY_TIMEOUT_MS, type LoadConnection, keyNameOf, type ConnectionOpener } from '../cluster/load-connection.ts';
+import { REPLY_TIMEOUT_MS, type LoadConnection, keyNameOf, type ConnectionOpener } from '../load/load-connection.ts';
 
 /** Counts a request in a fixed window, with the same three commands as rate-limiter-flexible. */
 const SOURCE = `local key, points, seconds = KEYS[1], ARGV[1], ARGV[2]

@@ -3,8 +3,8 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../cluster/contenders/contender.ts';
-import { runClusterLoad, openLoadConnections } from '../cluster/load.ts';
+import type { Cluster } from '../contenders/contender.ts';
+import { runClusterLoad, openLoadConnections } from '../load/closed-loop.ts';
 import {
   runAlternatingRounds,
   type Measurement,
@@ -14,17 +14,16 @@ import {
   stopPair,
   summaryOf,
 } from '../pair.ts';
-import { requireRedis } from '../redis-programs.ts';
+import { requireRedis } from '../contenders/redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { rateLimiterConnectionOpener } from './rate-limiter-connection.ts';
 import type { ScriptBenchOptions } from './options.ts';
 
 const SIZE = { keys: 100_000, connections: 50 };
 
-/** The two comparisons, and the ratio to Redis that Torc aims at in each. */
 const SETUPS = [
-  { name: 'standalone', aim: 0.7, start: startStandalonePair },
-  { name: 'ring', aim: 1, start: startReplicatedPair },
+  { name: 'standalone', start: startStandalonePair },
+  { name: 'ring', start: startReplicatedPair },
 ] as const;
 
 export async function benchScript(options: ScriptBenchOptions): Promise<void> {
@@ -32,9 +31,9 @@ export async function benchScript(options: ScriptBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
   console.log(`A rate limiter's script, beside ${redis}`);
-  for (const { name, aim, start } of SETUPS) {
+  for (const { name, start } of SETUPS) {
     mkdirSync(join(dataRoot, name));
-    const started = await start(join(dataRoot, name), options.programs);
+    const started = await start(join(dataRoot, name), options.programs, options);
     const pair = {
       torc: { ...started.torc, open: rateLimiterConnectionOpener(false) },
       redis: { ...started.redis, open: rateLimiterConnectionOpener(name === 'ring') },
@@ -46,7 +45,7 @@ export async function benchScript(options: ScriptBenchOptions): Promise<void> {
       const measured = await runAlternatingRounds(pair, options.rounds, (cluster) =>
         measure(cluster, pipeline, options.seconds),
       );
-      console.log(`${name}, pipeline ${pipeline}: ${summaryOf(measured)}; the aim is ${aim}`);
+      console.log(`${name}, pipeline ${pipeline}: ${summaryOf(measured)}`);
       rows.push({ setup: name, pipeline, ...measured });
     }
     await stopPair(pair);

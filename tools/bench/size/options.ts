@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- size`. */
 import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
 import { anyText, integer, subsetOf } from '../../flag-parsers.ts';
-import { redisPrograms } from '../redis-programs.ts';
+import { redisPrograms } from '../contenders/redis-programs.ts';
 import { TORC_FLAG, KVROCKS_FLAG, outputFlags, quickFlag, secondsFlag } from '../shared-flags.ts';
 
 export const SIZE_COMMAND = defineCommand({

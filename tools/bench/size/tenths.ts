@@ -1,5 +1,5 @@
 /** Loads a dataset in ten parts, and measures each. */
-import { bulkLoad } from '../bulk-load.ts';
+import { bulkLoad } from '../load/bulk-load.ts';
 import {
   type Counters,
   increasePerOperation,
@@ -7,7 +7,7 @@ import {
   readProcessCounters,
   readResidentBytes,
 } from '../counters.ts';
-import type { Dataset } from '../dataset.ts';
+import type { Dataset } from '../load/dataset.ts';
 import type { ServerProcess } from '../server-process.ts';
 
 export interface MeasuredServer extends ServerProcess {

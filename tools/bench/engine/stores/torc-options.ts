@@ -1,7 +1,7 @@
 /** Maps the benchmark's memory budget to Torc's options. */
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 
-export interface TorcMemoryOptions {
+interface TorcMemoryOptions {
   /** The engine's total budget for memtables and caches. */
   readonly memoryBytes: number;
   /** The size of one memtable. Memtables count towards `memoryBytes`. */
@@ -19,7 +19,7 @@ const { memoryBytes: usualMemory, memtableBytes: usualMemtable } = DEFAULT_NODE_
  * - For a small cache, Torc's total memory is `cacheBytes` plus three memtables of 4 MiB. The memtables are extra for
  *   parity with LevelDB, whose write buffers do not count towards its cache size.
  */
-export function memoryOptionsForCache(cacheBytes: number): TorcMemoryOptions {
+function memoryOptionsForCache(cacheBytes: number): TorcMemoryOptions {
   if (cacheBytes >= smallBudget) {
     return { memoryBytes: Math.max(usualMemory, cacheBytes), memtableBytes: usualMemtable };
   }
@@ -27,12 +27,6 @@ export function memoryOptionsForCache(cacheBytes: number): TorcMemoryOptions {
   return { memoryBytes: cacheBytes + 3 * memtableBytes, memtableBytes };
 }
 
-/** Returns the options for a total budget. Memtables take a small part of it, and the cache the rest. */
-export function memoryOptionsForBudget(budgetBytes: number): TorcMemoryOptions {
-  const memtableBytes = Math.max(256 * 1024, Math.floor(budgetBytes / 16));
-  return { memoryBytes: budgetBytes, memtableBytes: Math.min(usualMemtable, memtableBytes) };
-}
-
-export function torcOptions(memory: TorcMemoryOptions): NodeOptions {
-  return { ...DEFAULT_NODE_OPTIONS, engine: { ...DEFAULT_NODE_OPTIONS.engine, ...memory } };
+export function torcOptions(cacheBytes: number): NodeOptions {
+  return { ...DEFAULT_NODE_OPTIONS, engine: { ...DEFAULT_NODE_OPTIONS.engine, ...memoryOptionsForCache(cacheBytes) } };
 }

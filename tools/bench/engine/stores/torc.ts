@@ -25,7 +25,7 @@ import { scanLiveKeyValues } from '@torc/testkit/scan-values';
 import { MAX_LOOK_AHEAD_COMMANDS } from '@torc/wire/resp/look-ahead-parser';
 import { DataSet, keyBytes } from '../data.ts';
 import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
-import { memoryOptionsForCache, memoryOptionsForBudget, torcOptions } from './torc-options.ts';
+import { torcOptions } from './torc-options.ts';
 
 const db = 0;
 
@@ -48,20 +48,9 @@ export async function openTorc(options: OpenOptions): Promise<BenchStore> {
   // Flushes and compactions run in one worker thread, as they do in a Torc server.
   const jobs = { module: import.meta.resolve('@torc/server/engine-jobs'), settings: { root: options.folder } };
   const executor = new WorkerExecutor({ ...jobs, threads: 1 });
-  // `holdsAll` is set only by `bench open`. For that benchmark, start the worker thread in advance, as a Torc server
-  // does, so that the thread's startup is not measured as an event-loop stall.
-  if (options.holdsAll === true) executor.warm();
   const files = { disk, compressor: new NativeCompressor(), executor };
   const ports = { clock, random: new SystemRandom(), probe: NO_OP_PROBE, ...files };
-  const node = await composeNode(
-    ports,
-    durability,
-    torcOptions(
-      options.holdsAll === true
-        ? memoryOptionsForBudget(options.budgetBytes)
-        : memoryOptionsForCache(options.budgetBytes),
-    ),
-  );
+  const node = await composeNode(ports, durability, torcOptions(options.budgetBytes));
   const release = async (): Promise<void> => {
     await executor.close();
     clock.close();
@@ -144,11 +133,6 @@ class TorcStore implements BenchStore {
   get(number: number): void {
     this.#number = number;
     this.#node.withLoaded(this.#getOne);
-  }
-
-  writtenBytes(): number {
-    const { logBytes, flushedBytes, compactedOutBytes } = this.#node.figures().engine;
-    return logBytes + flushedBytes + compactedOutBytes;
   }
 
   async close(): Promise<void> {
