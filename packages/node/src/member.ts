@@ -61,7 +61,8 @@ import { ReplicaStateChangeRequester } from './membership/replica-state-change-r
 import { type DiskHistoryListener, StaleDiskCheck } from './membership/stale-disk-check.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
 import { markIfOldShardingLayoutKeysRemain } from './replication/stray-keys.ts';
-import { SharedDocumentExchange, type SharedDocumentReplica } from './membership/shared-document-exchange.ts';
+import { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
+import type { SharedDocumentReplica } from './documents/shared-document.ts';
 import type { PeerBootIds } from './membership/peer-boot-ids.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
 
@@ -247,12 +248,10 @@ function exchangesOf(
   { clock, node, peers, ring }: PickNodeDependencies<'clock' | 'node' | 'peers' | 'ring'>,
   membership: JoinRingOptions,
 ): Pick<RingMember, 'users' | 'functions' | 'uses'> {
-  const exchange = (name: 'users' | 'functions'): SharedDocumentExchange | undefined => {
-    const replica = membership[name];
-    return replica && new SharedDocumentExchange({ name, clock, peers, others: () => ring.others, replica });
-  };
+  const exchange = (replica: SharedDocumentReplica | undefined): SharedDocumentExchange | undefined =>
+    replica && new SharedDocumentExchange({ clock, peers, others: () => ring.others, replica });
   const uses = new MultiSlotUsageExchange({ clock, peers, ring }, node.uses);
-  return { users: exchange('users'), functions: exchange('functions'), uses };
+  return { users: exchange(membership.users), functions: exchange(membership.functions), uses };
 }
 
 /** Reports the outcome of log batches, first to the keyspace events that wait for them and then to the replies. */

@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { escapeByteString } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
 import { DEFAULT_USER, type User } from '@torc/commands/acl/user';
+import { decodeDocumentFile } from '@torc/node/documents/shared-document';
 import { aclWordsOf, addUser } from './acl/acl-file.ts';
 import { acceptsPassword, hashPassword } from './acl/passwords.ts';
 import { rulesNamingUnknownCommands } from './acl/rules.ts';
-import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
+import { USERS_FILE, usersDefinitionOf } from './acl/users-file.ts';
 import { Users, type UsersDeps } from './acl/users.ts';
 import {
   type AuditLog,
@@ -44,14 +45,8 @@ export async function loadAclAuthenticator(
   const { clock, disk } = ports;
   // Make the users file private: earlier releases left it world-readable, and a copied file may have lost its mode.
   restrictToOwner(join(settings.dataDirectory, USERS_FILE));
-  const users = new Users({
-    ...partsOf(settings),
-    wallMs: () => clock.wallMs(),
-    isNewMember,
-    stored: readUsersFile(disk),
-    write: (stored) => writeUsersFile(disk, stored),
-  });
-  await users.persist();
+  const users = new Users({ ...partsOf(settings), wallMs: () => clock.wallMs(), isNewMember, disk });
+  await users.document.save();
   const logWarnings = (names: readonly string[]): void => {
     logRulesWithoutEffect(users, names, log);
     const { requirepass } = settings;
@@ -77,7 +72,8 @@ export async function loadAclAuthenticator(
 export function loadUsersReadOnly(settings: StartSettings): Users {
   // An unreadable directory is reported later, when the node opens it.
   const bytes = fallbackOnSystemError(undefined, () => readFileSync(join(settings.dataDirectory, USERS_FILE)));
-  return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored: bytes && decodeUsersFile(bytes) });
+  const stored = bytes && decodeDocumentFile(usersDefinitionOf(), bytes);
+  return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored });
 }
 
 /**

@@ -5,6 +5,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
+import { Libraries } from '@torc/commands/scripting/libraries';
 import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
 import type { RingApi } from '@torc/node/ring-api';
 import { composeNode } from '@torc/node/compose';
@@ -33,7 +34,6 @@ import { errorCodeOf } from './process/error-code.ts';
 import { EventLoopUtilization } from './process/event-loop-utilization.ts';
 import { type SecurityOptions, requireSecureBind } from './secure-bind.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
-import { loadFunctionLibraries } from './scripts/functions-file.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
 import type { RedisEmulationOptions, RespServerOptions } from './resp/resp-server-options.ts';
@@ -204,10 +204,11 @@ export class TorcServer {
       // if the limit leaves no descriptors for clients.
       const placed = { ...options, host: bind[0] as string, bind, port };
       const serving = toRespServerOptions(placed, runtime, credentials.certificates);
-      const libraries = loadFunctionLibraries(ports);
+      const libraries = new Libraries({ wallMs: () => ports.clock.wallMs(), disk: ports.disk });
       const { users } = access;
       const start = peers && enrolled && new MemberStart({ runtime, peers, enrolled, users, options });
-      const node = await openNode(runtime, options, enrolled, { users, functions: libraries, diskListener: start });
+      const documents = { users: users.document, functions: libraries.document };
+      const node = await openNode(runtime, options, enrolled, { ...documents, diskListener: start });
       acquired.push(node);
       const ring = node.member && peers && new RingMemberServices(node.member, peers, runtime, options, users);
       const onRing = ring && { ringHost: ring.host };
@@ -310,7 +311,8 @@ export class TorcServer {
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
     const peering = peerSettingsForOneMemberRing(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
-    const documents = { users: resp.info.access.users, functions: resp.info.scripts.libraries };
+    const [{ users }, { libraries }] = [resp.info.access, resp.info.scripts];
+    const documents = { users: users.document, functions: libraries.document };
     const peers = new PeerNetwork({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);
     let isDecided = false;
     try {
@@ -324,12 +326,12 @@ export class TorcServer {
       // standalone mode, so its writes would bypass replication.
       while (resp.hasLongWrite) await sleep(resp.clock, JOIN_POLL_MS);
       const member = begin();
-      const services = new RingMemberServices(member, peers, runtime, options, documents.users);
+      const services = new RingMemberServices(member, peers, runtime, options, users);
       resp.enterRing(services.host);
       member.begin(resp.runner);
       runtime.log.emit('ring-founded', { name: peering.node, peerPort: peering.address.peerPort });
       this.#serveAs(services);
-      await Promise.all([documents.users.join(member.users), documents.functions.join(member.functions)]);
+      await Promise.all([users.join(member.users), libraries.join(member.functions)]);
       return services.changes;
     } catch (error) {
       if (this.#ring !== undefined || !(error instanceof DiskError || errorCodeOf(error) !== '')) throw error;
@@ -357,8 +359,8 @@ export class TorcServer {
     await resp.idle();
     await resp.node.close();
     await resp.close();
-    await resp.info.access.users.idle();
-    await resp.info.scripts.libraries.idle();
+    await resp.info.access.users.document.idle();
+    await resp.info.scripts.libraries.document.idle();
     resp.info.scripts.workers?.close();
     await this.#runtime.close();
   }

@@ -4,10 +4,11 @@ import { chmodSync, chownSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import { replaceSmallFile } from '@torc/node/membership/small-file';
+import { SharedDocument } from '@torc/node/documents/shared-document';
+import { replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
 import { writeAclFile } from '../src/acl/acl-file.ts';
 import { EMPTY_STORED_USERS } from '../src/acl/settings-import.ts';
-import { writeUsersFile } from '../src/acl/users-file.ts';
+import { usersDefinitionOf } from '../src/acl/users-file.ts';
 import { FsDisk } from '../src/ports/disk-fs.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -17,7 +18,8 @@ const OTHER = { uid: 12_345, gid: 23_456 };
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 
 const WRITERS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
-  users: (folder) => writeUsersFile(new FsDisk(folder), EMPTY_STORED_USERS),
+  users: (folder) =>
+    new SharedDocument(usersDefinitionOf(), { disk: new FsDisk(folder) }).commit(() => ({ ...EMPTY_STORED_USERS })),
   members: (folder) => replaceSmallFile(new FsDisk(folder), 'members', Buffer.from('text')),
   'users.acl': (folder) => writeAclFile(join(folder, 'users.acl'), ['user default off']),
 };
@@ -25,7 +27,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
 for (const [name, write] of Object.entries(WRITERS)) {
   test(`${name} keeps its mode and owner when it is rewritten`, async () => {
     using files = new TempSecretFiles();
-    const path = files.write(name, '');
+    const path = files.write(name, withChecksum('torc users 1\n'));
     // The usual umask would remove the group's write permission from this mode.
     chmodSync(path, 0o660);
     if (process.getuid?.() === 0) chownSync(path, OTHER.uid, OTHER.gid);

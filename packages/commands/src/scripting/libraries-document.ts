@@ -9,6 +9,7 @@
  */
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import type { DocumentDefinition } from '@torc/node/documents/shared-document';
 import { isListOf, isText, parseJson } from './json-checks.ts';
 import type { FunctionInfo } from './lua/registration.ts';
 
@@ -24,6 +25,19 @@ export interface LibraryEntry {
 
 /** The entries, sorted by name. */
 export type SortedFunctionLibraries = readonly LibraryEntry[];
+
+export const FUNCTIONS_DOCUMENT: DocumentDefinition<SortedFunctionLibraries> = {
+  name: 'functions',
+  empty: [],
+  wire: { encode: encodeLibraries, decode: decodeLibraries },
+  fileBody: { encode: encodeLibraries, decode: decodeLibraries },
+  merge: mergeLibraries,
+  // The file may be the only copy of libraries that were acknowledged as stored.
+  onDamage: 'refuse',
+  damageDetail: 'the list of function libraries is invalid',
+  // A function that a node has run must not disappear when the node restarts.
+  peerChanges: 'when-durable',
+};
 
 const HEAD = 'torc functions 1\n';
 

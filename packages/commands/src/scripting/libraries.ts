@@ -7,11 +7,12 @@
  *    gets a higher timestamp, whatever the clocks say.
  */
 import { sha1Hex } from '@torc/base/sha1';
-import type { SharedDocumentExchange, SharedDocumentReplica } from '@torc/node/membership/shared-document-exchange';
+import { type DocumentStorage, SharedDocument } from '@torc/node/documents/shared-document';
+import type { SharedDocumentExchange } from '@torc/node/documents/shared-document-exchange';
 import { CommandAborted } from '../errors.ts';
 import {
-  decodeLibraries,
   encodeLibraries,
+  FUNCTIONS_DOCUMENT,
   type SortedFunctionLibraries,
   type LibraryEntry,
   mergeLibraries,
@@ -26,11 +27,8 @@ const NO_MAJORITY = 'UNAVAILABLE a majority of the nodes cannot be reached: the 
 const NOT_CONFIRMED =
   'UNKNOWN this node has changed its libraries, but a majority of the nodes has not confirmed the change: it may be lost';
 
-export interface LibrariesOptions {
+export interface LibrariesOptions extends Pick<DocumentStorage<SortedFunctionLibraries>, 'disk'> {
   readonly wallMs: () => number;
-  readonly stored?: SortedFunctionLibraries | undefined;
-  /** Resolves when the encoded libraries are durable. If omitted, they are kept only in memory. */
-  readonly write?: (bytes: Uint8Array) => Promise<void>;
 }
 
 export type Library = Omit<LibraryEntry, 'stamp'>;
@@ -40,26 +38,25 @@ export type RestorePolicy = 'append' | 'replace' | 'flush';
 
 type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajority'>;
 
-export class Libraries implements SharedDocumentReplica {
-  bytes: Uint8Array;
-  readonly #parts: LibrariesOptions;
-  #document: SortedFunctionLibraries;
+export class Libraries {
+  readonly document: SharedDocument<SortedFunctionLibraries>;
+  readonly #wallMs: () => number;
   /** Maps the name of each function, in lower case, to its library. */
   #owners = new Map<string, LibraryEntry>();
   readonly #programs = new WeakMap<LibraryEntry, LuaProgramSource>();
   #exchange: Exchange | undefined;
-  #last: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: LibrariesOptions) {
-    this.#parts = parts;
-    this.#document = parts.stored ?? [];
-    this.bytes = encodeLibraries(this.#document);
+  /** Loads the libraries. Throws a `DamageError` or a `DiskError`. */
+  constructor({ wallMs, disk }: LibrariesOptions) {
+    this.#wallMs = wallMs;
+    this.document = new SharedDocument(FUNCTIONS_DOCUMENT, { disk });
+    this.document.onChange = () => this.#index();
     this.#index();
   }
 
   /** The libraries that exist, sorted by name. */
   get all(): SortedFunctionLibraries {
-    return this.#document.filter(({ source }) => source !== '');
+    return this.document.value.filter(({ source }) => source !== '');
   }
 
   /** Starts exchanging libraries with the other members. Resolves once theirs have been merged into this node's. */
@@ -113,54 +110,30 @@ export class Libraries implements SharedDocumentReplica {
     return this.#change(() => this.all.map(({ name }) => tombstone(name)));
   }
 
-  merge(bytes: Uint8Array): Promise<void> {
-    return this.#inOrder(() => this.#adopt(mergeLibraries(this.#document, decodeLibraries(bytes))));
-  }
-
-  /** Resolves when no write is in progress. */
-  async idle(): Promise<void> {
-    await this.#last;
-  }
-
   #has(name: string): boolean {
     return this.all.some((entry) => entry.name === name);
   }
 
   async #change(plan: () => readonly Library[]): Promise<void> {
     if ((await this.#exchange?.readMajority()) === false) throw new CommandAborted(NO_MAJORITY);
-    await this.#inOrder(() => {
-      const stamp = this.#document.reduce((least, entry) => Math.max(least, entry.stamp + 1), this.#parts.wallMs());
+    await this.document.commit((current) => {
+      const stamp = current.reduce((least, entry) => Math.max(least, entry.stamp + 1), this.#wallMs());
       const edits = plan().map((edit) => ({ ...edit, stamp: Math.floor(stamp) }));
-      const document = mergeLibraries(this.#document, edits);
+      const document = mergeLibraries(current, edits);
       if (edits.some(({ source }) => source !== '') && encodeLibraries(document).length > MAX_LIBRARIES_BYTES) {
         throw new CommandAborted(LIBRARIES_TOO_LARGE);
       }
-      return this.#adopt(document);
+      return document;
     });
     if ((await this.#exchange?.writeMajority()) === false) throw new CommandAborted(NOT_CONFIRMED);
   }
 
-  async #adopt(document: SortedFunctionLibraries): Promise<void> {
-    if (document === this.#document) return;
-    const bytes = encodeLibraries(document);
-    await this.#parts.write?.(bytes);
-    this.#document = document;
-    this.bytes = bytes;
-    this.#index();
-  }
-
   /** If libraries that were loaded concurrently on different nodes share a function, the last one by name has it. */
   #index(): void {
-    const owned = this.#document.flatMap((entry) =>
+    const owned = this.document.value.flatMap((entry) =>
       entry.functions.map(({ name }) => [name.toLowerCase(), entry] as const),
     );
     this.#owners = new Map(owned);
-  }
-
-  #inOrder(work: () => Promise<void>): Promise<void> {
-    const done = this.#last.then(work);
-    this.#last = Promise.allSettled([done]);
-    return done;
   }
 }
 

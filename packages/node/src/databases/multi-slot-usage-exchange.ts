@@ -2,7 +2,7 @@
 import { FEATURE_MULTI_SLOT_USAGE_TRACKING } from '@torc/base/ports/transport';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { runInBackground } from '@torc/storage/background-errors';
-import { SharedDocumentExchange } from '../membership/shared-document-exchange.ts';
+import { SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { MultiSlotUsageRecord } from './multi-slot-usage-record.ts';
 
@@ -19,13 +19,7 @@ export class MultiSlotUsageExchange {
     const { clock, peers, ring } = deps;
     this.#deps = deps;
     this.#record = record;
-    this.#exchange = new SharedDocumentExchange({
-      name: 'uses',
-      clock,
-      peers,
-      others: () => ring.others,
-      replica: record,
-    });
+    this.#exchange = new SharedDocumentExchange({ clock, peers, others: () => ring.others, replica: record.document });
     record.onChange = () => this.#spreadSoon();
     peers.handlers.on('reached', () => this.#checkReleases());
     peers.handlers.onRound(() => this.#checkReleases());

@@ -6,24 +6,17 @@
  * 2. Later uses only replace the example. Their rate is limited, and commands are not even examined above that rate.
  * 3. If uses may have been missed, the database counts as unknown until an operator clears its record.
  */
-import { equalBytes } from '@torc/base/bytes';
-import { CodecError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
-import { AtomicFile } from '../membership/atomic-file.ts';
-import type { SharedDocumentReplica } from '../membership/shared-document-exchange.ts';
+import { SharedDocument } from '../documents/shared-document.ts';
 import {
-  decodeMultiSlotUsageEntries,
-  encodeMultiSlotUsageEntries,
   type MultiSlotUsageEntryKind,
   MAX_EXAMPLE_COMMAND_CHARS,
-  mergeMultiSlotUsageEntries,
   type MultiSlotUsageEntry,
+  usageDocumentOf,
 } from './usage-document.ts';
-
-export const MULTI_SLOT_USAGE_FILE = 'uses';
 
 export type MultiSlotUsageKind = Extract<MultiSlotUsageEntryKind, 'fails' | 'loses-atomicity'>;
 
@@ -52,41 +45,21 @@ interface SampleWindow {
   usesLeft: number;
 }
 
-export class MultiSlotUsageRecord implements SharedDocumentReplica {
+export class MultiSlotUsageRecord {
   /** Called after this node has added an entry. */
   onChange: () => void = () => {};
-  /** Whether the file was damaged, so that its entries are lost. */
-  readonly wasDamaged: boolean = false;
+  readonly document: SharedDocument<readonly MultiSlotUsageEntry[]>;
   readonly #clock: Clock;
-  readonly #file: AtomicFile;
-  readonly #databases: readonly number[];
   /** Indexed by database. */
   readonly #windows: Record<MultiSlotUsageKind, (SampleWindow | undefined)[]> = { fails: [], 'loses-atomicity': [] };
-  #entries: readonly MultiSlotUsageEntry[] = [];
-  #bytes = encodeMultiSlotUsageEntries([]);
-  /** The latest save. Undefined if the document has changed since it began, or if it has failed. */
-  #saved: Promise<void> | undefined = Promise.resolve();
 
   constructor({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }, buckets: readonly Bucket[]) {
     this.#clock = clock;
-    this.#file = new AtomicFile(disk, MULTI_SLOT_USAGE_FILE);
-    this.#databases = buckets.map(({ db }) => db);
-    try {
-      this.#add(decodeMultiSlotUsageEntries(this.#file.read() ?? this.#bytes));
-      this.#saved = Promise.resolve();
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      this.wasDamaged = true;
-      this.#saved = undefined;
-    }
-  }
-
-  get bytes(): Uint8Array {
-    return this.#bytes;
-  }
-
-  get isEmpty(): boolean {
-    return this.#entries.length === 0;
+    this.document = new SharedDocument(usageDocumentOf(buckets.map(({ db }) => db)), { disk });
+    this.document.onChange = (previous, source) => {
+      this.#resetWindowsOfCleared(previous);
+      if (source === 'here') this.onChange();
+    };
   }
 
   of(db: number): DatabaseMultiSlotUsage {
@@ -132,53 +105,26 @@ export class MultiSlotUsageRecord implements SharedDocumentReplica {
     return this.#addOwn(databases, 'cleared');
   }
 
-  async merge(bytes: Uint8Array): Promise<void> {
-    this.#add(decodeMultiSlotUsageEntries(bytes));
-    await this.save();
-  }
-
-  /** Resolves when the current document is durable. After a `DiskError`, the next call tries again. */
-  save(): Promise<void> {
-    if (this.#saved !== undefined) return this.#saved;
-    const saved = this.#file.save(this.#bytes).catch((error: unknown) => {
-      if (this.#saved === saved) this.#saved = undefined;
-      throw error;
-    });
-    this.#saved = saved;
-    return saved;
-  }
-
   #find(db: number, kind: MultiSlotUsageEntryKind): MultiSlotUsageEntry | undefined {
-    return this.#entries.find((entry) => entry.db === db && entry.kind === kind);
+    return this.document.value.find((entry) => entry.db === db && entry.kind === kind);
   }
 
   /** An entry is dated after the ones that it must replace or outlive, even if this node's clock is behind. */
   #addOwn(databases: readonly number[], kind: MultiSlotUsageEntryKind, example = ''): Promise<void> {
     const entries = databases.map((db) => {
-      const known = this.#entries.filter((entry) => entry.db === db).map(({ atMs }) => atMs + 1);
+      const known = this.document.value.filter((entry) => entry.db === db).map(({ atMs }) => atMs + 1);
       return { db, kind, atMs: Math.max(Math.floor(this.#clock.wallMs()), 0, ...known), example };
     });
-    if (entries.length > 0 && this.#add(entries)) this.onChange();
-    return this.save();
+    return this.document.add(entries);
   }
 
-  /** Returns whether the document has changed. */
-  #add(added: readonly MultiSlotUsageEntry[]): boolean {
-    const entries = mergeMultiSlotUsageEntries([
-      ...this.#entries,
-      ...added.filter(({ db }) => this.#databases.includes(db)),
-    ]);
-    const bytes = encodeMultiSlotUsageEntries(entries);
-    if (equalBytes(bytes, 0, bytes.length, this.#bytes, 0, this.#bytes.length)) return false;
-    // The next use after a clearing must be recorded, whatever the rate was before.
-    for (const { db, kind, atMs } of entries) {
-      if (kind !== 'cleared' || atMs === this.#find(db, kind)?.atMs) continue;
+  /** The next use after a clearing must be recorded, whatever the rate was before. */
+  #resetWindowsOfCleared(previous: readonly MultiSlotUsageEntry[]): void {
+    for (const { db, kind, atMs } of this.document.value) {
+      if (kind !== 'cleared' || previous.some((old) => old.db === db && old.kind === kind && old.atMs === atMs))
+        continue;
       for (const windows of Object.values(this.#windows)) windows[db] = undefined;
     }
-    this.#entries = entries;
-    this.#bytes = bytes;
-    this.#saved = undefined;
-    return true;
   }
 }
 

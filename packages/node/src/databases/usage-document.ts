@@ -6,6 +6,7 @@
  */
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import type { DocumentDefinition } from '../documents/shared-document.ts';
 import { withChecksum } from '../membership/small-file.ts';
 
 /**
@@ -30,6 +31,23 @@ export const MAX_EXAMPLE_COMMAND_CHARS = 400;
 
 const HEADER = 'torc uses 1\n';
 const ENTRY_LINE = new RegExp(`^(\\d{1,5}) (\\S+) (\\d{1,15})(?: ([ -~]{1,${MAX_EXAMPLE_COMMAND_CHARS}}))?$`);
+
+/** If `databases` is given, the document drops the entries of all others. */
+export function usageDocumentOf(databases?: readonly number[]): DocumentDefinition<readonly MultiSlotUsageEntry[]> {
+  const kept = (entries: readonly MultiSlotUsageEntry[]): MultiSlotUsageEntry[] =>
+    mergeMultiSlotUsageEntries(entries.filter(({ db }) => databases?.includes(db) ?? true));
+  return {
+    name: 'uses',
+    empty: [],
+    wire: { encode: encodeMultiSlotUsageEntries, decode: (bytes) => kept(decodeMultiSlotUsageEntries(bytes)) },
+    merge: (own, other) => kept([...own, ...other]),
+    // The record only advises. `usage-gaps.ts` marks the databases as unknown, which prevents automatic sharding.
+    onDamage: 'start-empty',
+    damageDetail: 'the record of database uses is damaged',
+    peerChanges: 'at-once',
+    isSilentWhileEmpty: true,
+  };
+}
 
 /** Returns the entries that remain after a merge, ordered by database and kind. */
 export function mergeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry[]): MultiSlotUsageEntry[] {

@@ -11,7 +11,7 @@ import type { NodeParts } from '../node-parts.ts';
  */
 export async function markUsageUnknownIfIncomplete(parts: NodeParts, topology: Topology | undefined): Promise<void> {
   const { buckets, engine, identity, uses } = parts;
-  if (engine.state(STATE_LAST_BOOT_THAT_RECORDED_DB_USE) === identity.boot && !uses.wasDamaged) return;
+  if (engine.state(STATE_LAST_BOOT_THAT_RECORDED_DB_USE) === identity.boot && !uses.document.wasDamaged) return;
   try {
     await uses.markUnrecorded(topology === undefined ? buckets.map(({ db }) => db) : unshardedDatabases(topology));
     engine.setState(STATE_LAST_BOOT_THAT_RECORDED_DB_USE, identity.boot);

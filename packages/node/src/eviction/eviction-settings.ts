@@ -1,34 +1,20 @@
 /**
  * A node's durable eviction settings: `maxmemory` and its policy, the budgets of individual databases, and their
- * eviction horizons. On a ring, the members merge their settings (`membership/shared-document-exchange.ts`).
+ * eviction horizons. On a ring, the members merge their settings (`documents/shared-document-exchange.ts`).
  *
  * 1. The latest change of a setting wins. A command-line flag counts as a change only if it differs from the flag of
  *    the previous start, so a restart does not undo CONFIG SET.
  * 2. The flags of a new data directory apply only if it creates a store or a ring. They get a timestamp that loses
  *    against every change, and against the flags of a founder that started earlier.
- * 3. The node refuses to start if the file is damaged. Without the file, `maxmemory-policy` could evict keys from a
- *    database that was exempt.
  */
-import { equalBytes, latin1Text } from '@torc/base/bytes';
-import { CodecError, DamageError, UnknownFormatError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { stampFromWallMs } from '@torc/base/record/dot';
 import type { Engine } from '@torc/storage/engine';
-import { AtomicFile } from '../membership/atomic-file.ts';
-import type { SharedDocumentReplica } from '../membership/shared-document-exchange.ts';
-import { requireKnownFileFormatVersion } from '../membership/small-file.ts';
+import { SharedDocument } from '../documents/shared-document.ts';
 import { type Budget, type EvictionPolicy, NO_BUDGET } from './budget.ts';
 import { type BudgetFlags, changedBudgetFlags, recordBudgetFlags } from './budget-flags.ts';
-import {
-  decodeSettingEntries,
-  encodeSettingEntries,
-  EVICTION_FORMAT_VERSION,
-  mergeSettingEntries,
-  type SettingEntry,
-} from './settings-document.ts';
-
-export const EVICTION_FILE = 'eviction';
+import { EVICTION_DOCUMENT, type SettingEntry } from './settings-document.ts';
 
 /**
  * An initial value gets this timestamp minus the current Unix time in seconds. It is therefore older than any real
@@ -41,40 +27,26 @@ export interface SettingsChange extends BudgetFlags {
   readonly caches?: readonly { readonly db: number; readonly budget: Budget | undefined }[];
 }
 
-export class EvictionSettings implements SharedDocumentReplica {
+export class EvictionSettings {
   /** Called when a budget or a policy has changed. */
   onChange: () => void = () => {};
+  readonly document: SharedDocument<readonly SettingEntry[]>;
   readonly #clock: Clock;
-  readonly #file: AtomicFile;
   readonly #initialMs: number;
-  #entries: readonly SettingEntry[] = [];
-  #savedEntries: readonly SettingEntry[] = [];
-  #bytes = encodeSettingEntries([]);
-  /** The most recent save. Undefined if it has failed, or if the document has changed since it began. */
-  #saved: Promise<void> | undefined;
 
   /** Throws a `DamageError` if the file is damaged. With `salvage`, it starts without settings instead. */
   constructor({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }, salvage: boolean) {
     this.#clock = clock;
     this.#initialMs = Math.max(1, INITIAL_BEFORE_MS - Math.floor(clock.wallMs() / 1000));
-    this.#file = new AtomicFile(disk, EVICTION_FILE);
-    const stored = this.#file.read() ?? this.#bytes;
-    try {
-      this.#add(decodeEvictionFile(stored));
-      this.#savedEntries = this.#entries;
-      this.#saved = Promise.resolve();
-    } catch (error) {
-      if (!salvage || !(error instanceof DamageError) || error instanceof UnknownFormatError) throw error;
-      this.#file.remove();
-    }
-  }
-
-  get bytes(): Uint8Array {
-    return this.#bytes;
+    this.document = new SharedDocument(EVICTION_DOCUMENT, { disk, salvage });
+    this.document.onChange = (previous) => {
+      const valueBefore = (name: string): string => previous.find((entry) => entry.name === name)?.value ?? '';
+      if (this.document.value.some(({ name, value }) => value !== valueBefore(name))) this.onChange();
+    };
   }
 
   get isEmpty(): boolean {
-    return this.#entries.length === 0;
+    return this.document.value.length === 0;
   }
 
   /** The shared budget of all databases that have no budget of their own. */
@@ -95,12 +67,12 @@ export class EvictionSettings implements SharedDocumentReplica {
 
   /** Returns the database's eviction horizon as a stamp, or 0 (`docs/internals/eviction.md#tombstones`). */
   horizonOf(db: number): number {
-    return horizonIn(this.#entries, db);
+    return horizonIn(this.document.value, db);
   }
 
   /** Like `horizonOf`, but returns the horizon that is on disk, and so survives a crash. */
   durableHorizonOf(db: number): number {
-    return horizonIn(this.#savedEntries, db);
+    return horizonIn(this.document.durableValue, db);
   }
 
   /** Whether `change` would alter a setting. */
@@ -112,13 +84,11 @@ export class EvictionSettings implements SharedDocumentReplica {
 
   /** Takes effect at once, and resolves when it is durable on this node. */
   change(change: SettingsChange): Promise<void> {
-    this.#set(this.#entriesOf(change));
-    return this.save();
+    return this.document.add(this.#withDefaults(this.#entriesOf(change)));
   }
 
   raiseHorizon(db: number, atMs: number): Promise<void> {
-    this.#add([{ name: `horizon.${db}`, atMs: Math.max(0, Math.floor(atMs)), value: '' }]);
-    return this.save();
+    return this.document.add([{ name: `horizon.${db}`, atMs: Math.max(0, Math.floor(atMs)), value: '' }]);
   }
 
   /** Applies the flags that differ from those of the last start. */
@@ -130,32 +100,11 @@ export class EvictionSettings implements SharedDocumentReplica {
 
   /** Applies the flags of a node that creates a store or a ring. */
   applyInitialFlags(flags: BudgetFlags): Promise<void> {
-    if ((flags.maxBytes ?? flags.policy) !== undefined) this.#add(this.#initialEntriesOf(flags));
-    return this.save();
-  }
-
-  async merge(bytes: Uint8Array): Promise<void> {
-    this.#add(decodeSettingEntries(bytes));
-    await this.save();
-  }
-
-  /** Resolves when the current document is durable. After a `DiskError`, the next call tries again. */
-  save(): Promise<void> {
-    if (this.#saved !== undefined) return this.#saved;
-    const entries = this.#entries;
-    const saved: Promise<void> = this.#file.save(this.#bytes).then(
-      () => void (this.#savedEntries = mergeSettingEntries([...this.#savedEntries, ...entries])),
-      (error: unknown) => {
-        if (this.#saved === saved) this.#saved = undefined;
-        throw error;
-      },
-    );
-    this.#saved = saved;
-    return saved;
+    return this.document.add((flags.maxBytes ?? flags.policy) === undefined ? [] : this.#initialEntriesOf(flags));
   }
 
   #find(name: SettingEntry['name']): SettingEntry | undefined {
-    return this.#entries.find((entry) => entry.name === name);
+    return this.document.value.find((entry) => entry.name === name);
   }
 
   /**
@@ -185,41 +134,18 @@ export class EvictionSettings implements SharedDocumentReplica {
   }
 
   /**
-   * Adds the entries, and explicit defaults for `maxmemory` and its policy if these are still unset. The flags of a
+   * Returns the entries, with explicit defaults for `maxmemory` and its policy if these are still unset. The flags of a
    * founder that starts later would otherwise fill the unset values for the whole ring.
    */
-  #set(entries: readonly SettingEntry[]): void {
-    if (entries.length === 0) return;
+  #withDefaults(entries: readonly SettingEntry[]): readonly SettingEntry[] {
+    if (entries.length === 0) return entries;
     const defaults = this.#initialEntriesOf({});
-    const known = [...this.#entries, ...entries];
-    this.#add([...entries, ...defaults.filter(({ name }) => !known.some((entry) => entry.name === name))]);
-  }
-
-  #add(added: readonly SettingEntry[]): void {
-    const entries = mergeSettingEntries([...this.#entries, ...added]);
-    const bytes = encodeSettingEntries(entries);
-    if (equalBytes(bytes, 0, bytes.length, this.#bytes, 0, this.#bytes.length)) return;
-    const hasNewBudget = entries.some(({ name, value }) => value !== (this.#find(name)?.value ?? ''));
-    this.#entries = entries;
-    this.#bytes = bytes;
-    this.#saved = undefined;
-    if (hasNewBudget) this.onChange();
+    const known = [...this.document.value, ...entries];
+    return [...entries, ...defaults.filter(({ name }) => !known.some((entry) => entry.name === name))];
   }
 }
 
 function horizonIn(entries: readonly SettingEntry[], db: number): number {
   const entry = entries.find(({ name }) => name === `horizon.${db}`);
   return entry === undefined ? 0 : stampFromWallMs(entry.atMs);
-}
-
-/** Throws a `DamageError`, which is an `UnknownFormatError` if a later release wrote the file. */
-export function decodeEvictionFile(bytes: Uint8Array): readonly SettingEntry[] {
-  try {
-    return decodeSettingEntries(bytes);
-  } catch (error) {
-    if (!(error instanceof CodecError)) throw error;
-    const text = latin1Text(bytes).replaceAll(/[^ -~\n]/g, '?');
-    requireKnownFileFormatVersion(EVICTION_FILE, text, EVICTION_FORMAT_VERSION);
-    throw new DamageError(EVICTION_FILE, 0, error.message);
-  }
 }

@@ -1,6 +1,6 @@
 /** Eviction in a ring: a node evicts from the partitions that it leads, and exchanges settings and sizes with peers. */
 import { FEATURE_EVICTION } from '@torc/base/ports/transport';
-import { SharedDocumentExchange } from '../membership/shared-document-exchange.ts';
+import { SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -21,9 +21,9 @@ export class LeaderEvictionScope implements EvictionScope {
     const { node, peers, ring } = deps;
     const { evictor, ports, stamps } = node;
     const others = (): readonly number[] => ring.others;
-    const replica = evictor.settings;
+    const replica = evictor.settings.document;
     this.#deps = deps;
-    this.#exchange = new SharedDocumentExchange({ name: 'eviction', clock: ports.clock, peers, others, replica });
+    this.#exchange = new SharedDocumentExchange({ clock: ports.clock, peers, others, replica });
     this.actor = node.identity.actor;
     this.ring = {
       isUp: (actor) => peers.isConnected(actor) && !peers.isDown(actor),

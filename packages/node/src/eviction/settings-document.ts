@@ -4,6 +4,7 @@
  */
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import type { DocumentDefinition } from '../documents/shared-document.ts';
 import { withChecksum } from '../membership/small-file.ts';
 import { EVICTION_POLICIES } from './budget.ts';
 
@@ -14,9 +15,20 @@ export interface SettingEntry {
   readonly value: string;
 }
 
-export const EVICTION_FORMAT_VERSION = 1;
+export const EVICTION_DOCUMENT: DocumentDefinition<readonly SettingEntry[]> = {
+  name: 'eviction',
+  empty: [],
+  wire: { encode: encodeSettingEntries, decode: (bytes) => mergeSettingEntries(decodeSettingEntries(bytes)) },
+  merge: (own, other) => mergeSettingEntries([...own, ...other]),
+  // Without the file, `maxmemory-policy` could evict keys from a database that was exempt.
+  onDamage: 'refuse-unless-salvage',
+  damageDetail: 'the eviction settings have a wrong header, entry or checksum',
+  // A node with a full disk needs a new budget most.
+  peerChanges: 'at-once',
+  isSilentWhileEmpty: true,
+};
 
-const HEADER = `torc eviction ${EVICTION_FORMAT_VERSION}\n`;
+const HEADER = 'torc eviction 1\n';
 const SIZE = '\\d{1,16}';
 const POLICY = `(?:${EVICTION_POLICIES.join('|')})`;
 const AT = '\\d{1,15}';
@@ -26,19 +38,19 @@ const ENTRY_LINE = new RegExp(
 );
 
 /** Returns the entries that remain after a merge, ordered by name. */
-export function mergeSettingEntries(entries: readonly SettingEntry[]): SettingEntry[] {
+function mergeSettingEntries(entries: readonly SettingEntry[]): SettingEntry[] {
   return entries
     .toSorted((a, b) => compare(a.name, b.name) || b.atMs - a.atMs || compare(b.value, a.value))
     .filter(({ name }, at, all) => all[at - 1]?.name !== name);
 }
 
-export function encodeSettingEntries(entries: readonly SettingEntry[]): Uint8Array {
+function encodeSettingEntries(entries: readonly SettingEntry[]): Uint8Array {
   const lines = entries.map(({ name, atMs, value }) => `${name} ${atMs}${value && ` ${value}`}\n`);
   return asciiBytes(withChecksum(HEADER + lines.join('')));
 }
 
 /** Throws a `CodecError` if the document is damaged, or has an unknown version. */
-export function decodeSettingEntries(bytes: Uint8Array): SettingEntry[] {
+function decodeSettingEntries(bytes: Uint8Array): SettingEntry[] {
   const text = latin1Text(bytes);
   const body = text.slice(0, text.lastIndexOf('sum '));
   if (!/^[ -~\n]*$/.test(text) || !body.startsWith(HEADER) || withChecksum(body) !== text)

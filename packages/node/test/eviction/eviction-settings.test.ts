@@ -67,9 +67,9 @@ test("a later founder takes the ring's settings, whatever its flags and the orde
   await scheduler.settle(member.change({ maxBytes: 200 }));
   await scheduler.runFor(1000);
   const joiner = await new Directory().start({ maxBytes: 900 });
-  const [fromJoiner, fromMember] = [joiner.bytes, member.bytes];
-  await scheduler.settle(Promise.all([member.merge(fromJoiner), joiner.merge(fromMember)]));
-  assert.deepEqual([joiner.maxmemory.maxBytes, joiner.bytes], [200, member.bytes]);
+  const [fromJoiner, fromMember] = [joiner.document.bytes, member.document.bytes];
+  await scheduler.settle(Promise.all([member.document.merge(fromJoiner), joiner.document.merge(fromMember)]));
+  assert.deepEqual([joiner.maxmemory.maxBytes, joiner.document.bytes], [200, member.document.bytes]);
 });
 
 test("a later founder's flags change no setting of a ring that has any", async () => {
@@ -87,7 +87,7 @@ test("a later founder's flags change no setting of a ring that has any", async (
     const before = member.maxmemory;
     await scheduler.runFor(1000);
     const joiner = await new Directory().start({ maxBytes: 2, policy: 'allkeys-random' });
-    await scheduler.settle(member.merge(joiner.bytes));
+    await scheduler.settle(member.document.merge(joiner.document.bytes));
     assert.deepEqual(member.maxmemory, before);
   }
 });
@@ -95,12 +95,12 @@ test("a later founder's flags change no setting of a ring that has any", async (
 test('the settings of format version 1 are read, and written with the same bytes', async () => {
   const fixture = new Uint8Array(readFileSync(new URL('../fixtures/eviction-1', import.meta.url)));
   const settings = await new Directory().start({});
-  await scheduler.settle(settings.merge(fixture));
+  await scheduler.settle(settings.document.merge(fixture));
   assert.deepEqual(settings.budgetOf(0), { maxBytes: 2 ** 30, policy: 'volatile-lru' });
   assert.deepEqual(settings.budgetOf(3), { maxBytes: 2 ** 20, policy: 'allkeys-lfu' });
   assert.deepEqual(
     [settings.cacheOf(4), settings.durableHorizonOf(3) > 0, settings.horizonOf(4)],
     [undefined, true, 0],
   );
-  assert.deepEqual(settings.bytes, fixture);
+  assert.deepEqual(settings.document.bytes, fixture);
 });

@@ -94,6 +94,16 @@ export function localUsersOf({ document, isWithheld }: StoredUsers, configured: 
   );
 }
 
+/** Replaces the stored document. The withholding ends for good once no user applies only on this node. */
+export function withUsersDocument(
+  stored: StoredUsers,
+  document: UsersDocument,
+  configured: UsersDocument,
+): StoredUsers {
+  const changed = { ...stored, document };
+  return { ...changed, isWithheld: localUsersOf(changed, configured).size > 0 };
+}
+
 function isOpenDefaultUser(entry: UserEntry | undefined): boolean {
   return entry === undefined || ['on', 'nopass'].every((rule) => entry.rules?.split(' ').includes(rule) === true);
 }

@@ -19,7 +19,8 @@ import {
   withOnlyPassword,
 } from '@torc/commands/acl/user';
 import { type UserStore, RuleError, UsersError } from '@torc/commands/acl/user-store';
-import type { SharedDocumentExchange } from '@torc/node/membership/shared-document-exchange';
+import { type ChangeSource, type DocumentStorage, SharedDocument } from '@torc/node/documents/shared-document';
+import type { SharedDocumentExchange } from '@torc/node/documents/shared-document-exchange';
 import { parseAclFile, readAclFile, writeAclFile } from './acl-file.ts';
 import { acceptsPassword } from './passwords.ts';
 import { applyRules } from './rules.ts';
@@ -29,6 +30,7 @@ import {
   importConfiguredUsers,
   localUsersOf,
   withholdConfiguredUsers,
+  withUsersDocument,
   EMPTY_STORED_USERS,
   type AclFileUsersAndRequirepass,
 } from './settings-import.ts';
@@ -36,11 +38,10 @@ import {
   serializeUsersDocument,
   mergeUsers,
   nextUserChangeTimestamp,
-  parseUsersDocument,
   type UsersDocument,
   withUserChanges,
 } from './users-document.ts';
-import type { AclSettingsDigests, StoredUsers } from './users-file.ts';
+import { type AclSettingsDigests, type StoredUsers, usersDefinitionOf } from './users-file.ts';
 
 /**
  * Maximum size of the serialized users, including tombstones of deleted users. Published in `docs/reference/limits.md`.
@@ -51,13 +52,9 @@ const MAX_USER_BYTES = 64 * 1024;
 /** The commands with which a user can repair the ACL configuration without restarting the node. */
 const ADMINISTRATOR_COMMANDS: readonly string[] = ['acl|setuser', 'acl|load'];
 
-export interface UsersDeps {
+export interface UsersDeps extends DocumentStorage<StoredUsers> {
   readonly catalog: CommandCatalog;
   readonly wallMs: () => number;
-  /** The users read from the data directory. */
-  readonly stored?: StoredUsers | undefined;
-  /** Persists the users, and resolves when they are durable. If omitted, they are kept only in memory. */
-  readonly write?: (stored: StoredUsers) => Promise<void>;
   readonly aclFile?: string | undefined;
   /** The lines of an ACL file, used if there is no `aclFile`. */
   readonly userLines?: string | undefined;
@@ -74,11 +71,12 @@ type Edits = ReadonlyMap<string, User | undefined>;
  * A callback for changes to ACL users. It receives the names of the users whose rules have changed, and whether the
  * change was made on this node or on a peer.
  */
-type Watcher = (names: readonly string[], cause: 'here' | 'peer') => void;
+type Watcher = (names: readonly string[], cause: ChangeSource) => void;
 
 type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'spread'>;
 
 export class Users implements UserStore {
+  readonly document: SharedDocument<StoredUsers>;
   readonly #deps: UsersDeps;
   readonly #accounts = new Map<string, AclUserWithRights>();
   readonly #watchers: Watcher[] = [];
@@ -87,27 +85,28 @@ export class Users implements UserStore {
   /** The entries from which the accounts were built: the stored ones, and those that apply only on this node. */
   #effective: UsersDocument = new Map();
   #exchange: Exchange | undefined;
-  #stored: StoredUsers = EMPTY_STORED_USERS;
-  #durable: StoredUsers;
-  #bytes: Uint8Array = bytesOf(EMPTY_STORED_USERS.document);
-  #lastOperation: Promise<unknown> = Promise.resolve();
 
   /**
    * Combines the stored users with those configured in the node's settings, without writing to disk. Throws a
-   * `UsersError` for an invalid ACL file.
+   * `UsersError` for an invalid ACL file, and a `DamageError` or a `DiskError` if the stored users cannot be read.
    */
   constructor(deps: UsersDeps) {
     this.#deps = deps;
     const settings = this.#settings();
     this.#configured = configuredUsersOf(settings);
     this.#setAccount(DEFAULT_USER, INITIAL_DEFAULT_USER);
-    this.#durable = deps.stored ?? EMPTY_STORED_USERS;
-    this.#updateAccounts(this.#durable);
+    this.document = new SharedDocument(usersDefinitionOf(this.#configured), deps);
+    this.document.onChange = (previous, cause) => {
+      const names = this.#updateAccounts();
+      if (this.#stored.document !== previous.document) for (const watcher of this.#watchers) watcher(names, cause);
+    };
+    this.#updateAccounts();
+    const stored = this.#stored;
     const now = { defaultUser: this.default.user, wallMs: deps.wallMs() };
-    const hadLogin = this.#durable.document.size > 0 && this.#hasLogin;
-    const withholds = deps.isNewMember === true && this.#durable.document.size === 0;
-    this.#updateAccounts(
-      withholds ? withholdConfiguredUsers(this.#stored, settings) : importConfiguredUsers(this.#stored, settings, now),
+    const hadLogin = stored.document.size > 0 && this.#hasLogin;
+    const withholds = deps.isNewMember === true && stored.document.size === 0;
+    this.document.replace(
+      withholds ? withholdConfiguredUsers(stored, settings) : importConfiguredUsers(stored, settings, now),
     );
     if (hadLogin && !this.#hasLogin && deps.aclFile !== undefined) {
       throw new UsersError(
@@ -160,11 +159,6 @@ export class Users implements UserStore {
     return new Users({ catalog, wallMs, stored: { ...EMPTY_STORED_USERS, document: this.#stored.document } }).lines;
   }
 
-  /** The ACL users, serialized for sending to peers. The same array is returned until the users change. */
-  get bytes(): Uint8Array {
-    return this.#bytes;
-  }
-
   /**
    * Starts exchanging ACL users with the other ring members. Resolves once their users have been merged into this
    * node's. Must be called before the node serves clients.
@@ -176,7 +170,7 @@ export class Users implements UserStore {
 
   /** Adds the configured users to those of a ring that this node is creating. Rejects with a `DiskError`. */
   shareConfigured(): Promise<void> {
-    return this.#merge(this.#configured, 'here');
+    return this.document.add({ ...EMPTY_STORED_USERS, document: this.#configured });
   }
 
   watch(watcher: Watcher): void {
@@ -191,11 +185,6 @@ export class Users implements UserStore {
   authenticate(name: string, password: Uint8Array): AclUserWithRights | undefined {
     const account = this.#accounts.get(name);
     return acceptsPassword(account?.user ?? NEW_USER_DEFAULTS, password) ? account : undefined;
-  }
-
-  /** Writes the current ACL users to disk, and resolves when they are durable. */
-  persist(): Promise<void> {
-    return this.#runExclusive(() => this.#write(this.#stored));
   }
 
   /**
@@ -241,26 +230,18 @@ export class Users implements UserStore {
 
   /** Writes the users into this node's ACL file. */
   save(): Promise<void> {
-    return this.#runExclusive(async () => {
+    return this.document.commit(async (stored) => {
       await writeAclFile(this.#requireFile(), this.lines);
       const file = new Map(this.accounts.map(({ name, user }) => [name, user]));
-      const { imported } = this.#stored;
-      this.#stored = { ...this.#stored, imported: aclSettingsDigestsOf({ file, requirepass: undefined }, imported) };
-      await this.#write(this.#stored);
+      const imported = aclSettingsDigestsOf({ file, requirepass: undefined }, stored.imported);
+      // The ACL file has changed, so the digests must stay in effect even if they cannot be saved now.
+      this.document.replace({ ...stored, imported });
+      return this.#stored;
     });
   }
 
-  /**
-   * Merges the serialized ACL users received from a peer into this node's users. Resolves when the result is durable.
-   * Rejects with a `CodecError` or a `DiskError`.
-   */
-  async merge(bytes: Uint8Array): Promise<void> {
-    await this.#merge(parseUsersDocument(Buffer.from(bytes).toString('latin1')), 'peer');
-  }
-
-  /** Resolves when no write is in progress. */
-  async idle(): Promise<void> {
-    await this.#lastOperation;
+  get #stored(): StoredUsers {
+    return this.document.value;
   }
 
   get #hasLogin(): boolean {
@@ -272,36 +253,20 @@ export class Users implements UserStore {
     return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
   }
 
-  #merge(other: UsersDocument, cause: Parameters<Watcher>[1]): Promise<void> {
-    return this.#runExclusive(() => {
-      const document = mergeUsers(this.#stored.document, other);
-      if (document !== this.#stored.document)
-        this.#notifyWatchers(this.#updateAccounts(this.#withDocument(document)), cause);
-      return this.#write(this.#stored);
-    });
-  }
-
-  /** Replaces the stored document. The withholding ends for good once no user applies only on this node. */
-  #withDocument(document: UsersDocument): StoredUsers {
-    const stored = { ...this.#stored, document };
-    return { ...stored, isWithheld: localUsersOf(stored, this.#configured).size > 0 };
-  }
-
   async #change(
     plan: () => { readonly edits: Edits; readonly imported?: AclSettingsDigests },
   ): Promise<readonly string[]> {
-    const names = await this.#runExclusive(async () => {
-      const { edits, imported = this.#stored.imported } = plan();
-      if (edits.size === 0) return [];
+    let names: readonly string[] = [];
+    await this.document.commit((stored) => {
+      const { edits, imported = stored.imported } = plan();
+      if (edits.size === 0) return undefined;
+      names = [...edits.keys()];
       const document = this.#withEdits(edits);
       // An edit of `default` must take effect here too, so it ends the withholding. The other local users are then
       // shared, because they may be the only ones who can log in.
-      const stored = edits.has(DEFAULT_USER)
-        ? { document: mergeUsers(document, localUsersOf(this.#stored, this.#configured)), imported }
-        : { ...this.#withDocument(document), imported };
-      await this.#write(stored);
-      this.#notifyWatchers(this.#updateAccounts(stored), 'here');
-      return [...edits.keys()];
+      return edits.has(DEFAULT_USER)
+        ? { document: mergeUsers(document, localUsersOf(stored, this.#configured)), imported }
+        : { ...withUsersDocument(stored, document, this.#configured), imported };
     });
     await this.#exchange?.spread();
     return names;
@@ -317,32 +282,18 @@ export class Users implements UserStore {
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
     for (const [name, rules = ''] of changes) if (name.length + rules.length > MAX_USER_BYTES) throw tooLong();
     const edited = withUserChanges(document, changes, nextUserChangeTimestamp(document, this.#deps.wallMs()));
-    if (serializeUsersDocument(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.#bytes.length)) return edited;
+    if (serializeUsersDocument(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.document.bytes.length))
+      return edited;
     throw new UsersError(
       `the rules of all users together must not exceed ${MAX_DOCUMENT_BYTES} bytes: delete some users`,
     );
   }
 
-  #notifyWatchers(...change: Parameters<Watcher>): void {
-    for (const watcher of this.#watchers) watcher(...change);
-  }
-
-  #runExclusive<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#lastOperation.then(work);
-    this.#lastOperation = Promise.allSettled([done]);
-    return done;
-  }
-
-  async #write(stored: StoredUsers): Promise<void> {
-    if (stored !== this.#durable) await this.#deps.write?.(stored);
-    this.#durable = stored;
-  }
-
-  /** Updates the in-memory accounts to match `stored`, and returns the names of the users whose rules changed. */
-  #updateAccounts(stored: StoredUsers): string[] {
-    const { document } = stored;
+  /** Updates the accounts to match the document, and returns the names of the users whose rules changed. */
+  #updateAccounts(): string[] {
+    const stored = this.#stored;
     const before = this.#effective;
-    const effective = new Map([...document, ...localUsersOf(stored, this.#configured)]);
+    const effective = new Map([...stored.document, ...localUsersOf(stored, this.#configured)]);
     const names = new Set([...effective.keys(), ...before.keys()]);
     const changed = [...names].filter((name) => effective.get(name)?.rules !== before.get(name)?.rules);
     for (const name of changed) {
@@ -351,8 +302,6 @@ export class Users implements UserStore {
       else this.#setAccount(name, this.#parseRules(rules ?? ''));
     }
     this.#effective = effective;
-    if (document !== this.#stored.document) this.#bytes = bytesOf(document);
-    this.#stored = stored;
     return changed;
   }
 
@@ -387,10 +336,6 @@ export class Users implements UserStore {
       'This Redis instance is not configured to use an ACL file. Start the node with --aclfile; users are stored in the data directory even without one',
     );
   }
-}
-
-function bytesOf(document: UsersDocument): Uint8Array {
-  return Buffer.from(serializeUsersDocument(document), 'latin1');
 }
 
 function tooLong(): UsersError {

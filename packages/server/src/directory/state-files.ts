@@ -3,11 +3,12 @@
  * `torc fsck` and checkpoints all use it, so a new file needs a row here. Marker files, whose content is ignored, have
  * none.
  */
-import { CodecError, DamageError, UnknownFormatError } from '@torc/base/errors';
+import { CodecError, DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
-import { decodeMultiSlotUsageEntries } from '@torc/node/databases/usage-document';
-import { decodeEvictionFile, EVICTION_FILE } from '@torc/node/eviction/eviction-settings';
+import { FUNCTIONS_DOCUMENT } from '@torc/commands/scripting/libraries-document';
+import { usageDocumentOf } from '@torc/node/databases/usage-document';
+import { damagePreventsLoad, type DocumentDefinition, readDocumentFile } from '@torc/node/documents/shared-document';
+import { EVICTION_DOCUMENT } from '@torc/node/eviction/settings-document';
 import { decodeNodeBootList } from '@torc/node/membership/boot-list';
 import {
   decodeVoteFile,
@@ -23,8 +24,7 @@ import { readTopology, TOPOLOGY_FILE } from '@torc/node/membership/topology-file
 import type { LogFilePorts } from '@torc/storage/commit-log/log-file';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { readUsersFile, USERS_FILE } from '../acl/users-file.ts';
-import { FUNCTIONS_FILE, readFunctionsFile } from '../scripts/functions-file.ts';
+import { usersDefinitionOf } from '../acl/users-file.ts';
 import { ADDRESSES_FILE, readAddressChangesFile } from './addresses-file.ts';
 import { MEMBERS_FILE, readMembers } from './members-file.ts';
 
@@ -106,35 +106,24 @@ export const STATE_FILES: readonly StateFile[] = [
     remedy: 'Start the node; the members announce their addresses again',
   },
   {
-    path: USERS_FILE,
+    ...documentFile(usersDefinitionOf()),
     holds: 'the users',
-    isInCheckpoint: true,
-    read: readUsersFile,
-    preventsStart: () => true,
     remedy:
       'Move the file away and start with --aclfile or --requirepass-file; a ring member also recovers the users from its peers',
   },
   {
-    path: FUNCTIONS_FILE,
+    ...documentFile(FUNCTIONS_DOCUMENT),
     holds: 'the function libraries',
-    isInCheckpoint: true,
-    read: readFunctionsFile,
-    preventsStart: () => true,
     remedy: 'Move the file away and load the libraries again; a ring member recovers them from its peers',
   },
   {
-    path: MULTI_SLOT_USAGE_FILE,
+    ...documentFile(usageDocumentOf()),
     holds: 'the record of commands that sharding would affect',
-    isInCheckpoint: true,
-    read: decoding(decodeMultiSlotUsageEntries),
     remedy: 'Start the node; torc db then reports the effect of sharding as unknown',
   },
   {
-    path: EVICTION_FILE,
+    ...documentFile(EVICTION_DOCUMENT),
     holds: 'the budgets and eviction policies',
-    isInCheckpoint: true,
-    read: decoding(decodeEvictionFile),
-    preventsStart: ({ salvage }, damage) => !salvage || damage instanceof UnknownFormatError,
     remedy:
       'Use --salvage to discard the file, and set the budgets again with torc db cache and CONFIG SET; a ring member recovers them from its peers',
   },
@@ -155,6 +144,17 @@ export function damagedStateFiles(disk: Disk): readonly DamagedStateFile[] {
       return [{ file, damage }];
     }
   });
+}
+
+function documentFile<T>(definition: DocumentDefinition<T>): Omit<StateFile, 'holds' | 'remedy'> {
+  return {
+    path: definition.name,
+    isInCheckpoint: true,
+    read: (disk) => readDocumentFile(definition, disk),
+    ...(definition.onDamage !== 'start-empty' && {
+      preventsStart: ({ salvage }, damage) => damagePreventsLoad(definition, damage, salvage),
+    }),
+  };
 }
 
 function decoding(decode: (bytes: Uint8Array, path: string) => unknown): StateFile['read'] {

@@ -6,18 +6,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import {
-  SharedDocumentExchange,
-  type SharedDocumentExchangeDeps,
-} from '@torc/node/membership/shared-document-exchange';
+import { readDocumentFile } from '@torc/node/documents/shared-document';
+import { SharedDocumentExchange, type SharedDocumentExchangeDeps } from '@torc/node/documents/shared-document-exchange';
 import { PeerHandlers } from '@torc/node/peers/peer-handlers';
 import type { PeerReply } from '@torc/node/peers/peer-request';
 import { sleep } from '@torc/node/time/sleep';
 import { SimClock } from '@torc/sim/clock';
+import { SimDisk } from '@torc/sim/disk/disk';
+import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { EMPTY_STORED_USERS } from '../../src/acl/settings-import.ts';
 import { mergeUsers, type UsersDocument } from '../../src/acl/users-document.ts';
-import type { StoredUsers } from '../../src/acl/users-file.ts';
+import { usersDefinitionOf } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
 import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
 import { SeededRandom } from '../differential/random.ts';
@@ -35,7 +35,7 @@ class World {
   readonly clock = new SimClock(this.scheduler, { wallStartMs: 1_000_000 });
   readonly random: SeededRandom;
   readonly nodes: Running[] = [];
-  readonly disks: (StoredUsers | undefined)[] = [];
+  readonly disks: SimDisk[] = [];
   /** The merge of every users document that was ever written to any node's disk. */
   written: UsersDocument = new Map();
   troublePercent = 20;
@@ -54,26 +54,30 @@ class World {
     return this.nodes[actor] as Running;
   }
 
+  storedAt(actor: number): UsersDocument {
+    return readDocumentFile(usersDefinitionOf(), this.disks[actor] as SimDisk)?.document ?? new Map();
+  }
+
   restart(actor: number): void {
     for (const other of ACTORS) this.link(actor, other, false);
     this.nodes[actor]?.exchange.close();
     const skewMs = this.random.int(20_000);
-    const write = async (stored: StoredUsers): Promise<void> => {
-      await sleep(this.clock, this.random.int(20));
-      if (this.node(actor).users !== users || this.random.chance(this.troublePercent))
-        throw new DiskError('full', 'users', 'full');
-      this.disks[actor] = stored;
-      this.written = mergeUsers(this.written, stored.document);
+    const image = this.disks[actor]?.snapshot();
+    const disk = new SimDisk(
+      { clock: this.clock, random: new SimRandom(skewMs) },
+      { faults: { laterMs: [0, 7] }, ...(image && { image }) },
+    );
+    const rename = disk.rename.bind(disk);
+    disk.rename = (from, to) => {
+      if (this.disks[actor] !== disk || this.random.chance(this.troublePercent))
+        throw new DiskError('full', to, 'full');
+      rename(from, to);
+      this.written = mergeUsers(this.written, this.storedAt(actor));
     };
-    const users: Users = new Users({
-      catalog,
-      wallMs: () => this.clock.wallMs() + skewMs,
-      stored: this.disks[actor],
-      write,
-    });
+    this.disks[actor] = disk;
+    const users = new Users({ catalog, wallMs: () => this.clock.wallMs() + skewMs, disk });
     const handlers = new PeerHandlers();
     const exchange = new SharedDocumentExchange({
-      name: 'users',
       clock: this.#neverRetries ? withoutTimers(this.clock) : this.clock,
       peers: {
         handlers,
@@ -82,7 +86,7 @@ class World {
         ask: (to, ask) => this.#ask(actor, to, ask),
       },
       others: () => ACTORS.filter((other) => other !== actor),
-      replica: users,
+      replica: users.document,
     });
     void users.join(exchange);
     this.nodes[actor] = { users, exchange, handlers };
@@ -138,7 +142,7 @@ async function converges(world: World): Promise<boolean> {
   await scheduler.runFor(15_000);
   const all = new Users({ catalog, wallMs: () => 0, stored: { ...EMPTY_STORED_USERS, document: world.written } });
   return ACTORS.every((actor) => {
-    const onDisk = world.disks[actor]?.document ?? new Map();
+    const onDisk = world.storedAt(actor);
     return mergeUsers(onDisk, world.written) === onDisk && world.node(actor).users.lines.join() === all.lines.join();
   });
 }
@@ -164,7 +168,7 @@ test('a change to an ACL user is acknowledged once every connected node has stor
   for (const actor of [1, 2, 3]) world.link(0, actor, true);
   await world.scheduler.settle(world.node(0).users.setUser('u', ['on']));
   assert.deepEqual(
-    ACTORS.map((actor) => world.disks[actor]?.document.has('u') === true),
+    ACTORS.map((actor) => world.storedAt(actor).has('u')),
     [true, true, true, true, false],
   );
 });

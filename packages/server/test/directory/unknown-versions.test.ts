@@ -28,7 +28,9 @@ async function problemWith(name: string, bytes: Uint8Array): Promise<string> {
 for (const [name, bytes] of [
   ['identity', asciiBytes(withChecksum('torc identity 7\nanything else\n'))],
   ['cluster/members', asciiBytes(withChecksum('torc members 7\nanything else\n'))],
-  ['eviction', asciiBytes(withChecksum('torc eviction 7\nanything else\n'))],
+  ...['users', 'functions', 'uses', 'eviction'].map(
+    (kind) => [kind, asciiBytes(withChecksum(`torc ${kind} 7\nanything else\n`))] as const,
+  ),
   ['cluster/starts', laterStarts()],
 ] as const) {
   test(`${name} in a newer format is reported as unsupported, or as damaged if its checksum is wrong`, async () => {

@@ -1,11 +1,12 @@
 /** A change of the function libraries succeeds only if a majority of the nodes has stored it. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { DiskError } from '@torc/base/errors';
 import { Libraries, type Library } from '@torc/commands/scripting/libraries';
-import { SharedDocumentExchange } from '@torc/node/membership/shared-document-exchange';
+import { SharedDocumentExchange } from '@torc/node/documents/shared-document-exchange';
 import { PeerHandlers } from '@torc/node/peers/peer-handlers';
 import { SimClock } from '@torc/sim/clock';
+import { SimDisk } from '@torc/sim/disk/disk';
+import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 
 /** A `silent` node is connected, but does not reply. An `embedded` one keeps no libraries. */
@@ -37,15 +38,14 @@ class Ring {
   #start(actor: number): { libraries: Libraries; handlers: PeerHandlers } {
     const { states } = this;
     const handlers = new PeerHandlers();
+    const disk = new SimDisk({ clock: this.#clock, random: new SimRandom(actor) });
+    Object.defineProperty(disk, 'capacityBytes', { get: () => (states[actor] === 'disk-full' ? 0 : Infinity) });
     const libraries = new Libraries({
       // Each node's clock is a minute behind that of the node before it.
       wallMs: () => this.#clock.wallMs() - actor * 60_000,
-      write: async () => {
-        if (states[actor] === 'disk-full') throw new DiskError('full', 'functions', 'full');
-      },
+      disk,
     });
     const exchange = new SharedDocumentExchange({
-      name: 'functions',
       clock: this.#clock,
       peers: {
         handlers,
@@ -59,7 +59,7 @@ class Ring {
         },
       },
       others: () => [...states.keys()].filter((other) => other !== actor),
-      replica: libraries,
+      replica: libraries.document,
     });
     void libraries.join(exchange);
     return { libraries, handlers };

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { DamageError, Refusal } from '@torc/base/errors';
 import { DiskGuard } from '@torc/node/eviction/disk-guard';
 import { standaloneEvictionScope } from '@torc/node/eviction/eviction-scope';
-import { EVICTION_FILE } from '@torc/node/eviction/eviction-settings';
 import { SizeCensus } from '@torc/node/eviction/size-census';
 import { type Shard, SizeLedger } from '@torc/node/eviction/size-ledger';
 import { BackgroundWorkPacer } from '@torc/node/pacing/background-work-pacer';
@@ -92,7 +91,7 @@ test('used_memory reaches maxmemory when writes begin to fail, and falls with de
 
 test('damaged settings stop the start', async () => {
   const cache = await Cache.open('maxmemory 1mb');
-  cache.world.disk.flipBit(EVICTION_FILE, 20, 0);
+  cache.world.disk.flipBit('eviction', 20, 0);
   await assert.rejects(cache.restarted(), DamageError);
 });
 

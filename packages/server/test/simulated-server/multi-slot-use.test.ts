@@ -1,7 +1,7 @@
 /** The record of the uses that sharding would affect, on a standalone node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MULTI_SLOT_RECORDING_RATE_LIMIT, MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
+import { MULTI_SLOT_RECORDING_RATE_LIMIT } from '@torc/node/databases/multi-slot-usage-record';
 import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
@@ -10,7 +10,7 @@ async function run(world: RespWorld, ...commands: string[]): Promise<void> {
   const client = new PlainClient(world);
   client.send(...commands);
   assert.ok(await world.scheduler.runUntil(() => client.replies.length === commands.length, 10_000));
-  await world.scheduler.settle(world.node.uses.save());
+  await world.scheduler.settle(world.node.uses.document.save());
 }
 
 /** Restarts the node after a power loss. */
@@ -52,7 +52,7 @@ test('after an older release ran, sharding safety is reported as unknown until T
 test('with a corrupt record of cross-slot commands, startup succeeds and sharding safety is unknown', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'RENAME a b');
-  world.disk.flipBit(MULTI_SLOT_USAGE_FILE, 20, 0);
+  world.disk.flipBit('uses', 20, 0);
   assert.equal((await restarted(await restarted(world))).node.uses.of(0).verdict, 'unknown');
 });
 

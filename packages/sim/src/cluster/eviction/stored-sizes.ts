@@ -28,7 +28,7 @@ export async function checkStoredSizes(world: ClusterWorld, db: number): Promise
 
 function problemAt(member: RingMember, first: RingMember, db: number): string | undefined {
   const { evictor } = member.node;
-  const [own, other] = [evictor.settings.bytes, first.node.evictor.settings.bytes];
+  const [own, other] = [evictor.settings.document.bytes, first.node.evictor.settings.document.bytes];
   if (!equalBytes(own, 0, own.length, other, 0, other.length)) return 'has other eviction settings than its peers';
   const storedBytes = liveBytesOf(member, db);
   if (storedBytes === undefined) return undefined;

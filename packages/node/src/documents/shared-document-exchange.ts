@@ -1,7 +1,5 @@
 /**
- * Synchronizes a small document across all members: the ACL users (`docs/internals/formats/users.md`), the function
- * libraries, the uses of databases, or the eviction settings. The versions of a document can be merged in any order.
- * This file treats the document as opaque bytes.
+ * Synchronizes a shared document (`shared-document.ts`) across all members. It treats the document as opaque bytes.
  *
  * 1. An exchange is two-way. The request carries the sender's document, and the receiver merges it with its own. If the
  *    result differs from what was sent, the reply carries the result.
@@ -12,7 +10,6 @@
  * 4. A majority is counted among the members that keep the document: all but those that are connected and do not
  *    announce its feature, such as embedded nodes.
  */
-import { equalBytes } from '@torc/base/bytes';
 import { CodecError, DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import {
@@ -24,12 +21,11 @@ import {
 import { runInBackground } from '@torc/storage/background-errors';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
+import { isSameEncoding, type SharedDocumentName, type SharedDocumentReplica } from './shared-document.ts';
 
 const REPLY_MS = 2000;
 const RETRY_MS = 1000;
 const CATCH_UP_MS = 1000;
-
-export type SharedDocumentName = 'users' | 'functions' | 'uses' | 'eviction';
 
 /** The handshake feature and the message kinds of a document. */
 interface Protocol {
@@ -45,23 +41,7 @@ const PROTOCOLS: Readonly<Record<SharedDocumentName, Protocol>> = {
   eviction: { feature: FEATURE_EVICTION, request: 'merge-eviction', reply: 'eviction-merged' },
 };
 
-/** This node's copy of a document, which all members keep in sync. */
-export interface SharedDocumentReplica {
-  /**
-   * The encoded document. The same array is returned until the document changes, and equal documents have equal bytes.
-   */
-  readonly bytes: Uint8Array;
-  /** If true, this node starts no exchange unless a caller asks for a majority. A peer that has more will start one. */
-  readonly isEmpty?: boolean;
-  /**
-   * Merges a peer's document into the local one. Resolves when the result is durable. Rejects with a
-   * `CodecError` or a `DiskError`.
-   */
-  merge(bytes: Uint8Array): Promise<void>;
-}
-
 export interface SharedDocumentExchangeDeps {
-  readonly name: SharedDocumentName;
   readonly clock: Clock;
   readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
   readonly others: () => readonly number[];
@@ -84,7 +64,7 @@ export class SharedDocumentExchange {
   constructor(deps: SharedDocumentExchangeDeps) {
     const { handlers } = deps.peers;
     this.#deps = deps;
-    this.#protocol = PROTOCOLS[deps.name];
+    this.#protocol = PROTOCOLS[deps.replica.name];
     handlers.onRequest(this.#protocol.request, (from, { document }) => this.#serve(from, document));
     handlers.on('reached', (peer) => this.#onReached(peer));
     handlers.on('lost', (peer) => this.#noteTried(peer));
@@ -154,7 +134,7 @@ export class SharedDocumentExchange {
    */
   #onReached(actor: number): void {
     this.#confirmed.delete(actor);
-    if (!this.#deps.peers.hasFeature(actor, this.#protocol.feature) || this.#deps.replica.isEmpty === true)
+    if (!this.#deps.peers.hasFeature(actor, this.#protocol.feature) || this.#deps.replica.isSilent)
       return this.#noteTried(actor);
     this.#greetings += 1;
     void runInBackground(this.#deps.clock, this.#exchange(actor)).finally(() => (this.#greetings -= 1));
@@ -166,7 +146,7 @@ export class SharedDocumentExchange {
       return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
     const { bytes } = this.#deps.replica;
     const kind = this.#protocol.reply;
-    return isSame(bytes, document) ? { kind } : { kind, document: bytes };
+    return isSameEncoding(bytes, document) ? { kind } : { kind, document: bytes };
   }
 
   #noteTried(actor: number): void {
@@ -184,7 +164,7 @@ export class SharedDocumentExchange {
 
   #behind(): number[] {
     const { others, peers, replica } = this.#deps;
-    if (replica.isEmpty === true) return [];
+    if (replica.isSilent) return [];
     return others().filter(
       (actor) => peers.hasFeature(actor, this.#protocol.feature) && this.#confirmed.get(actor) !== replica.bytes,
     );
@@ -213,7 +193,7 @@ export class SharedDocumentExchange {
     const { replica } = this.#deps;
     try {
       await replica.merge(document);
-      if (isSame(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
+      if (isSameEncoding(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
       return undefined;
     } catch (error) {
       if (!(error instanceof CodecError || error instanceof DiskError)) throw error;
@@ -237,8 +217,4 @@ export class SharedDocumentExchange {
       }
     });
   }
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return equalBytes(a, 0, a.length, b, 0, b.length);
 }
