@@ -9,7 +9,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../root.ts';
 import { importsOf, resolveImport } from '../source/imports.ts';
-import { tokenize } from '../source/tokens.ts';
 
 const ISOLATING_MODULES: ReadonlySet<string> = new Set(['node:child_process', 'node:v8']);
 
@@ -20,7 +19,7 @@ const ISOLATING_MODULES: ReadonlySet<string> = new Set(['node:child_process', 'n
 export function needsOwnProcess(file: string, seen: Set<string> = new Set()): boolean {
   if (seen.has(file)) return false;
   seen.add(file);
-  return importsOf(tokenize(readFileSync(join(root, file), 'utf8'))).some(({ specifier }) => {
+  return importsOf(readFileSync(join(root, file), 'utf8')).some(({ specifier }) => {
     if (ISOLATING_MODULES.has(specifier)) return true;
     const path = resolveImport(file, specifier);
     return path !== undefined && /^packages\/(testkit|\w+\/test)\/.*\.ts$/.test(path) && needsOwnProcess(path, seen);

@@ -3,7 +3,6 @@
  * the import graph: none of its files can be understood without the others.
  */
 import { importsOf, resolveImport } from '../source/imports.ts';
-import { tokenize } from '../source/tokens.ts';
 import type { Finding, SourceFile } from '../tidy/rule.ts';
 import { isPackageSource } from '../tidy/scope.ts';
 
@@ -25,7 +24,7 @@ export function checkFileCycles(files: readonly SourceFile[]): readonly Finding[
 function importGraph(files: readonly SourceFile[]): ImportGraph {
   return new Map(
     files.filter(isPackageSource).map(({ path, text }) => {
-      const targets = importsOf(tokenize(text)).flatMap(({ specifier }) => resolveImport(path, specifier) ?? []);
+      const targets = importsOf(text).flatMap(({ specifier }) => resolveImport(path, specifier) ?? []);
       return [path, targets];
     }),
   );

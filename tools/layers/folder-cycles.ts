@@ -9,7 +9,6 @@
  */
 import { posix } from 'node:path';
 import { importsOf, resolveImport } from '../source/imports.ts';
-import { tokenize } from '../source/tokens.ts';
 import type { Finding, SourceFile } from '../tidy/rule.ts';
 import { isPackageSource } from '../tidy/scope.ts';
 import type { FolderPair } from './table.ts';
@@ -43,7 +42,7 @@ interface FolderImport extends Pick<Finding, 'path' | 'line'> {
 function folderImports(files: readonly SourceFile[]): ReadonlyMap<string, FolderImport> {
   const found = new Map<string, FolderImport>();
   for (const { path, text } of files.filter(isPackageSource)) {
-    for (const { specifier, line } of importsOf(tokenize(text))) {
+    for (const { specifier, line } of importsOf(text)) {
       const target = specifier.startsWith('.') ? resolveImport(path, specifier) : undefined;
       const pair = target === undefined ? undefined : whereTheyPart(path, target);
       if (pair !== undefined) found.set(pair.join(' '), { pair, path, line });

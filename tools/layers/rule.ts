@@ -3,7 +3,6 @@
  * in package.json, the references in tsconfig.json, and the diagram in ARCHITECTURE.md.
  */
 import { importsOf, resolveImport } from '../source/imports.ts';
-import { tokenize } from '../source/tokens.ts';
 import type { Finding, Rule, SourceFile } from '../tidy/rule.ts';
 import { isTypeScript } from '../tidy/scope.ts';
 import { layerNamed, packageName, allowedTestImports } from './allowed.ts';
@@ -53,7 +52,7 @@ function checkImports(layer: Layer, files: readonly SourceFile[]): readonly Find
     .flatMap((file) => {
       const inSource = file.path.startsWith(`${folder}src/`);
       const may = inSource ? layer.imports : allowedTestImports(layer);
-      return importsOf(tokenize(file.text)).flatMap(({ specifier, line }) => {
+      return importsOf(file.text).flatMap(({ specifier, line }) => {
         const message = sinOf(layer, file.path, specifier, may, inSource);
         return message === undefined ? [] : [{ path: file.path, line, message }];
       });
@@ -85,9 +84,7 @@ function sinOf(
 
 /** Reports imports from another package's test folder, which is private to that package. */
 function checkForeignTests({ path, text }: SourceFile): readonly Finding[] {
-  // Skip files that never mention a test folder, because parsing the imports of every file would take seconds.
-  if (!text.includes('/test/')) return [];
-  return importsOf(tokenize(text)).flatMap(({ specifier, line }) => {
+  return importsOf(text).flatMap(({ specifier, line }) => {
     const owner = /^(packages\/[^/]+\/)test\//.exec(resolveImport(path, specifier) ?? '')?.[1];
     if (owner === undefined || path.startsWith(owner)) return [];
     return [{ path, line, message: `${specifier} is in another package's test folder: move it to packages/testkit` }];
@@ -119,7 +116,7 @@ function usedBy(layer: Layer, files: readonly SourceFile[]): readonly string[] {
   const folder = `packages/${layer.name}/src/`;
   const names = files
     .filter((file) => isTypeScript(file) && file.path.startsWith(folder))
-    .flatMap((file) => importsOf(tokenize(file.text)))
+    .flatMap((file) => importsOf(file.text))
     .flatMap(({ specifier }) => /^@torc\/([^/]+)/.exec(specifier)?.[1] ?? []);
   return [...new Set(names)];
 }

@@ -2,25 +2,29 @@
  * Finds the modules that a source file refers to: static imports, re-exports, `import('x')` and inline type imports.
  */
 import { posix } from 'node:path';
-import { withoutComments, type Token } from './tokens.ts';
+import { lineAt, parse, visit } from './syntax.ts';
 
 export interface ImportSite {
   readonly specifier: string;
   readonly line: number;
 }
 
-export function importsOf(tokens: readonly Token[]): readonly ImportSite[] {
-  const code = withoutComments(tokens);
-  const sites: ImportSite[] = [];
-  code.forEach((token, at) => {
-    if (token.kind !== 'string') return;
-    const before = code[at - 1]?.text;
-    const called = before === '(' && code[at - 2]?.text === 'import';
-    if (before === 'from' || before === 'import' || called) {
-      sites.push({ specifier: token.text.slice(1, -1), line: token.line });
-    }
-  });
-  return sites;
+export function importsOf(text: string): readonly ImportSite[] {
+  const result = parse(text);
+  const { staticImports, staticExports } = result.module;
+  const exported = staticExports.flatMap(({ entries }) => entries);
+  const requests = [...staticImports, ...exported].flatMap(({ moduleRequest }) => moduleRequest ?? []);
+  // Keyed by offset, because a statement is listed once for each name that it exports.
+  const specifiers = new Map(requests.map(({ start, value }) => [start, value]));
+  if (text.includes('import(')) {
+    visit(result.program, {
+      TSImportType: ({ source }) => void specifiers.set(source.start, source.value),
+      ImportExpression({ source }) {
+        if (source.type === 'Literal') specifiers.set(source.start, String(source.value));
+      },
+    });
+  }
+  return [...specifiers].map(([start, specifier]) => ({ specifier, line: lineAt(text, start) }));
 }
 
 /** Resolves a specifier to a path in the checkout. Returns undefined for modules from Node or npm. */

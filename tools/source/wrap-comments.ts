@@ -1,5 +1,5 @@
 /** Finds and wraps comments that exceed the line width. The formatter wraps code, but never comments. */
-import { type Token, tokenize } from './tokens.ts';
+import { commentsOf, type SourceComment } from './syntax.ts';
 import { isTooWide, PAGE_WIDTH, wrapPage } from './wrap.ts';
 
 /** Matches a linter or compiler directive. These are never wrapped, because they work only on a single line. */
@@ -9,7 +9,8 @@ const MARKER = /^\s*(?:\/\/|\/\*\*?|\*) ?/;
 /** Returns the numbers of the comment lines that are too wide. Tables and single words are exempt, as in documents. */
 export function wideCommentLines(text: string): readonly number[] {
   const rows = text.split('\n');
-  const lines = commentsOf(text).flatMap((comment) => comment.text.split('\n').map((_, at) => comment.line + at));
+  if (rows.every((row) => row.length <= PAGE_WIDTH)) return [];
+  const lines = proseCommentsOf(text).flatMap((comment) => comment.text.split('\n').map((_, at) => comment.line + at));
   return [...new Set(lines)].filter((line) => {
     const row = rows[line - 1] ?? '';
     const prose = row.replace(MARKER, '');
@@ -36,7 +37,7 @@ interface Span {
 
 function spansOf(text: string, rows: readonly string[]): readonly Span[] {
   const spans: Span[] = [];
-  for (const comment of commentsOf(text)) {
+  for (const comment of proseCommentsOf(text)) {
     const first = comment.line - 1;
     const count = comment.text.split('\n').length;
     const ownRows = rows.slice(first, first + count).join('\n');
@@ -60,6 +61,6 @@ function wrapSpan(span: readonly string[], isBlock: boolean): readonly string[] 
   return isBlock ? [indent + opening, ...body, `${indent} */`] : body;
 }
 
-function commentsOf(text: string): readonly Token[] {
-  return tokenize(text).filter((token) => token.kind === 'comment' && !DIRECTIVE.test(token.text));
+function proseCommentsOf(text: string): readonly SourceComment[] {
+  return commentsOf(text).filter((comment) => !DIRECTIVE.test(comment.text));
 }

@@ -4,9 +4,8 @@
  * crashes a node by throwing an exception in the middle of a call. A catch-all would swallow that exception, and the
  * node would keep running.
  */
-import { matchBrackets } from '../../source/brackets.ts';
-import { functionsOf } from '../../source/functions.ts';
-import { tokenize, withoutComments, type Token } from '../../source/tokens.ts';
+import type { Node, Program, Span } from 'oxc-parser';
+import { lineAt, nameOf, parse, visit } from '../../source/syntax.ts';
 import type { Finding, Rule, SourceFile } from '../rule.ts';
 import { isPureSource } from '../scope.ts';
 
@@ -15,52 +14,60 @@ export const bareCatchRule: Rule = {
   check: (files) => files.filter((file) => isPureSource(file)).flatMap((file) => checkFile(file)),
 };
 
+/** A piece of code, and the name that it defines or uses. */
+interface Site extends Span {
+  readonly name: string;
+}
+
+type Sites = Readonly<Record<'catches' | 'catchCalls' | 'functions' | 'throws' | 'typeTests' | 'names', Site[]>>;
+
 function checkFile({ path, text }: SourceFile): readonly Finding[] {
-  const code = withoutComments(tokenize(text));
-  const pairs = matchBrackets(code);
-  const judges = functionsOf(code).filter(({ body }) => body.some((token) => isWord(token, 'instanceof', 'throw')));
-  const names = new Set(judges.map(({ name }) => name));
-  return code.flatMap((token, at) => {
-    const message = isWord(token, 'catch') ? sinAt(code, pairs, at, names) : undefined;
-    return message === undefined ? [] : [{ path, line: token.line, message }];
+  if (!/\bcatch\b/.test(text)) return [];
+  const { catches, catchCalls, functions, throws, typeTests, names } = sitesOf(parse(text).program);
+  const inspectors = functions.filter((body) => inside(body, [...throws, ...typeTests]).length > 0);
+  const inspectorUses = names.filter((use) => inspectors.some(({ name }) => name === use.name));
+  // A handler of `.catch()` has no name for its error here, so any `throw` or use of an inspector counts.
+  const isError = (handler: Site, { name }: Site): boolean => handler.name === '' || handler.name === name;
+  const swallows = (handler: Site): boolean =>
+    inside(handler, typeTests).length === 0 &&
+    !inside(handler, throws).some((thrown) => isError(handler, thrown)) &&
+    !inside(handler, inspectorUses).some(({ start }) => inside({ start, end: handler.end }, names).some((use) => isError(handler, use)));
+  const finding = ({ start }: Span, message: string): Finding => ({ path, line: lineAt(text, start), message });
+  return [
+    ...catches.flatMap((block) => {
+      if (block.name === '') return finding(block, 'catch without a binding: bind the error, and rethrow or test it');
+      const message = `catch swallows every error: \`throw ${block.name}\`, or test it with instanceof`;
+      return swallows(block) ? finding(block, message) : [];
+    }),
+    ...catchCalls.filter(swallows).map((call) => finding(call, '.catch() swallows every error: rethrow it, or test it with instanceof')),
+  ];
+}
+
+function sitesOf(program: Program): Sites {
+  const sites: Sites = { catches: [], catchCalls: [], functions: [], throws: [], typeTests: [], names: [] };
+  const add = (kind: keyof Sites, { start, end }: Span, name: Node | null = null): void => void sites[kind].push({ start, end, name: nameOf(name) });
+  const addIfFunction = (name: Node | null, value: Node | null): void => {
+    if (value?.type.includes('Function') === true) add('functions', value, name);
+  };
+  visit(program, {
+    CatchClause: ({ body, param }) => add('catches', body, param),
+    CallExpression({ callee, end }) {
+      if (nameOf(callee) === 'catch') add('catchCalls', { start: callee.end, end });
+    },
+    FunctionDeclaration: (node) => addIfFunction(node.id, node),
+    MethodDefinition: ({ key, value }) => addIfFunction(key, value),
+    Property: ({ key, value }) => addIfFunction(key, value),
+    VariableDeclarator: ({ id, init }) => addIfFunction(id, init),
+    ThrowStatement: (node) => add('throws', node, node.argument),
+    BinaryExpression(node) {
+      if (node.operator === 'instanceof') add('typeTests', node);
+    },
+    Identifier: (node) => add('names', node, node),
+    PrivateIdentifier: (node) => add('names', node, node),
   });
+  return sites;
 }
 
-function sinAt(
-  code: readonly Token[],
-  pairs: ReadonlyMap<number, number>,
-  at: number,
-  judges: ReadonlySet<string>,
-): string | undefined {
-  const next = code[at + 1]?.text;
-  if (['.', '?.'].includes(code[at - 1]?.text ?? '')) {
-    if (next !== '(') return undefined;
-    return looksAtError(code.slice(at + 1, pairs.get(at + 1)), undefined, judges)
-      ? undefined
-      : '.catch() swallows every error: rethrow it, or test it with instanceof';
-  }
-  if (next === '{') return 'catch without a binding: bind the error, and rethrow or test it';
-  if (next !== '(') return undefined;
-  const name = code[at + 2]?.text;
-  const open = (pairs.get(at + 1) ?? at) + 1;
-  return looksAtError(code.slice(open, pairs.get(open)), name, judges)
-    ? undefined
-    : `catch swallows every error: \`throw ${name}\`, or test it with instanceof`;
-}
-
-/**
- * Whether a catch block inspects or rethrows its error. `name` is the error's variable; if it is `undefined`, any
- * `throw` counts as a rethrow.
- */
-function looksAtError(block: readonly Token[], name: string | undefined, judges: ReadonlySet<string>): boolean {
-  return block.some((token, at) => {
-    if (token.kind !== 'word') return false;
-    if (token.text === 'instanceof') return true;
-    if (token.text === 'throw') return name === undefined || block[at + 1]?.text === name;
-    return judges.has(token.text) && (name === undefined || block.slice(at).some((word) => isWord(word, name)));
-  });
-}
-
-function isWord(token: Token, ...words: readonly string[]): boolean {
-  return token.kind === 'word' && words.includes(token.text);
+function inside(span: Span, sites: readonly Site[]): readonly Site[] {
+  return sites.filter(({ start, end }) => start >= span.start && end <= span.end);
 }

@@ -2,7 +2,7 @@
  * Forbids files that only re-export. Imports then name the file with the definition, so readers can find it and unused
  * exports are detected.
  */
-import { tokenize, withoutComments } from '../../source/tokens.ts';
+import { parse } from '../../source/syntax.ts';
 import type { Rule } from '../rule.ts';
 import { isTypeScript } from '../scope.ts';
 
@@ -19,9 +19,7 @@ export const barrelFileRule: Rule = {
 };
 
 function onlyPassesOn(text: string): boolean {
-  const code = withoutComments(tokenize(text))
-    .map((token) => token.text)
-    .join(' ');
-  const passed = /export (?:type )?(?:\*(?: as \w+)?|\{[^}]*\}) from (?:'[^']*'|"[^"]*") ?;? ?/g;
-  return code !== '' && passed.test(code) && code.replaceAll(passed, '') === '';
+  if (!/\bexport (type )?[*{]/.test(text)) return false;
+  const { body } = parse(text).program;
+  return body.length > 0 && body.every((statement) => statement.type.startsWith('Export') && 'source' in statement && statement.source !== null);
 }

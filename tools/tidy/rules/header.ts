@@ -1,5 +1,5 @@
 /** Each source file must explain its purpose in a block comment, at its top or on its first export. */
-import { tokenize } from '../../source/tokens.ts';
+import { parse } from '../../source/syntax.ts';
 import type { Rule } from '../rule.ts';
 import { isPackageSource } from '../scope.ts';
 
@@ -9,10 +9,9 @@ export const headerCommentRule: Rule = {
     files
       .filter((file) => isPackageSource(file))
       .flatMap(({ path, text }) => {
-        const tokens = tokenize(text);
-        const firstExport = tokens.findIndex((token) => token.kind === 'word' && token.text === 'export');
-        const before = firstExport < 0 ? tokens : tokens.slice(0, firstExport);
-        if (before.some((token) => token.kind === 'comment' && token.text.startsWith('/*'))) return [];
+        const { comments, module } = parse(text);
+        const firstExport = Math.min(...module.staticExports.map(({ start }) => start).filter((start) => text.startsWith('export', start)));
+        if (comments.some(({ type, start }) => type === 'Block' && start < firstExport)) return [];
         return [{ path, line: 1, message: 'no header: say in a block comment what this file is, and why' }];
       }),
 };

@@ -1,9 +1,9 @@
 /** A style rule for tests. It reports tests that are skipped without a reason, and tests that are marked `only`. */
-import { matchBrackets } from '../../source/brackets.ts';
-import { tokenize, withoutComments, type Token } from '../../source/tokens.ts';
+import { lineAt, nameOf, parse, visit } from '../../source/syntax.ts';
 import type { Finding, Rule, SourceFile } from '../rule.ts';
 import { isTest } from '../scope.ts';
 
+const silencers = new Set(['only', 'skip', 'todo']);
 const definers = new Set(['test', 'it', 'describe', 'suite']);
 const contexts = new Set(['t', 'context', 'ctx']);
 
@@ -13,27 +13,26 @@ export const skippedTestRule: Rule = {
 };
 
 function checkFile({ path, text }: SourceFile): readonly Finding[] {
-  const code = withoutComments(tokenize(text));
-  const pairs = matchBrackets(code);
-  return code.flatMap((token, at) => {
-    const message = token.kind === 'word' ? sinAt(code, pairs, at) : undefined;
-    return message === undefined ? [] : [{ path, line: token.line, message }];
+  if (!/\.\s*(only|skip|todo)\b|\b(only|skip|todo)\s*:\s*true/.test(text)) return [];
+  const findings: Finding[] = [];
+  const report = (start: number, message: string): void => void findings.push({ path, line: lineAt(text, start), message });
+  visit(parse(text).program, {
+    MemberExpression(node) {
+      const [owner, word] = [nameOf(node.object), nameOf(node)];
+      if (!definers.has(owner) || !silencers.has(word)) return;
+      const problem = word === 'only' ? ' disables all other tests' : `: give a reason, { ${word}: 'why' }`;
+      report(node.start, `${owner}.${word}${problem}`);
+    },
+    CallExpression({ callee, arguments: args, start }) {
+      if (callee.type !== 'MemberExpression' || args.length > 0) return;
+      const [owner, word] = [nameOf(callee.object), nameOf(callee)];
+      if (contexts.has(owner) && silencers.has(word)) report(start, `${owner}.${word}() without a reason`);
+    },
+    Property({ key, value, start }) {
+      const word = nameOf(key);
+      if (!silencers.has(word) || value.type !== 'Literal' || value.value !== true) return;
+      report(start, `{ ${word}: true } ${word === 'only' ? 'disables all other tests' : 'without a reason'}`);
+    },
   });
-}
-
-function sinAt(code: readonly Token[], pairs: ReadonlyMap<number, number>, at: number): string | undefined {
-  const word = code[at]?.text ?? '';
-  if (!['only', 'skip', 'todo'].includes(word)) return undefined;
-  const owner = code[at - 1]?.text === '.' ? (code[at - 2]?.text ?? '') : '';
-  const next = code[at + 1]?.text;
-  if (definers.has(owner)) {
-    return word === 'only'
-      ? `${owner}.only disables all other tests`
-      : `${owner}.${word}: give a reason, { ${word}: 'why' }`;
-  }
-  if (contexts.has(owner) && next === '(' && pairs.get(at + 1) === at + 2) return `${owner}.${word}() without a reason`;
-  if (owner === '' && next === ':' && code[at + 2]?.text === 'true') {
-    return word === 'only' ? '{ only: true } disables all other tests' : `{ ${word}: true } without a reason`;
-  }
-  return undefined;
+  return findings;
 }

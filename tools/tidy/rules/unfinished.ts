@@ -1,5 +1,5 @@
 /** Open work belongs in the issue tracker, not in comments or documents. */
-import { tokenize } from '../../source/tokens.ts';
+import { commentsOf } from '../../source/syntax.ts';
 import type { Finding, Rule } from '../rule.ts';
 import { isDocument, isTypeScript } from '../scope.ts';
 
@@ -10,9 +10,8 @@ export const todoCommentRule: Rule = {
   check: (files) =>
     files.flatMap((file) => {
       if (isDocument(file)) return marksIn(file.path, file.text, 1);
-      if (!isTypeScript(file)) return [];
-      const comments = tokenize(file.text).filter((token) => token.kind === 'comment');
-      return comments.flatMap((comment) => marksIn(file.path, comment.text, comment.line));
+      if (!isTypeScript(file) || !mark.test(file.text)) return [];
+      return commentsOf(file.text).flatMap((comment) => marksIn(file.path, comment.text, comment.line));
     }),
 };
 
