@@ -4,13 +4,13 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { PINNED_VERSIONS } from '@torc/testkit/npm-packages';
 import { root } from '../../root.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { describeMachine } from '../machine.ts';
 import type { EngineBenchOptions } from './options.ts';
 import { engineReport } from './report.ts';
 import { measureEngine, type WorkloadResult } from './rounds.ts';
-import { storeNames, type StoreName } from './stores/names.ts';
 import { summarise } from './summary.ts';
 
 export async function benchEngine(options: EngineBenchOptions): Promise<void> {
@@ -22,18 +22,10 @@ export async function benchEngine(options: EngineBenchOptions): Promise<void> {
   const measurements: WorkloadResult[] = [];
   for (const valueBytes of options.values) measurements.push(...(await measureEngine(plan, valueBytes)));
   const rows = summarise(measurements);
-  const versions = storeVersions();
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
+  const versions = Object.fromEntries(stores.map((name) => [name, name === 'torc' ? version : PINNED_VERSIONS[name]]));
   process.stdout.write(engineReport({ rounds, seconds, keys, stores, versions }, machine, rows));
   const content = { bench: 'engine', machine, versions, rounds, seconds, keys, rows, measurements };
   writeResult(options.jsonFile, content);
   say(`numbers: ${options.jsonFile}`);
-}
-
-function storeVersions(): Readonly<Record<StoreName, string>> {
-  const entries = storeNames.map((name) => {
-    const file = name === 'torc' ? join(root, 'package.json') : join(root, 'node_modules', name, 'package.json');
-    const { version } = JSON.parse(readFileSync(file, 'utf8')) as { version: string };
-    return [name, version] as const;
-  });
-  return Object.fromEntries(entries) as Record<StoreName, string>;
 }

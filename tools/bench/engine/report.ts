@@ -6,7 +6,7 @@ import type { StoreName } from './stores/names.ts';
 import type { WorkloadSummary } from './summary.ts';
 
 export interface ReportHeader extends Pick<BenchPlan, 'rounds' | 'seconds' | 'keys' | 'stores'> {
-  readonly versions: Readonly<Record<StoreName, string>>;
+  readonly versions: Readonly<Record<string, string>>;
 }
 
 export function engineReport(heading: ReportHeader, machine: Machine, rows: readonly WorkloadSummary[]): string {

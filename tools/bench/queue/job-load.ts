@@ -1,19 +1,10 @@
 /** A BullMQ producer and worker in this process. */
-import { spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
-import { installDependencyOnce } from '@torc/testkit/install-once';
-import { root } from '../../root.ts';
-
-export const BULLMQ = 'bullmq@6.9.0';
-const PACKAGES = [BULLMQ, 'ioredis@6.2.0'];
 
 const JOBS_UNDER_WAY = 200;
 const CONCURRENCY = 50;
 
 /** The part of BullMQ's interface that the load uses. */
-interface BullMq {
+export interface BullMq {
   readonly Queue: new (
     name: string,
     options: object,
@@ -23,18 +14,6 @@ interface BullMq {
     processor: () => Promise<void>,
     options: object,
   ) => { on(event: string, listener: (error: Error) => void): void; close(): Promise<void> };
-}
-
-export function installBullMq(): BullMq {
-  const folder = join(root, 'build', 'bench', 'bullmq');
-  const failure = installDependencyOnce(folder, PACKAGES.join(), () => {
-    mkdirSync(folder);
-    const args = ['install', '--prefix', '.', '--ignore-scripts', '--no-audit', '--no-fund', ...PACKAGES];
-    const { status, stderr } = spawnSync('npm', args, { cwd: folder, encoding: 'utf8' });
-    return status !== 0 && `BullMQ cannot be installed: ${stderr}`;
-  });
-  if (failure !== false) throw new Error(failure);
-  return createRequire(join(folder, 'package.json'))('bullmq') as BullMq;
 }
 
 /** Adds a new job for each completed one until the time is up, and then lets the queue run empty. */

@@ -1,6 +1,7 @@
 /** `npm run bench -- queue`: BullMQ's jobs a second, on a standalone node and on a ring, beside Redis. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { PINNED_VERSIONS, requirePackage } from '@torc/testkit/npm-packages';
 import type { Cluster } from '../contenders/contender.ts';
 import { keysByLeader } from '../load/leaders.ts';
 import {
@@ -14,12 +15,14 @@ import {
 } from '../pair.ts';
 import { requireRedis } from '../contenders/redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { BULLMQ, installBullMq, runJobs } from './job-load.ts';
+import { type BullMq, runJobs } from './job-load.ts';
 import type { QueueBenchOptions } from './options.ts';
+
+const BULLMQ = `bullmq@${PINNED_VERSIONS.bullmq}`;
 
 export async function benchQueue(options: QueueBenchOptions): Promise<void> {
   const redis = requireRedis(options.programs);
-  const bullMq = installBullMq();
+  const bullMq = requirePackage('bullmq') as BullMq;
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
   console.log(`Jobs of ${BULLMQ}, beside ${redis}`);

@@ -5,13 +5,29 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import Database, { type Statement } from 'better-sqlite3';
+import { requirePackage } from '@torc/testkit/npm-packages';
 import { DataSet, keyBytes } from '../data.ts';
 import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
 
+interface Statement {
+  run(...values: readonly unknown[]): unknown;
+  get(...values: readonly unknown[]): unknown;
+  iterate(...values: readonly unknown[]): IterableIterator<unknown>;
+  pluck(): this;
+  raw(): this;
+}
+
+interface Database {
+  exec(sql: string): void;
+  prepare(sql: string): Statement;
+  transaction<Run>(run: Run): Run;
+  close(): void;
+}
+
 export function openSqlite(options: OpenOptions): BenchStore {
+  const Sqlite = requirePackage('better-sqlite3') as new (file: string) => Database;
   mkdirSync(options.folder, { recursive: true });
-  const database = new Database(join(options.folder, 'bench.sqlite'));
+  const database = new Sqlite(join(options.folder, 'bench.sqlite'));
   const cacheKiB = Math.max(64, Math.floor(options.budgetBytes / 1024));
   database.exec(`PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; PRAGMA cache_size=-${cacheKiB}`);
   database.exec('CREATE TABLE IF NOT EXISTS kv (k BLOB PRIMARY KEY, v BLOB NOT NULL) WITHOUT ROWID');

@@ -2,7 +2,7 @@
  * classic-level in the benchmark: LevelDB with a cache as large as the budget, and otherwise default options (a 4 MiB
  * write buffer was faster here than larger ones).
  */
-import { ClassicLevel } from 'classic-level';
+import { requirePackage } from '@torc/testkit/npm-packages';
 import { DataSet, keyBytes } from '../data.ts';
 import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
 
@@ -10,8 +10,20 @@ const durable = { sync: true };
 const scanPage = 1000;
 const getsAtOnce = 64;
 
+interface Level {
+  open(): Promise<void>;
+  put(key: Uint8Array, value: Uint8Array, options: object): Promise<void>;
+  batch(operations: readonly object[], options: object): Promise<void>;
+  batch(): { put(key: Uint8Array, value: Uint8Array): void; write(options: object): Promise<void> };
+  getSync(key: Uint8Array): Uint8Array | undefined;
+  getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
+  iterator(options: object): { nextv(size: number): Promise<[Uint8Array, Uint8Array][]>; close(): Promise<void> };
+  close(): Promise<void>;
+}
+
 export async function openClassicLevel(options: OpenOptions): Promise<BenchStore> {
-  const level = new ClassicLevel<Uint8Array, Uint8Array>(options.folder, {
+  const { ClassicLevel } = requirePackage('classic-level') as { ClassicLevel: new (path: string, options: object) => Level };
+  const level = new ClassicLevel(options.folder, {
     keyEncoding: 'buffer',
     valueEncoding: 'buffer',
     cacheSize: options.budgetBytes,
@@ -26,14 +38,14 @@ class LevelStore implements BenchStore {
   readonly puts: readonly PutMethod[];
   readonly gets: readonly GetMethod[];
   readonly scans: readonly ScanMethod[];
-  readonly #level: ClassicLevel<Uint8Array, Uint8Array>;
+  readonly #level: Level;
   readonly #data: DataSet;
   readonly #key = Buffer.alloc(keyBytes);
   /** The puts collected during this event-loop turn, and the promise that they share. */
   #gathered: { type: 'put'; key: Uint8Array; value: Uint8Array }[] = [];
   #written: Promise<void> | undefined;
 
-  constructor(level: ClassicLevel<Uint8Array, Uint8Array>, data: DataSet) {
+  constructor(level: Level, data: DataSet) {
     this.#level = level;
     this.#data = data;
     this.fills = [

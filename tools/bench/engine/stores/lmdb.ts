@@ -3,14 +3,24 @@
  * promise resolves; this was also the faster setting for durable puts. LMDB uses the kernel's page cache instead of its
  * own, so the memory budget does not apply to it.
  */
-import { open, type RootDatabase } from 'lmdb';
+import { requirePackage } from '@torc/testkit/npm-packages';
 import { DataSet, keyBytes } from '../data.ts';
 import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
 
-type Database = RootDatabase<Buffer, Buffer>;
+interface Database {
+  put(key: Buffer, value: Buffer): Promise<boolean>;
+  putSync(key: Buffer, value: Buffer): void;
+  batch(write: () => void): Promise<boolean>;
+  transactionSync(write: () => void): void;
+  getBinary(key: Buffer): Buffer | undefined;
+  getBinaryFast(key: Buffer): Buffer | undefined;
+  getRange(options: object): Iterable<{ readonly key: Buffer; readonly value: Buffer }>;
+  close(): Promise<void>;
+}
 
 export function openLmdb(options: OpenOptions): BenchStore {
-  const database: Database = open<Buffer, Buffer>({
+  const { open } = requirePackage('lmdb') as { open: (options: object) => Database };
+  const database = open({
     path: options.folder,
     // Treat the path as a directory, whatever its name looks like.
     noSubdir: false,

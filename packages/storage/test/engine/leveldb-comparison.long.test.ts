@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
+import { installPackage, requirePackage } from '@torc/testkit/npm-packages';
 import { randomOptions } from '../support/engine-model-run.ts';
 import { modelKey } from '../support/engine-model.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
@@ -17,22 +18,12 @@ interface Level {
   iterator(): { all(): Promise<[Uint8Array, string][]> };
 }
 
-async function openLevel(path: string): Promise<Level | undefined> {
-  try {
-    const { ClassicLevel } = (await import('classic-level')) as unknown as {
-      ClassicLevel: new (path: string, options: object) => Level;
-    };
-    return new ClassicLevel(path, { keyEncoding: 'view', valueEncoding: 'utf8' });
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    return undefined;
-  }
-}
+const skip = installPackage('classic-level');
 
-test('after random puts and deletes, the engine and LevelDB have the same contents in the same order', async (context) => {
+test('after random puts and deletes, the engine and LevelDB have the same contents in the same order', { skip }, async () => {
   const path = mkdtempSync(join(tmpdir(), 'torc-level-'));
-  const level = await openLevel(path);
-  if (level === undefined) return context.skip('classic-level does not load here');
+  const { ClassicLevel } = requirePackage('classic-level') as { ClassicLevel: new (path: string, options: object) => Level };
+  const level = new ClassicLevel(path, { keyEncoding: 'view', valueEncoding: 'utf8' });
   try {
     const random = new SimRandom('second opinion');
     const world = new World({ seed: 'second opinion' });

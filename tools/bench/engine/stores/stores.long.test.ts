@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { installPackage } from '@torc/testkit/npm-packages';
 import { openStore, storeNames } from './names.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'torc-bench-'));
@@ -14,7 +15,8 @@ const numbers = Uint32Array.from({ length: keys }, (_, number) => number);
 
 describe('stores of the engine bench', () => {
   for (const name of storeNames) {
-    test(`${name}: keys written through any write API are found through every read API after reopening`, async () => {
+    const skip = name !== 'torc' && installPackage(name);
+    test(`${name}: keys written through any write API are found through every read API after reopening`, { skip }, async () => {
       const options = { folder: join(folder, name), budgetBytes: 1024 * 1024, valueBytes: 100 };
       const store = await openStore(name, options);
       let put = 0;
@@ -39,7 +41,7 @@ describe('stores of the engine bench', () => {
       await again.close();
     });
 
-    test(`${name}: reading a value of the wrong length fails`, async () => {
+    test(`${name}: reading a value of the wrong length fails`, { skip }, async () => {
       const base = { folder: join(folder, `${name}-length`), budgetBytes: 1024 * 1024 };
       const store = await openStore(name, { ...base, valueBytes: 100 });
       await store.fills[0]?.putBatch(numbers, 0, 10);
