@@ -14,8 +14,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { MultiSeedRunTotals, type MultiSeedRunTotalsJson } from '@torc/sim/cluster/run-totals';
-import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
-import { anyText, integer } from './flag-parsers.ts';
+import { flag, optionalFlag, parseCommandLine } from './cli/command-line.ts';
+import { anyText, integer } from './cli/flag-parsers.ts';
 import { freshSeed } from './sim/fresh-seed.ts';
 import { runCommand, stopAll } from './check/command.ts';
 import { LANES, schedule } from './check/schedule.ts';
@@ -65,16 +65,16 @@ function step(name: string, about: string, file: string, args: readonly string[]
 function seedsFrom(at: number): Step {
   const seed = String(first + at);
   const args = ['--seed', seed, '--seeds', String(SEEDS_A_STEP), '--json', join(folder, `${seed}.json`)];
-  return step(`seeds from ${seed}`, 'whole clusters under faults', 'sim.ts', args);
+  return step(`seeds from ${seed}`, 'whole clusters under faults', 'sim/main.ts', args);
 }
 
 const all: readonly Step[] = [
   // This step runs alone because it needs both CPUs. Its tests run rings of real processes, which could time out if
   // another step competed for the CPUs.
   { ...step('tests', 'every step of the gate, with this seed', 'check/main.ts', ['--deep']), isExclusive: true },
-  step('crash', 'crash enumeration', 'crash.ts', ['--scripts', '40', '--seed', String(first)]),
-  step('bugs', 'planted bugs, with more runs each', 'bugs.ts', ['--most', '1000']),
-  step('nodes', 'one node, and one engine, from many seeds', 'node-runs.ts', [
+  step('crash', 'crash enumeration', 'sim/crash.ts', ['--scripts', '40', '--seed', String(first)]),
+  step('bugs', 'planted bugs, with more runs each', 'sim/bugs.ts', ['--most', '1000']),
+  step('nodes', 'one node, and one engine, from many seeds', 'sim/node-runs.ts', [
     '--seed',
     String(first),
     '--runs',
@@ -82,7 +82,7 @@ const all: readonly Step[] = [
   ]),
   step('clients', 'cluster clients in every state, beside a Redis Cluster', CLIENT_MATRIX, ['--whole']),
   step('small-disks', '2 GB of expiring values on disks of 400 MB', SMALL_DISKS, ['--whole']),
-  step('dc-loss', 'a data centre lost and back', 'sim.ts', ['--scenario', 'dc-loss']),
+  step('dc-loss', 'a data centre lost and back', 'sim/main.ts', ['--scenario', 'dc-loss']),
   step('kubernetes', 'the manifest and the chart, under a real control plane', 'kubernetes/main.ts', []),
   ...Array.from({ length: Math.ceil(SEEDS / SEEDS_A_STEP) }, (_, at) => seedsFrom(at * SEEDS_A_STEP)),
 ];

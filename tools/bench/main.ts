@@ -4,7 +4,7 @@
  * They are run manually, and their results are quoted with the machine. They are not tests, because a test that depends
  * on speed would fail on slower machines.
  */
-import { runProgram } from '../command-line.ts';
+import { runProgram } from '../cli/command-line.ts';
 import { benchProgram } from './program.ts';
 
 // On SIGINT or SIGTERM, call `process.exit`, so that the 'exit' handlers stop the servers and remove their data.

@@ -1,6 +1,6 @@
 /** The command line of `npm run bench`, with one subcommand for each benchmark. */
 import type { Command } from 'commander';
-import { createProgram } from '../command-line.ts';
+import { createProgram } from '../cli/command-line.ts';
 import { benchCache } from './cache/cache.ts';
 import { CACHE_COMMAND } from './cache/options.ts';
 import { benchCollections } from './collections/collections.ts';

@@ -1,7 +1,7 @@
 /** The flags that several benchmarks have. */
 import { join } from 'node:path';
-import { booleanFlag, type Flag, flag, optionalFlag } from '../command-line.ts';
-import { absolutePath, decimal, integer, listOf, subsetOf } from '../flag-parsers.ts';
+import { booleanFlag, type Flag, flag, optionalFlag } from '../cli/command-line.ts';
+import { absolutePath, decimal, integer, listOf, subsetOf } from '../cli/flag-parsers.ts';
 import { root } from '../root.ts';
 
 /** A flag for a path, whose default is relative to the checkout. */

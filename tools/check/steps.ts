@@ -52,11 +52,11 @@ const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
   // `tests:shell`. The two steps both run rings of real processes, and would compete for CPU.
   long(tests('long:shell', 'long tests with I/O', ['build', 'bundle'], longShellTests)),
   long(tests('long:inner', 'long tests of the simulated server', [], simulatedServerTests)),
-  long(simulation('corpus', 'replay of every simulated run that ever failed', 'tools/corpus.ts')),
-  long(simulation('crash', 'crash enumeration and bit flips', 'tools/crash.ts')),
+  long(simulation('corpus', 'replay of every simulated run that ever failed', 'tools/sim/corpus.ts')),
+  long(simulation('crash', 'crash enumeration and bit flips', 'tools/sim/crash.ts')),
   seeds('sim', { first: 1, count: 1 }),
   long(seeds('long:sim', { first: 2, count: 14 })),
-  long(simulation('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known'])),
+  long(simulation('bugs', 'planted bugs are caught', 'tools/sim/bugs.ts', ['--known'])),
   { name: 'smoke', about: "the bundle on the machine's own Node", needs: ['bundle'], run: runSmoke },
   exclusive(
     long(
@@ -112,7 +112,7 @@ function simulation(name: string, about: string, file: string, args: readonly st
  */
 function seeds(name: string, { first, count }: SeedRange): Step {
   const args = ['--seed', String(first), '--seeds', String(count), '--jobs', '2'];
-  return script(name, `whole clusters under faults, seeds ${first} to ${first + count - 1}`, 'tools/sim.ts', args);
+  return script(name, `whole clusters under faults, seeds ${first} to ${first + count - 1}`, 'tools/sim/main.ts', args);
 }
 
 async function execute(file: string, args: readonly string[]): Promise<StepResult> {

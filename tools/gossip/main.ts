@@ -10,8 +10,8 @@ import {
   measureFalseFailureDetections,
   measureMassFailure,
 } from '@torc/sim/gossip/measurements';
-import { booleanFlag, flag, parseCommandLine } from '../command-line.ts';
-import { integer, listOf } from '../flag-parsers.ts';
+import { booleanFlag, flag, parseCommandLine } from '../cli/command-line.ts';
+import { integer, listOf } from '../cli/flag-parsers.ts';
 import { root } from '../root.ts';
 import { curvesSvg } from './curves-svg.ts';
 

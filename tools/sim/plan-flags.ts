@@ -6,8 +6,8 @@ import {
   shouldSeedTrack,
   TRAFFIC_PATTERNS,
 } from '@torc/sim/cluster/plan-generator';
-import { booleanFlag, optionalFlag, type Values } from '../command-line.ts';
-import { integer, oneOf } from '../flag-parsers.ts';
+import { booleanFlag, optionalFlag, type Values } from '../cli/command-line.ts';
+import { integer, oneOf } from '../cli/flag-parsers.ts';
 
 export const PLAN_FLAGS = {
   faults: optionalFlag(

@@ -65,7 +65,7 @@ export class SeedPool {
   }
 
   #startWorker(): ChildProcess {
-    const worker = fork(join(root, 'tools/sim-worker.ts'), [], { execArgv: WORKER_FLAGS });
+    const worker = fork(join(root, 'tools/sim/worker.ts'), [], { execArgv: WORKER_FLAGS });
     this.#workers.add(worker);
     worker.once('exit', () => this.#workers.delete(worker));
     return worker;

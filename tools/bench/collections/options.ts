@@ -1,5 +1,5 @@
 /** The command line of `npm run bench -- collections`. */
-import { defineCommand, type OptionsOf } from '../../command-line.ts';
+import { defineCommand, type OptionsOf } from '../../cli/command-line.ts';
 import { redisPrograms } from '../contenders/redis-programs.ts';
 import {
   KVROCKS_FLAG,

@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- engine`. */
-import { defineCommand, flag, helpList, type OptionsOf } from '../../command-line.ts';
-import { integer, listOf } from '../../flag-parsers.ts';
+import { defineCommand, flag, helpList, type OptionsOf } from '../../cli/command-line.ts';
+import { integer, listOf } from '../../cli/flag-parsers.ts';
 import { outputFlags, quickFlag, roundsFlag, secondsFlag, subsetFlag } from '../shared-flags.ts';
 import { minValueBytes } from './data.ts';
 import { storeDescriptions, storeNames } from './stores/names.ts';

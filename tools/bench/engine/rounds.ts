@@ -3,7 +3,7 @@
  * rounds. In a round the stores run the same workload back to back, and every other round reverses their order. A store
  * finishes its background work before the next is measured, so waiting stores use no CPU.
  */
-import { progressText } from '../../progress.ts';
+import { progressText } from '../../cli/progress.ts';
 import { join } from 'node:path';
 import { keyBytes } from './data.ts';
 import type { FillMeasurement, Measurement } from './protocol.ts';

@@ -3,7 +3,7 @@
  * lost or applied twice.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Progress } from '../../progress.ts';
+import { Progress } from '../../cli/progress.ts';
 import { keysByLeader } from '../load/leaders.ts';
 import { describeMachine } from '../machine.ts';
 import { mainFileOf, ringNodeCommands } from '../ring.ts';

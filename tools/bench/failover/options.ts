@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- failover`. */
-import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
-import { integer } from '../../flag-parsers.ts';
+import { defineCommand, flag, type OptionsOf } from '../../cli/command-line.ts';
+import { integer } from '../../cli/flag-parsers.ts';
 import { outputFlags, SHARDED_FLAG } from '../shared-flags.ts';
 
 export const FAILOVER_COMMAND = defineCommand({

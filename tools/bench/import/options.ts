@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- import`. */
-import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
-import { integer } from '../../flag-parsers.ts';
+import { defineCommand, flag, type OptionsOf } from '../../cli/command-line.ts';
+import { integer } from '../../cli/flag-parsers.ts';
 import { redisPrograms } from '../contenders/redis-programs.ts';
 import {
   outputFlags,

@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- latency`. */
-import { defineCommand, flag, helpList, type OptionsOf } from '../../command-line.ts';
-import { decimal, integer, subsetOf } from '../../flag-parsers.ts';
+import { defineCommand, flag, helpList, type OptionsOf } from '../../cli/command-line.ts';
+import { decimal, integer, subsetOf } from '../../cli/flag-parsers.ts';
 import { redisPrograms } from '../contenders/redis-programs.ts';
 import {
   BASELINE_FLAG,

@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- profile`. */
-import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
-import { decimal, integer } from '../../flag-parsers.ts';
+import { defineCommand, flag, type OptionsOf } from '../../cli/command-line.ts';
+import { decimal, integer } from '../../cli/flag-parsers.ts';
 import { outputFlags, pipelinesFlag, secondsFlag, subsetFlag, SHARDED_FLAG } from '../shared-flags.ts';
 
 const SETUPS = ['lone', 'leader', 'one-node'] as const;

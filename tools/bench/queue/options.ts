@@ -1,5 +1,5 @@
 /** The command line of `npm run bench -- queue`. */
-import { defineCommand, type OptionsOf } from '../../command-line.ts';
+import { defineCommand, type OptionsOf } from '../../cli/command-line.ts';
 import { redisPrograms } from '../contenders/redis-programs.ts';
 import { outputFlags, quickFlag, REDIS_FLAGS, roundsFlag, secondsFlag, subsetFlag } from '../shared-flags.ts';
 

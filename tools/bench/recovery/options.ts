@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- recovery`. */
-import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
-import { decimal, integer } from '../../flag-parsers.ts';
+import { defineCommand, flag, type OptionsOf } from '../../cli/command-line.ts';
+import { decimal, integer } from '../../cli/flag-parsers.ts';
 import {
   KEEP_FLAG,
   outputFlags,

@@ -1,6 +1,6 @@
 /** The command line of `npm run bench -- size`. */
-import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
-import { anyText, integer, subsetOf } from '../../flag-parsers.ts';
+import { defineCommand, flag, type OptionsOf } from '../../cli/command-line.ts';
+import { anyText, integer, subsetOf } from '../../cli/flag-parsers.ts';
 import { redisPrograms } from '../contenders/redis-programs.ts';
 import { TORC_FLAG, KVROCKS_FLAG, outputFlags, quickFlag, secondsFlag } from '../shared-flags.ts';
 

@@ -1,6 +1,6 @@
 /** The command lines of `npm run bench -- resp`, for single servers, and `cluster`, for replicated stores. */
-import { defineCommand, flag, helpList, optionalFlag, type OptionsOf, type Values } from '../../command-line.ts';
-import { integer, oneOf, subsetOf } from '../../flag-parsers.ts';
+import { defineCommand, flag, helpList, optionalFlag, type OptionsOf, type Values } from '../../cli/command-line.ts';
+import { integer, oneOf, subsetOf } from '../../cli/flag-parsers.ts';
 import type { Contender } from '../contenders/contender.ts';
 import { type RedisPrograms, redisPrograms } from '../contenders/redis-programs.ts';
 import { type Contenders, REPLICATED_STORES, SINGLE_SERVERS } from '../contenders/table.ts';

@@ -6,7 +6,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { progressText } from '../../progress.ts';
+import { progressText } from '../../cli/progress.ts';
 import type { Contender } from '../contenders/contender.ts';
 import { fillCluster, VALUE_BYTES } from '../load/closed-loop.ts';
 import { describeMachine } from '../machine.ts';

@@ -31,7 +31,9 @@ function checkFile({ path, text }: SourceFile): readonly Finding[] {
   const swallows = (handler: Site): boolean =>
     inside(handler, typeTests).length === 0 &&
     !inside(handler, throws).some((thrown) => isError(handler, thrown)) &&
-    !inside(handler, inspectorUses).some(({ start }) => inside({ start, end: handler.end }, names).some((use) => isError(handler, use)));
+    !inside(handler, inspectorUses).some(({ start }) =>
+      inside({ start, end: handler.end }, names).some((use) => isError(handler, use)),
+    );
   const finding = ({ start }: Span, message: string): Finding => ({ path, line: lineAt(text, start), message });
   return [
     ...catches.flatMap((block) => {
@@ -39,13 +41,16 @@ function checkFile({ path, text }: SourceFile): readonly Finding[] {
       const message = `catch swallows every error: \`throw ${block.name}\`, or test it with instanceof`;
       return swallows(block) ? finding(block, message) : [];
     }),
-    ...catchCalls.filter(swallows).map((call) => finding(call, '.catch() swallows every error: rethrow it, or test it with instanceof')),
+    ...catchCalls
+      .filter(swallows)
+      .map((call) => finding(call, '.catch() swallows every error: rethrow it, or test it with instanceof')),
   ];
 }
 
 function sitesOf(program: Program): Sites {
   const sites: Sites = { catches: [], catchCalls: [], functions: [], throws: [], typeTests: [], names: [] };
-  const add = (kind: keyof Sites, { start, end }: Span, name: Node | null = null): void => void sites[kind].push({ start, end, name: nameOf(name) });
+  const add = (kind: keyof Sites, { start, end }: Span, name: Node | null = null): void =>
+    void sites[kind].push({ start, end, name: nameOf(name) });
   const addIfFunction = (name: Node | null, value: Node | null): void => {
     if (value?.type.includes('Function') === true) add('functions', value, name);
   };

@@ -21,5 +21,8 @@ export const barrelFileRule: Rule = {
 function onlyPassesOn(text: string): boolean {
   if (!/\bexport (type )?[*{]/.test(text)) return false;
   const { body } = parse(text).program;
-  return body.length > 0 && body.every((statement) => statement.type.startsWith('Export') && 'source' in statement && statement.source !== null);
+  return (
+    body.length > 0 &&
+    body.every((statement) => statement.type.startsWith('Export') && 'source' in statement && statement.source !== null)
+  );
 }

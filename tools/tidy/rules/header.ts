@@ -10,7 +10,9 @@ export const headerCommentRule: Rule = {
       .filter((file) => isPackageSource(file))
       .flatMap(({ path, text }) => {
         const { comments, module } = parse(text);
-        const firstExport = Math.min(...module.staticExports.map(({ start }) => start).filter((start) => text.startsWith('export', start)));
+        const firstExport = Math.min(
+          ...module.staticExports.map(({ start }) => start).filter((start) => text.startsWith('export', start)),
+        );
         if (comments.some(({ type, start }) => type === 'Block' && start < firstExport)) return [];
         return [{ path, line: 1, message: 'no header: say in a block comment what this file is, and why' }];
       }),

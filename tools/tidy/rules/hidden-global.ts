@@ -14,7 +14,8 @@ export const hiddenGlobalRule: Rule = {
 function checkFile({ path, text }: SourceFile): readonly Finding[] {
   if (!/\bMath\b(?!\.\w)|\bdeclare\b/.test(text)) return [];
   const findings: Finding[] = [];
-  const report = (start: number, message: string): void => void findings.push({ path, line: lineAt(text, start), message });
+  const report = (start: number, message: string): void =>
+    void findings.push({ path, line: lineAt(text, start), message });
   const checkDeclaration = ({ declare, start }: { readonly declare?: boolean; readonly start: number }): void => {
     if (declare === true) report(start, 'a pure package may not declare a global: use a port');
   };
@@ -24,7 +25,8 @@ function checkFile({ path, text }: SourceFile): readonly Finding[] {
       if (!computed) besideDot.add(object).add(property);
     },
     Identifier(node) {
-      if (node.name === 'Math' && !besideDot.has(node)) report(node.start, 'a pure package may use Math only as Math.member');
+      if (node.name === 'Math' && !besideDot.has(node))
+        report(node.start, 'a pure package may use Math only as Math.member');
     },
     VariableDeclaration: checkDeclaration,
     TSDeclareFunction: checkDeclaration,

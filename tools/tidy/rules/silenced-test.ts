@@ -15,7 +15,8 @@ export const skippedTestRule: Rule = {
 function checkFile({ path, text }: SourceFile): readonly Finding[] {
   if (!/\.\s*(only|skip|todo)\b|\b(only|skip|todo)\s*:\s*true/.test(text)) return [];
   const findings: Finding[] = [];
-  const report = (start: number, message: string): void => void findings.push({ path, line: lineAt(text, start), message });
+  const report = (start: number, message: string): void =>
+    void findings.push({ path, line: lineAt(text, start), message });
   visit(parse(text).program, {
     MemberExpression(node) {
       const [owner, word] = [nameOf(node.object), nameOf(node)];

@@ -1,4 +1,4 @@
-/** Long-running scripts report their progress. The time estimate is tested in `tools/progress.test.ts`. */
+/** Long-running scripts report their progress. The time estimate is tested in `tools/cli/progress.test.ts`. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { test } from 'node:test';
@@ -7,8 +7,8 @@ import { root } from '../../../../tools/root.ts';
 const BEGUN = /: started; progress is printed every \d+ s|to go, until \d\d:\d\d/;
 
 for (const line of [
-  'crash.ts',
-  'bugs.ts',
+  'sim/crash.ts',
+  'sim/bugs.ts',
   'bench/main.ts engine --rows fill --keys 1000 --stores torc --rounds 1 --values 100',
 ]) {
   test(`tools/${line} prints a progress line on stderr while it runs`, async () => {

@@ -20,9 +20,13 @@ interface Level {
 
 const skip = installPackage('classic-level');
 
-test('after random puts and deletes, the engine and LevelDB have the same contents in the same order', { skip }, async () => {
+test('after random puts and deletes, the engine and LevelDB have the same contents in the same order', {
+  skip,
+}, async () => {
   const path = mkdtempSync(join(tmpdir(), 'torc-level-'));
-  const { ClassicLevel } = requirePackage('classic-level') as { ClassicLevel: new (path: string, options: object) => Level };
+  const { ClassicLevel } = requirePackage('classic-level') as {
+    ClassicLevel: new (path: string, options: object) => Level;
+  };
   const level = new ClassicLevel(path, { keyEncoding: 'view', valueEncoding: 'utf8' });
   try {
     const random = new SimRandom('second opinion');

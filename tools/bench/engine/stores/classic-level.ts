@@ -22,7 +22,9 @@ interface Level {
 }
 
 export async function openClassicLevel(options: OpenOptions): Promise<BenchStore> {
-  const { ClassicLevel } = requirePackage('classic-level') as { ClassicLevel: new (path: string, options: object) => Level };
+  const { ClassicLevel } = requirePackage('classic-level') as {
+    ClassicLevel: new (path: string, options: object) => Level;
+  };
   const level = new ClassicLevel(options.folder, {
     keyEncoding: 'buffer',
     valueEncoding: 'buffer',

@@ -16,7 +16,9 @@ const numbers = Uint32Array.from({ length: keys }, (_, number) => number);
 describe('stores of the engine bench', () => {
   for (const name of storeNames) {
     const skip = name !== 'torc' && installPackage(name);
-    test(`${name}: keys written through any write API are found through every read API after reopening`, { skip }, async () => {
+    test(`${name}: keys written through any write API are found through every read API after reopening`, {
+      skip,
+    }, async () => {
       const options = { folder: join(folder, name), budgetBytes: 1024 * 1024, valueBytes: 100 };
       const store = await openStore(name, options);
       let put = 0;

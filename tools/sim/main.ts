@@ -8,14 +8,14 @@ import process from 'node:process';
 import { PLANTED_BUGS, type PlantedBug } from '@torc/base/ports/probe';
 import { generatePlan } from '@torc/sim/cluster/plan-generator';
 import { parsePlan, type ClusterPlan } from '@torc/sim/cluster/plan';
-import { booleanFlag, flag, optionalFlag, parseCommandLine } from './command-line.ts';
-import { anyText, integer, oneOf, positiveNumber } from './flag-parsers.ts';
-import { freshSeed } from './sim/fresh-seed.ts';
-import { PLAN_FLAGS, planOptions } from './sim/plan-flags.ts';
-import { runSeeds } from './sim/run-seeds.ts';
-import { runReplicationSim } from './sim/run-leaders.ts';
-import { runScenario } from './sim/run-scenario.ts';
-import { shrinkFailingPlan } from './sim/shrink-plan.ts';
+import { booleanFlag, flag, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
+import { anyText, integer, oneOf, positiveNumber } from '../cli/flag-parsers.ts';
+import { freshSeed } from './fresh-seed.ts';
+import { PLAN_FLAGS, planOptions } from './plan-flags.ts';
+import { runSeeds } from './run-seeds.ts';
+import { runReplicationSim } from './run-leaders.ts';
+import { runScenario } from './run-scenario.ts';
+import { shrinkFailingPlan } from './shrink-plan.ts';
 
 const options = await parseCommandLine({
   name: 'npm run sim --',

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Argument, Command } from 'commander';
-import { root } from './root.ts';
+import { root } from '../root.ts';
 
 const TEST_FOLDER = join(root, 'packages/commands/test');
 const ALL_FAMILIES = readdirSync(join(TEST_FOLDER, 'transcripts')).map((file) => basename(file, '.txt'));

@@ -21,10 +21,10 @@ import {
   COMPACTION_STEP_WEIGHTS,
   type RandomWeightsByStepKind,
 } from '@torc/sim/runs/workload-script';
-import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
-import { integer, oneOf } from './flag-parsers.ts';
-import { root } from './root.ts';
-import { CORPUS_FILE } from './sim/shrink-plan.ts';
+import { flag, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
+import { integer, oneOf } from '../cli/flag-parsers.ts';
+import { root } from '../root.ts';
+import { CORPUS_FILE } from './shrink-plan.ts';
 
 const WEIGHTS: Readonly<Record<string, RandomWeightsByStepKind>> = {
   plain: BASE_STEP_WEIGHTS,

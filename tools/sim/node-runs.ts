@@ -14,11 +14,11 @@ import {
   DISK_FAULT_STEP_WEIGHTS,
   type RandomWeightsByStepKind,
 } from '@torc/sim/runs/workload-script';
-import { flag, parseCommandLine } from './command-line.ts';
-import { integer } from './flag-parsers.ts';
+import { flag, parseCommandLine } from '../cli/command-line.ts';
+import { integer } from '../cli/flag-parsers.ts';
 
 const { first, runs } = await parseCommandLine({
-  name: 'node tools/node-runs.ts',
+  name: 'node tools/sim/node-runs.ts',
   description: 'Simulates a single node, and the storage engine alone, on many seeds.',
   flags: {
     first: flag('--seed <n>', 'first seed', integer(0), '1'),

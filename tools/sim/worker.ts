@@ -4,7 +4,7 @@
  */
 import process from 'node:process';
 import { runSeed } from '@torc/sim/cluster/seed-run';
-import type { PoolTask } from './sim/seed-pool.ts';
+import type { PoolTask } from './seed-pool.ts';
 
 process.on('SIGINT', () => {});
 process.on('disconnect', () => process.exit(0));

@@ -8,8 +8,8 @@ import process from 'node:process';
 import { FAULT_NAMES, FAULTS, type FaultName } from '@torc/testkit/nemesis/faults/faults';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
-import { booleanFlag, flag, helpList, optionalFlag, parseCommandLine } from './command-line.ts';
-import { anyText, integer, oneOf, positiveNumber } from './flag-parsers.ts';
+import { booleanFlag, flag, helpList, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
+import { anyText, integer, oneOf, positiveNumber } from '../cli/flag-parsers.ts';
 
 const LARGE_SIZE = 80_000;
 

@@ -17,9 +17,9 @@ import { FileTruncationRun } from '@torc/sim/runs/file-truncation-run';
 import { BitFlipRun } from '@torc/sim/runs/bit-flip-run';
 import { SingleNodeCrashRun } from '@torc/sim/runs/node-run';
 import { COMPACTION_FAULT_STEP_WEIGHTS } from '@torc/sim/runs/workload-script';
-import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
-import { integer } from './flag-parsers.ts';
-import { Progress } from './progress.ts';
+import { flag, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
+import { integer } from '../cli/flag-parsers.ts';
+import { Progress } from '../cli/progress.ts';
 
 const options = await parseCommandLine({
   name: 'npm run crash --',

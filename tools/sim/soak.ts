@@ -10,11 +10,11 @@ import process from 'node:process';
 import { generatePlan } from '@torc/sim/cluster/plan-generator';
 import { MultiSeedRunTotals, type MultiSeedRunTotalsJson } from '@torc/sim/cluster/run-totals';
 import type { SeedResult } from '@torc/sim/cluster/seed-run';
-import { flag, Flag, optionalFlag, parseCommandLine } from './command-line.ts';
-import { anyText, integer, positiveNumber } from './flag-parsers.ts';
-import { freshSeed } from './sim/fresh-seed.ts';
-import { PLAN_FLAGS, planOptions } from './sim/plan-flags.ts';
-import { SeedPool } from './sim/seed-pool.ts';
+import { flag, Flag, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
+import { anyText, integer, positiveNumber } from '../cli/flag-parsers.ts';
+import { freshSeed } from './fresh-seed.ts';
+import { PLAN_FLAGS, planOptions } from './plan-flags.ts';
+import { SeedPool } from './seed-pool.ts';
 
 const options = await parseCommandLine({
   name: 'npm run sim:soak --',

@@ -12,10 +12,10 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { PLANTED_BUGS } from '@torc/base/ports/probe';
 import { detectPlantedBugs, type KnownSeedsByPlantedBug } from '@torc/sim/bugs/detectors';
-import { booleanFlag, flag, optionalFlag, parseCommandLine } from './command-line.ts';
-import { integer, subsetOf } from './flag-parsers.ts';
-import { Progress } from './progress.ts';
-import { root } from './root.ts';
+import { booleanFlag, flag, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
+import { integer, subsetOf } from '../cli/flag-parsers.ts';
+import { Progress } from '../cli/progress.ts';
+import { root } from '../root.ts';
 
 const KNOWN_FILE = join(root, 'corpus/bug-seeds.json');
 
