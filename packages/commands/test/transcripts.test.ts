@@ -4,23 +4,25 @@
  */
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { DATA_COMMANDS } from '../src/data-commands.ts';
 import { FAMILIES, type Family } from './support/families.ts';
 import { assertReplies, replay } from './support/replay.ts';
-import { type Setup, SimulatedTorc } from './support/simulated-torc.ts';
+import { type Layout, LAYOUTS, type Setup, SimulatedTorc } from './support/simulated-torc.ts';
 
-/** The two rings are entered at different nodes, so that at least one of them forwards the commands for a key. */
+const TINY_PAGES = { treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS };
+
+/** Pages do not depend on the layout, so the page sizes are spread over the rings. */
 const SETUPS: Readonly<Record<string, Setup>> = {
-  'on a standalone node': { kind: 'standalone', treeSizes: DEFAULT_TREE_SIZE_LIMITS, entryNode: 0 },
-  'on a standalone node with tiny pages': {
-    kind: 'standalone',
-    treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS,
-    entryNode: 0,
-  },
-  'on a ring': { kind: 'ring', treeSizes: DEFAULT_TREE_SIZE_LIMITS, entryNode: 0 },
-  'on a ring with tiny pages': { kind: 'ring', treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS, entryNode: 1 },
+  'on a standalone node': { layout: 'standalone' },
+  'on a standalone node with tiny pages': { layout: 'standalone', ...TINY_PAGES },
+  "on the default ring's leader": { layout: 'unsharded' },
+  'on a follower of the default ring with tiny pages': { layout: 'unsharded', entryNode: 1, ...TINY_PAGES },
+  'on a sharded ring': { layout: 'sharded' },
 };
+
+/** All families share one server for each setup, because a ring's start costs more than most families. */
+const servers = new Map<Setup, SimulatedTorc>();
 
 const COLLECTION_FAMILIES: ReadonlySet<string> = new Set(['geo', 'hash', 'list', 'set', 'sorted-set', 'stream']);
 
@@ -57,12 +59,12 @@ for (const name of new Set([...COMMANDS.map(({ group }) => group), ...FAMILIES.m
 function testFamily({ path, cases }: Family, setup: Setup): void {
   let torc: SimulatedTorc;
   before(async () => {
-    torc = await SimulatedTorc.start(setup);
+    torc = servers.get(setup) ?? (await SimulatedTorc.start(setup));
+    servers.set(setup, torc);
   });
 
-  const otherKind = setup.kind === 'ring' ? 'standalone' : 'ring';
   const mustReadPages = setup.treeSizes === TINY_TREE_SIZE_LIMITS_FOR_TESTS;
-  for (const one of cases.filter(({ tags }) => !tags.includes(otherKind))) {
+  for (const one of cases.filter(({ tags }) => runsIn(setup.layout, tags))) {
     test(one.title, async () => {
       const lookupsBefore = torc.pageLookups;
       assertReplies(path, await replay(torc, one));
@@ -70,4 +72,9 @@ function testFamily({ path, cases }: Family, setup: Setup): void {
       assert.ok(torc.pageLookups - lookupsBefore > 1, 'the case is tagged [pages], but it did not read several pages');
     });
   }
+}
+
+/** A case without the tag of a layout runs in all of them. */
+function runsIn(layout: Layout, tags: readonly string[]): boolean {
+  return tags.includes(layout) || !LAYOUTS.some((one) => tags.includes(one));
 }

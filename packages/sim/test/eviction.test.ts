@@ -3,14 +3,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_EVICTION } from '@torc/base/ports/transport';
 import { wallMsFromStamp } from '@torc/base/record/dot';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { readLocalRecord } from '../src/cluster/buckets.ts';
 import { flushAndCompactAllMembers } from '../src/cluster/convergence.ts';
 import { CacheHistory } from '../src/cluster/eviction/cache-history.ts';
 import type { SimMember } from '../src/cluster/sim-member.ts';
 import { sendPipeline } from '../src/workloads/list-client.ts';
-import { createSmallRingFixture } from '../src/workloads/small-ring.ts';
 
-const RING = { racks: ['r', 'r', 'r'], partitionBits: 1, engineScale: 4 };
+const RING = { ...SMALL_SHARDED, partitionBits: 1, engineScale: 4 };
 
 function writes(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, n) => `SET ${prefix}${n} ${'.'.repeat(440)}`);
@@ -29,7 +30,12 @@ test('the checker finds a value that returns, but not one that a concurrent read
 });
 
 test('an idle database shrinks before a busy one that has another leader', async () => {
-  const { world } = createSmallRingFixture(1, 'cold first', { ...RING, buckets: ['a', 'b'], unsharded: [0, 1] });
+  const { world } = new SimRing({
+    ...RING,
+    seed: 'cold first',
+    buckets: DEFAULT_BUCKETS.slice(0, 2),
+    unsharded: [0, 1],
+  });
   const first = world.members[0] as SimMember;
   await world.start();
   await sendPipeline(world, first, 'CONFIG SET maxmemory 100kb maxmemory-policy allkeys-lru', ...writes('old', 150));
@@ -42,7 +48,7 @@ test('an idle database shrinks before a busy one that has another leader', async
 });
 
 test('noeviction rejects writes through every member, also in partitions that did not grow', async () => {
-  const { world } = createSmallRingFixture(1, 'full', RING);
+  const { world } = new SimRing({ ...RING, seed: 'full' });
   await world.start();
   await sendPipeline(world, world.members[0] as SimMember, 'CONFIG SET maxmemory 10kb', ...writes('{a}', 25));
   await world.pass(1000);
@@ -52,13 +58,13 @@ test('noeviction rejects writes through every member, also in partitions that di
 });
 
 test('the settings cannot change while a member runs an older release, or without a majority', async () => {
-  const { world } = createSmallRingFixture(1, 'refusals', RING);
+  const { world } = new SimRing({ ...RING, seed: 'refusals' });
   const [first, , old] = world.members as [SimMember, SimMember, SimMember];
   const set = async (bytes: number): Promise<string> =>
     (await sendPipeline(world, first, `CONFIG SET maxmemory ${bytes}`)).join();
   old.lacks = [FEATURE_EVICTION];
   await world.start();
-  assert.match(await set(1), /member a3 runs an older release/);
+  assert.match(await set(1), /member n3 runs an older release/);
   assert.equal(await set(0), 'OK');
   old.lacks = [];
   await world.settle(old.stop().then(() => old.start()));
@@ -71,7 +77,7 @@ test('the settings cannot change while a member runs an older release, or withou
 });
 
 test("a transaction cannot change a ring's budget, because it could not report a refusal", async () => {
-  const { world } = createSmallRingFixture(1, 'queued', RING);
+  const { world } = new SimRing({ ...RING, seed: 'queued' });
   await world.start();
   const queue = async (bytes: number): Promise<string | undefined> =>
     (await sendPipeline(world, world.members[0] as SimMember, 'MULTI', `CONFIG SET maxmemory ${bytes}`, 'EXEC'))[1];
@@ -79,7 +85,7 @@ test("a transaction cannot change a ring's budget, because it could not report a
 });
 
 test("replica comparisons include a cache's tombstones while a member runs an older release", async () => {
-  const { world } = createSmallRingFixture(1, 'mixed', RING);
+  const { world } = new SimRing({ ...RING, seed: 'mixed' });
   const [first, , old] = world.members as [SimMember, SimMember, SimMember];
   old.lacks = [FEATURE_EVICTION];
   await world.start();
@@ -93,7 +99,7 @@ test("replica comparisons include a cache's tombstones while a member runs an ol
 });
 
 test('a returning member gets the current sizes before it leads, and does not evict based on old ones', async () => {
-  const { world } = createSmallRingFixture(1, 'return', RING);
+  const { world } = new SimRing({ ...RING, seed: 'return' });
   await world.start();
   const { router } = (world.members[0] as SimMember).running;
   const leader = router.leaderOf(router.partitionAt(0, 0) as number);
@@ -115,9 +121,9 @@ test('a returning member gets the current sizes before it leads, and does not ev
 });
 
 test('keys with a TTL on other members do not let a database outgrow a volatile budget', async () => {
-  const buckets = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+  const buckets = DEFAULT_BUCKETS.slice(0, 7);
   const unsharded = buckets.map((_, db) => db);
-  const { world } = createSmallRingFixture(1, 'apart', { ...RING, racks: buckets.map(() => 'r'), buckets, unsharded });
+  const { world } = new SimRing({ ...RING, seed: 'apart', nodes: buckets.length, buckets, unsharded });
   const first = world.members[0] as SimMember;
   await world.start();
   const { partitions } = first.running.leaders;
@@ -137,7 +143,7 @@ for (const removal of [
   'TORC.DB CACHE 0 0 noeviction',
 ]) {
   test(`after ${removal}, hints below the horizon are kept, also from a slow clock`, async () => {
-    const { world } = createSmallRingFixture(1, 'removed', RING);
+    const { world } = new SimRing({ ...RING, seed: 'removed' });
     const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
     apart.clock.jumpWall(-30_000);
     await world.start();
@@ -165,7 +171,7 @@ for (const [policy, outcome, expected] of [
   ['noeviction', 'undoes only a delete whose tombstone was already purged', 'old'],
 ]) {
   test(`after a change from allkeys-lru to ${policy}, a late hint ${outcome}`, async () => {
-    const { world } = createSmallRingFixture(1, 'deleted', RING);
+    const { world } = new SimRing({ ...RING, seed: 'deleted' });
     const [first, second, apart] = world.members as [SimMember, SimMember, SimMember];
     await world.start();
     await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
@@ -180,6 +186,8 @@ for (const [policy, outcome, expected] of [
       await sendPipeline(world, first, ...writes(`k${round}.`, 100));
       await world.pass(2500);
       await flushAndCompactAllMembers(world);
+      // The record cache can keep a tombstone that compaction has purged.
+      for (const { running } of [first, second]) running.node.engine.parts.records.clear();
     }
     assert.ok(isPurged());
     await sendPipeline(world, first, `CONFIG SET maxmemory 0 maxmemory-policy ${policy}`, 'SET after new', 'DEL after');
@@ -196,7 +204,7 @@ for (const budget of [
   'TORC.DB CACHE 0 40kb noeviction',
 ]) {
   test(`writes at level one stay within the budget of ${budget}`, async () => {
-    const { world } = createSmallRingFixture(1, 'level one', { ...RING, racks: ['r', 'r', 'r', 'r'], unsharded: [0] });
+    const { world } = new SimRing({ ...RING, seed: 'level one', nodes: 4, unsharded: [0] });
     const first = world.members[0] as SimMember;
     await world.start();
     await sendPipeline(world, first, budget);
@@ -213,7 +221,7 @@ for (const budget of [
 }
 
 test('a member that is cut off counts its hints against the budget, and still deletes', async () => {
-  const { world } = createSmallRingFixture(1, 'cut off', RING);
+  const { world } = new SimRing({ ...RING, seed: 'cut off' });
   const apart = world.members[2] as SimMember;
   const run = (...lines: string[]): Promise<string[]> => sendPipeline(world, apart, ...lines);
   await world.start();
@@ -229,7 +237,7 @@ test('a member that is cut off counts its hints against the budget, and still de
 });
 
 test('LFU counts a write at level one on the leader, whichever member has accepted it', async () => {
-  const { world } = createSmallRingFixture(1, 'counted', RING);
+  const { world } = new SimRing({ ...RING, seed: 'counted' });
   const first = world.members[0] as SimMember;
   await world.start();
   await sendPipeline(world, first, 'CONFIG SET maxmemory-policy allkeys-lfu');

@@ -13,7 +13,7 @@ export interface Family {
 }
 
 const FOLDER = fileURLToPath(new URL('../transcripts', import.meta.url));
-const TAGS: ReadonlySet<string> = new Set(['RESP3', 'pages', 'standalone', 'ring', 'Torc', 'Valkey']);
+const TAGS: ReadonlySet<string> = new Set(['RESP3', 'pages', 'standalone', 'unsharded', 'sharded', 'Torc', 'Valkey']);
 
 export const FAMILIES: readonly Family[] = readdirSync(FOLDER).map((file) => {
   const path = join(FOLDER, file);

@@ -1,15 +1,11 @@
 /** Simulated servers whose limits are tiny, and a client that sends them transactions and scripts. */
-import { DEFAULT_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
 import type { NodeLimits } from '@torc/node/limits';
 import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import type { TestConnection, TestServer } from '../support/replay.ts';
-import { SimulatedTorc } from '../support/simulated-torc.ts';
+import { type Layout, SimulatedTorc } from '../support/simulated-torc.ts';
 
 export type Words = readonly string[];
-
-export const LAYOUTS = ['standalone', 'unsharded', 'sharded'] as const;
-export type Layout = (typeof LAYOUTS)[number];
 
 export const TINY_LIMITS: NodeLimits = {
   keyBytes: 40,
@@ -33,10 +29,7 @@ export const TINY_LIMITS: NodeLimits = {
 /** Starts a server, and returns a client of each node. With `runsLong`, scripts and sliced commands always run long. */
 export async function startClients(layout: Layout, { runsLong = false, limits = TINY_LIMITS } = {}): Promise<Client[]> {
   const torc = await SimulatedTorc.start({
-    kind: layout === 'standalone' ? layout : 'ring',
-    isUnsharded: layout === 'unsharded',
-    treeSizes: DEFAULT_TREE_SIZE_LIMITS,
-    entryNode: 0,
+    layout,
     limits,
     always: runsLong ? ['script-runs-long', 'command-runs-long'] : [],
   });

@@ -8,17 +8,8 @@ import { SimRandom } from '@torc/sim/random';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { realServer } from '../support/real-server.ts';
-import {
-  Client,
-  type Layout,
-  LAYOUTS,
-  multi,
-  script,
-  scriptOf,
-  startClients,
-  times,
-  type Words,
-} from './limited-torc.ts';
+import { type Layout, LAYOUTS } from '../support/simulated-torc.ts';
+import { Client, multi, script, scriptOf, startClients, times, type Words } from './limited-torc.ts';
 
 const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 const SEED = process.env['TORC_SEED'] ?? '1';

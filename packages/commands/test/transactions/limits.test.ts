@@ -2,17 +2,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { describe, test } from 'node:test';
-import {
-  type Client,
-  type Layout,
-  LAYOUTS,
-  multi,
-  script,
-  scriptOf,
-  startClients,
-  times,
-  type Words,
-} from './limited-torc.ts';
+import { type Layout, LAYOUTS } from '../support/simulated-torc.ts';
+import { type Client, multi, script, scriptOf, startClients, times, type Words } from './limited-torc.ts';
 
 const KB = 'x'.repeat(1000);
 const BEFORE = ['SET', '{t}target', 'job'];
@@ -220,7 +211,8 @@ test('a transaction across slots that moves a value keeps its source if the targ
     assert.equal(await client.ask(['GET', '{t}source']), '$"job"');
   };
   for (const key of targets) await assertRejected(['SET', key, 'job', 'PXAT', FAR_FUTURE], /invalid expire time/);
-  await client.reply(['CONFIG', 'SET', 'maxmemory', '1kb']);
+  // BLPOP lets three seconds pass, in which the leaders count their data and exchange the sizes.
+  await client.reply(['CONFIG', 'SET', 'maxmemory', '1kb'], ['BLPOP', '{t}missing', '3']);
   for (const key of targets) await assertRejected(['SET', key, 'job'], /^OOM/);
   await client.reply(['CONFIG', 'SET', 'maxmemory', '0']);
   assert.equal(await client.ask(...multi(AFTER, ['SET', 'b', 'job'])), '*[:"1" +"OK"]');

@@ -8,33 +8,37 @@
  */
 import assert from 'node:assert/strict';
 import { SimRandom } from '@torc/sim/random';
-import { type Name, SimRing } from '../transcripts/sim-ring.ts';
+import { SimRing } from '@torc/testkit/sim-ring';
+import { ONE_PARTITION, SHARDED } from '../support/sharded-ring.ts';
 
-const NAMES: readonly Name[] = ['n1', 'n2', 'n3', 'n4', 'n5'];
+const NAMES: readonly string[] = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const BURSTS = 12;
 /** Long enough for a stalled connection to recover or be replaced. */
 const SETTLE_MS = 20_000;
 
 export async function checkAgreement(seed: number): Promise<void> {
   const names = NAMES.slice(0, 3 + (seed % 3));
-  const ring = await SimRing.start(names.length, { partitionBits: seed % 2 });
+  const ring = await SimRing.start({
+    ...(seed % 2 === 0 ? ONE_PARTITION : { ...SHARDED, partitionBits: 1 }),
+    nodes: names.length,
+  });
   // A new ring first moves replicas, which may change the master.
-  await ring.pass(SETTLE_MS);
+  await ring.world.pass(SETTLE_MS);
   await new FaultRun(ring, names, seed).run();
 }
 
 class FaultRun {
   readonly #ring: SimRing;
-  readonly #names: readonly Name[];
+  readonly #names: readonly string[];
   readonly #random: SimRandom;
   readonly #history: string[];
   /** For each running node, the old and the new master of its events since the last check. */
-  readonly #switches = new Map<Name, (readonly [from: string, to: string])[]>();
+  readonly #switches = new Map<string, (readonly [from: string, to: string])[]>();
   /** The master that each node has last named or announced. */
-  readonly #named = new Map<Name, string>();
+  readonly #named = new Map<string, string>();
   readonly #cuts = new Set<string>();
 
-  constructor(ring: SimRing, names: readonly Name[], seed: number) {
+  constructor(ring: SimRing, names: readonly string[], seed: number) {
     this.#ring = ring;
     this.#names = names;
     this.#random = new SimRandom(seed);
@@ -50,9 +54,9 @@ class FaultRun {
         await this.#fault(master);
         const reached = this.#reachedBy(master);
         supporters = supporters.filter((name) => reached.includes(name));
-        await this.#ring.pass(this.#random.pick([1, 3, 50, 1000, 1200]));
+        await this.#ring.world.pass(this.#random.pick([1, 3, 50, 1000, 1200]));
       }
-      await this.#ring.pass(SETTLE_MS);
+      await this.#ring.world.pass(SETTLE_MS);
       if (this.#isMajority(supporters)) {
         const others = [...this.#switches.values()].flat().map(([, to]) => to);
         for (const to of others) this.#require(to === master, `${to} has replaced the healthy master ${master}`);
@@ -61,7 +65,7 @@ class FaultRun {
     }
   }
 
-  async #fault(master: Name | undefined): Promise<void> {
+  async #fault(master: string | undefined): Promise<void> {
     const [ring, random] = [this.#ring, this.#random];
     const stopped = this.#names.filter((one) => !this.#switches.has(one));
     const target = master !== undefined && random.chance(0.4) ? master : random.pick(this.#names);
@@ -72,21 +76,21 @@ class FaultRun {
       await ring.startNode(name);
       await this.#subscribe(name);
     } else if (kind === 'kill' || kind === 'stop') {
-      if (kind === 'kill') ring.killAfter(0, name);
+      if (kind === 'kill') ring.sim(name).crash('process');
       else await ring.stopNode(name);
       this.#switches.delete(name);
       this.#named.delete(name);
     } else if (kind === 'heal') {
-      ring.network.heal();
+      ring.world.network.heal();
       this.#cuts.clear();
     } else {
       const others = this.#names.filter((one) => one !== name && (kind === 'isolate' || random.chance(0.5)));
-      ring.network.cut([name], others, random.pick(['stall', 'refuse'] as const));
+      ring.world.network.cut([name], others, random.pick(['stall', 'refuse'] as const));
       for (const other of others) this.#cuts.add(`${name} ${other}`).add(`${other} ${name}`);
     }
   }
 
-  async #subscribe(name: Name): Promise<void> {
+  async #subscribe(name: string): Promise<void> {
     this.#switches.set(name, []);
     await this.#ring.pipeline(name, (push) => {
       const [, from = '', , to = ''] = String((push as string[])[2]).split(' ');
@@ -95,11 +99,11 @@ class FaultRun {
   }
 
   /** Returns the master, if any node has a majority. */
-  async #check(): Promise<Name | undefined> {
-    let agreed: Name | undefined;
+  async #check(): Promise<string | undefined> {
+    let agreed: string | undefined;
     for (const [name, switches] of this.#switches) {
       const [fields] = (await this.#ring.pipeline(name)('SENTINEL master mymaster')) as [string[]];
-      const [master, isHealthy] = [fields[3] as Name, fields[9] === 'master'];
+      const [master, isHealthy] = [fields[3] as string, fields[9] === 'master'];
       for (const [from, to] of switches.splice(0)) {
         this.#require(from === (this.#named.get(name) ?? from), `${name} has not announced ${from}`);
         this.#named.set(name, to);
@@ -118,12 +122,12 @@ class FaultRun {
     return agreed;
   }
 
-  #reachedBy(name: Name | undefined): Name[] {
+  #reachedBy(name: string | undefined): string[] {
     if (name === undefined || !this.#switches.has(name)) return [];
     return [...this.#switches.keys()].filter((other) => !this.#cuts.has(`${name} ${other}`));
   }
 
-  #isMajority({ length }: readonly Name[]): boolean {
+  #isMajority({ length }: readonly string[]): boolean {
     return 2 * length > this.#names.length;
   }
 

@@ -5,8 +5,10 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
+import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import {
   addMember,
   bootstrap,
@@ -15,6 +17,7 @@ import {
   type NewMember,
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
+import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
 import {
   MIN_FORMAT_FOR_TOPOLOGY_VOTING,
   type Bucket,
@@ -38,7 +41,7 @@ import { Scheduler } from '../scheduler.ts';
 import { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
 import type { DbAndKey } from './buckets.ts';
 import { PlacementChecker } from './placement-checker.ts';
-import { SimMember } from './sim-member.ts';
+import { type MemberOverrides, SimMember } from './sim-member.ts';
 import { Trace } from './trace.ts';
 
 const LARGE_ENGINE_SIZES = {
@@ -77,7 +80,13 @@ export interface ClusterWorldOptions {
   readonly hasSlack?: boolean;
   /** How long a node keeps running after it learns of its removal. */
   readonly lingersMs?: number;
+  readonly overrides?: MemberOverrides;
   reportViolation(what: string): void;
+}
+
+interface WaitOptions {
+  readonly withinMs?: number | undefined;
+  readonly stepMs?: number;
 }
 
 export class ClusterWorld {
@@ -159,6 +168,14 @@ export class ClusterWorld {
     return this.settle(this.sleep(ms));
   }
 
+  /** Advances time in steps until the condition holds, and throws if that takes longer than `withinMs`. */
+  async until(holds: () => boolean, { withinMs = 60_000, stepMs = 10 }: WaitOptions = {}): Promise<void> {
+    for (let waitedMs = 0; !holds(); waitedMs += stepMs) {
+      if (waitedMs >= withinMs) throw new Error(`not within ${withinMs} ms: ${holds.toString()}`);
+      await this.pass(stepMs);
+    }
+  }
+
   /**
    * Resolves after `ms` of simulated time. It does not advance simulated time itself, so some other caller must be
    * running the scheduler.
@@ -224,7 +241,7 @@ export class ClusterWorld {
     random: SimRandom,
     first: Topology,
   ): SimMember {
-    const { probe, skewMs = 0 } = this.#options;
+    const { probe, skewMs = 0, overrides = {} } = this.#options;
     // Engines with tiny memtables flush and compact constantly, which is slow to simulate. Some members therefore get
     // larger memtables and tables. Member 1 always keeps the tiny sizes.
     const sizes =
@@ -239,7 +256,8 @@ export class ClusterWorld {
       network: this.network,
       random,
       probe,
-      options: { ...DEFAULT_NODE_OPTIONS, engine, treeSizes, buckets: this.#topology.buckets },
+      options: { ...DEFAULT_NODE_OPTIONS, engine, treeSizes, buckets: this.#topology.buckets, ...overrides.node },
+      overrides,
       skewMs: Math.floor((random.fraction() * 2 - 1) * skewMs),
       rate: skewMs === 0 ? 1 : 1 + (random.fraction() - 0.5) * 0.001,
       topology: first,
@@ -271,13 +289,17 @@ export interface ClusterShape {
   readonly hasFixedAuthority?: boolean | undefined;
   /** Start like a ring of an older release, whose topology does not allow collections yet. */
   readonly predatesCollections?: boolean | undefined;
+  /** The numbers of the unsharded databases. Default: none. */
+  readonly unsharded?: readonly number[] | undefined;
+  /** Whether database 0, which must be among `unsharded`, is sharded when the ring grows. */
+  readonly shardsOnGrowth?: boolean | undefined;
 }
 
 /**
  * Builds the topology for a cluster of the given shape, with all members active and all replicas placed and complete.
  */
 export function buildInitialTopology(shape: ClusterShape): Topology {
-  const { members, partitionBits, classes, buckets } = shape;
+  const { members, partitionBits, classes, buckets, unsharded = [] } = shape;
   const formatNumber = shape.hasFixedAuthority === true ? 1 : MIN_FORMAT_FOR_TOPOLOGY_VOTING;
   const [first, ...others] = members as readonly [NewMember, ...NewMember[]];
   let topology = bootstrap({ clusterId: 'sim', formatNumber, partitionBits, member: first, classes, buckets });
@@ -287,5 +309,8 @@ export function buildInitialTopology(shape: ClusterShape): Topology {
   }
   const voters = pickOddNumberOfVoters(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
   if (shape.predatesCollections !== true) topology = { ...topology, allowsCollections: true };
-  return changeReplicas({ ...topology, voters }, replicaEditsOf(topology, planReplicas(topology)));
+  topology = changeReplicas({ ...topology, voters }, replicaEditsOf(topology, planReplicas(topology)));
+  if (unsharded.length === 0) return topology;
+  const labelled = shape.shardsOnGrowth === true && { labels: [SHARD_ON_GROWTH_LABEL] };
+  return withShardingLayout({ ...withUnshardedPlacementClass(topology), ...labelled }, unsharded, 'unsharded');
 }

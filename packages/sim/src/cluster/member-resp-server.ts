@@ -5,38 +5,45 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Clock } from '@torc/base/ports/clock';
+import { SlotsScannedByThisNode } from '@torc/commands/routing/slots-scanned-by-this-node';
 import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/ring-api';
 import type { RingMember } from '@torc/node/member';
+import type { ServerRingAccess } from '@torc/server/admin/server-ring-access';
 import { RespServer } from '@torc/server/resp/resp-server';
+import type { RespServerOptions } from '@torc/server/resp/resp-server-options';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { SimRandom } from '../random.ts';
 import { SimScriptWorkers } from '../script-workers.ts';
 
 export const COMMAND_TIMEOUT_MS = 2500;
 
+export interface SimServerSettings
+  extends Pick<RespServerOptions, 'sentinelMinority'>,
+    Partial<Pick<ServerRingAccess, 'keyScope' | 'placeOf'>> {
+  /** Default: `COMMAND_TIMEOUT_MS`. */
+  readonly timeoutMs?: number;
+}
+
 export class SimMemberRespServer {
   readonly resp: RespServer;
-  readonly #ringOptions = { ...DEFAULT_RING_API_OPTIONS, deadlineMs: COMMAND_TIMEOUT_MS };
+  readonly ring: RingApi;
+  readonly #timeoutMs: number;
+  readonly #ringOptions = { ...DEFAULT_RING_API_OPTIONS };
 
-  constructor(member: RingMember, clock: Clock, random: SimRandom) {
-    const ring = new RingApi(member, clock, this.#ringOptions);
+  constructor(member: RingMember, clock: Clock, random: SimRandom, settings: SimServerSettings = {}) {
+    const { timeoutMs = COMMAND_TIMEOUT_MS, keyScope = 'ring', placeOf = () => undefined, sentinelMinority } = settings;
+    this.#timeoutMs = timeoutMs;
+    this.#ringOptions.deadlineMs = timeoutMs;
+    const [ring, leaders] = [new RingApi(member, clock, this.#ringOptions), member.router];
+    this.ring = ring;
+    const scanScope = keyScope === 'node' ? new SlotsScannedByThisNode({ leaders, ring }, clock) : undefined;
     this.resp = new RespServer(member.node, clock, {
-      host: 'sim',
-      port: 0,
-      maxConnections: Number.POSITIVE_INFINITY,
-      limits: DEFAULT_RESP_LIMITS,
-      version: 'sim',
-      runId: 'sim',
-      directory: '',
-      sync: 'always',
-      debugAllowed: false,
-      saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
-      random: () => random.fraction(),
-      shutdown: () => {},
-      memoryBytes: 0,
-      scriptWorkers: new SimScriptWorkers(clock, random.fork('scripts')),
-      ringHost: { ring, leaders: member.router, listed: [], placeOf: () => undefined },
+      ...simulatedServerOptions(clock, random),
+      sentinelMinority,
+      ringHost: { ring, leaders, listed: [], placeOf, keyScope, scanScope },
     });
+    member.begin(this.resp.runner);
+    scanScope?.begin();
   }
 
   accept(socket: SimSocket): void {
@@ -52,8 +59,28 @@ export class SimMemberRespServer {
     if (socket.destroyed) return;
     this.#ringOptions.deadlineMs = timeoutMs;
     socket.emit('data', bytes);
-    this.#ringOptions.deadlineMs = Math.max(timeoutMs, COMMAND_TIMEOUT_MS);
+    this.#ringOptions.deadlineMs = Math.max(timeoutMs, this.#timeoutMs);
   }
+}
+
+/** Returns the options of a RESP server that has no port, directory or threads. */
+export function simulatedServerOptions(clock: Clock, random: SimRandom): RespServerOptions {
+  return {
+    host: 'sim',
+    port: 0,
+    maxConnections: Number.POSITIVE_INFINITY,
+    limits: DEFAULT_RESP_LIMITS,
+    version: 'sim',
+    runId: 'sim',
+    directory: '',
+    sync: 'always',
+    debugAllowed: false,
+    saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
+    random: () => random.fraction(),
+    shutdown: () => {},
+    memoryBytes: 0,
+    scriptWorkers: new SimScriptWorkers(clock, random.fork('scripts')),
+  };
 }
 
 /** The server's end of a connection. It is not a Node stream, because streams schedule work outside virtual time. */
@@ -69,6 +96,11 @@ export class SimSocket extends EventEmitter {
     super();
     this.#clock = clock;
     this.write = write;
+  }
+
+  /** Passes a client's bytes to the server in its next turn. */
+  receive(bytes: Uint8Array): void {
+    this.#clock.setTimer(0, () => this.emit('data', bytes));
   }
 
   setNoDelay(): void {}

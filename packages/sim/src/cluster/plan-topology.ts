@@ -2,8 +2,6 @@
  * Builds the initial cluster topology for a simulation plan. All members are active, all replicas are placed and
  * complete, and there is one database of each kind.
  */
-import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
-import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import type { DcReplicaCount, Topology } from '@torc/cluster/topology/topology';
 import { cacheDatabaseOf, LWW_DB, CUSTOM_REPLICA_COUNT_DB, SIBLING_VALUES_DB } from './buckets.ts';
 import { buildInitialTopology } from './cluster-world.ts';
@@ -16,7 +14,7 @@ export function topologyOfPlan(shape: ClusterShapePlan, eviction?: EvictionWorkl
   const isOnePlace = members.every(({ dc }) => dc === copies[0]?.dc);
   const byDc = copies.map((one): DcReplicaCount => ({ dc: one.dc, replicaCount: one.copies }));
   const others = otherCopies === undefined ? [] : [Math.min(otherCopies, members.length)];
-  const sharded = buildInitialTopology({
+  return buildInitialTopology({
     members: members.map((member) => ({ ...member, weight: 100 })),
     partitionBits,
     classes: [
@@ -34,11 +32,8 @@ export function topologyOfPlan(shape: ClusterShapePlan, eviction?: EvictionWorkl
       })),
       ...ofEviction.map((db) => ({ name: `db${db}`, db, conflict: 'latest' as const, placementClass: 'main' })),
     ],
+    unsharded: [...(isUnsharded === true ? [LWW_DB] : []), ...(eviction?.isUnsharded === true ? [cacheDb] : [])],
   });
-  const unsharded = [...(isUnsharded === true ? [LWW_DB] : []), ...(eviction?.isUnsharded === true ? [cacheDb] : [])];
-  return unsharded.length > 0
-    ? withShardingLayout(withUnshardedPlacementClass(sharded), unsharded, 'unsharded')
-    : sharded;
 }
 
 function totalReplicaCount(copies: readonly DcReplicaCount[]): number {

@@ -5,6 +5,7 @@
 import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import type { Transport } from '@torc/base/ports/transport';
 import { ringPositionOf } from '@torc/base/position';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
@@ -15,6 +16,7 @@ import type { Reply } from '@torc/wire/resp/reply';
 import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
+import type { FaultRates } from '../disk/faults.ts';
 import type { UnsyncedDataLossMode } from '../disk/loss.ts';
 import type { SimNetwork } from '../network/network.ts';
 import type { SimCoverageAndFaultProbe } from '../probe.ts';
@@ -23,7 +25,7 @@ import { createEnginePorts } from '../runs/engine-setup.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
 import type { DbAndKey } from './buckets.ts';
-import { SimMemberRespServer, COMMAND_TIMEOUT_MS } from './member-resp-server.ts';
+import { SimMemberRespServer, COMMAND_TIMEOUT_MS, type SimServerSettings } from './member-resp-server.ts';
 import { ReplyRecordingConnection } from './reply-recording-connection.ts';
 import type { RequestResult, SimRequest } from './requests.ts';
 import { REPLY_WAIT_AFTER_DEADLINE_MS, SimConnection } from './sim-connection.ts';
@@ -35,6 +37,15 @@ const WALL_START_MS = 1_800_000_000_000;
  * delivery determines how long the member stays.
  */
 const DRAIN_MS = 50;
+
+/** Replaces settings that the simulator otherwise chooses to provoke rare cases. */
+export interface MemberOverrides {
+  readonly node?: Partial<NodeOptions>;
+  readonly membership?: Pick<JoinRingOptions, 'drainMs' | 'partitionsPerMember' | 'withoutMajority'>;
+  readonly server?: SimServerSettings;
+  readonly diskFaults?: Partial<FaultRates>;
+  readonly wrapTransport?: ((transport: Transport, id: string) => Transport) | undefined;
+}
 
 export interface SimMemberOptions {
   readonly id: string;
@@ -59,6 +70,7 @@ export interface SimMemberOptions {
   readonly hintPolicy: JoinRingOptions['hintPolicy'];
   readonly spareAfterMs: JoinRingOptions['spareAfterMs'];
   readonly partitionsPerMember: number;
+  readonly overrides: MemberOverrides;
   adopted(topology: Topology): void;
   reportViolation(what: string): void;
   note(text: () => string): void;
@@ -116,6 +128,11 @@ export class SimMember {
     return this.#member;
   }
 
+  /** The RESP server of the running node, or undefined while it is down. */
+  get server(): SimMemberRespServer | undefined {
+    return this.#member && this.#server;
+  }
+
   get disk(): SimDisk {
     return this.#disk;
   }
@@ -137,7 +154,7 @@ export class SimMember {
     const { probe, slack } = this.#options;
     const reportViolation = (what: string): void => this.#options.reportViolation(`at ${this.id}, ${what}`);
     return new SimConnection({
-      server: this.#member && this.#server,
+      server: this.server,
       clock: this.#clock,
       slack,
       probe,
@@ -146,7 +163,7 @@ export class SimMember {
   }
 
   connectRaw(onReply?: (reply: Reply) => void): ReplyRecordingConnection {
-    return new ReplyRecordingConnection(this.#member && this.#server, this.#clock, onReply);
+    return new ReplyRecordingConnection(this.server, this.#clock, onReply);
   }
 
   /** Opens a new connection to this node, sends one request, and then closes the connection. */
@@ -180,18 +197,11 @@ export class SimMember {
     this.#isStarting = true;
     this.#isKeptStopped = false;
     this.#incarnation += 1;
-    const { host, network, random, probe, options, topology, hintPolicy, spareAfterMs, partitionsPerMember } =
-      this.#options;
-    const incarnation = this.#incarnation;
-    const disk = this.#disk;
-    const clock = this.#clock;
+    const { random, probe, options, overrides } = this.#options;
+    const [incarnation, disk, clock] = [this.#incarnation, this.#disk, this.#clock];
     disk.onCrash(() => this.#died(incarnation));
-    disk.faults.set({ shortWrites: 0.1 });
+    disk.faults.set(overrides.diskFaults ?? { shortWrites: 0.1 });
     const ports = createEnginePorts({ clock, disk, random: random.fork(`life ${incarnation}`), probe });
-    const transport: JoinRingOptions['transport'] = (identity) => {
-      const features = identity.features.filter((feature) => !this.lacks.includes(feature));
-      return network.open({ host, clock, identity: { ...identity, features } });
-    };
     this.#options.note(() => `${this.id} starts, life ${incarnation}`);
     try {
       let server: SimMemberRespServer | undefined;
@@ -206,23 +216,13 @@ export class SimMember {
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
       };
-      const membership = {
-        actor: this.actor,
-        topology,
-        hintPolicy,
-        spareAfterMs,
-        partitionsPerMember,
-        drainMs: DRAIN_MS,
-        transport,
-      };
       const engine = { ...options.engine, ...this.engineOptions };
-      const composed = composeNode(ports, events, { ...options, engine }, membership);
+      const composed = composeNode(ports, events, { ...options, engine }, this.#membership(clock));
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
-      server = new SimMemberRespServer(member, clock, random.fork(`server ${incarnation}`));
-      member.begin(server.resp.runner);
+      server = new SimMemberRespServer(member, clock, random.fork(`server ${incarnation}`), overrides.server);
       if (incarnation === this.#incarnation && disk.crashed === undefined)
         [this.#member, this.#server] = [member, server];
     } catch (error) {
@@ -297,6 +297,24 @@ export class SimMember {
     this.#isCorrupted = true;
     this.lostAtMs = Number.POSITIVE_INFINITY;
     return true;
+  }
+
+  #membership(clock: SimClock): JoinRingOptions {
+    const { host, network, topology, hintPolicy, spareAfterMs, partitionsPerMember, overrides } = this.#options;
+    return {
+      actor: this.actor,
+      topology,
+      hintPolicy,
+      spareAfterMs,
+      partitionsPerMember,
+      drainMs: DRAIN_MS,
+      transport: (identity) => {
+        const features = identity.features.filter((feature) => !this.lacks.includes(feature));
+        const opened = network.open({ host, clock, identity: { ...identity, features } });
+        return overrides.wrapTransport?.(opened, this.id) ?? opened;
+      },
+      ...overrides.membership,
+    };
   }
 
   #replaceDisk(how: string, image?: DiskImage): void {

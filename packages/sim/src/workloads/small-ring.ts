@@ -2,8 +2,6 @@
  * The ring used by the scripted checks for planted bugs: members `a1`, `a2`, … in one data centre, with three replicas
  * per partition.
  */
-import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
-import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { ClusterWorld, buildInitialTopology, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
 import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -31,16 +29,14 @@ export function createSmallRingFixture(seed: number, name: string, options: Opti
   const { racks, partitionBits, buckets = ['default'], unsharded } = options;
   const random = new SimRandom(seed).fork(name);
   const probe = new SimCoverageAndFaultProbe({ cruelty: 0.1, ...options, random: random.fork('probe') });
-  const sharded = buildInitialTopology({
+  const topology = buildInitialTopology({
     members: racks.map((rack, n) => ({ id: `a${n + 1}`, host: `a${n + 1}`, rack, dc: 'a', weight: 100 })),
     partitionBits,
+    unsharded,
     predatesCollections: options.predatesCollections,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });
-  const topology = unsharded
-    ? withShardingLayout(withUnshardedPlacementClass(sharded), unsharded, 'unsharded')
-    : sharded;
   const violations: string[] = [];
   const reportViolation = (what: string): void => void violations.push(what);
   const world = new ClusterWorld({ roomyShare: 1, ...options, random, probe, topology, reportViolation });

@@ -8,15 +8,15 @@ import type { FollowerComparisonVerdict } from '@torc/node/anti-entropy/anti-ent
 import { ringStatus } from '@torc/node/status/ring-status';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { LWW_DB, type SimRing } from '@torc/testkit/sim-ring';
 import { runMerkleCatchUpWorkload } from '../../src/workloads/merkle-catch-up.ts';
 import { readLocalRecord } from '../../src/cluster/buckets.ts';
-import { LWW_DB, type TestCluster } from '../cluster/test-cluster.ts';
 import { assertStored, corruptBlocks, isCaughtUp, rangeOfKey, startRing, underLoad } from '../recovery/ring.ts';
 
 const KEY = 'key-7';
 
 interface Ring {
-  readonly cluster: TestCluster;
+  readonly cluster: SimRing;
   readonly leader: string;
   readonly follower: string;
 }
@@ -32,7 +32,7 @@ function engineKey(key: string): EngineKey {
 }
 
 /** Changes one node's copy behind the protocol's back, as a faulty disk or a bug would. */
-function tamper(cluster: TestCluster, id: string, record: Uint8Array | undefined): void {
+function tamper(cluster: SimRing, id: string, record: Uint8Array | undefined): void {
   const { engine } = cluster.node(id).node;
   const putter = new LocalRecordOverwriter(engine);
   if (record === undefined) putter.putAbsent(engineKey(KEY));
@@ -54,7 +54,7 @@ function textOf(one: FollowerComparisonVerdict): string {
 
 async function repair(ring: Ring): Promise<void> {
   await check(ring, 'repair');
-  await ring.cluster.until(() => isCaughtUp(ring.cluster));
+  await ring.cluster.world.until(() => isCaughtUp(ring.cluster));
   await ring.cluster.world.pass(100);
   assert.deepEqual(Object.values(await check(ring, 'verify')), ['equal', 'equal']);
 }
@@ -71,7 +71,7 @@ test('verification reports a key that a follower lost but does not restore it, a
   await cluster.world.pass(2000);
   assert.deepEqual(cluster.storedValues(follower, KEY), []);
   await underLoad(cluster, [ring.leader], () =>
-    check(ring, 'repair').then(() => cluster.until(() => isCaughtUp(cluster))),
+    check(ring, 'repair').then(() => cluster.world.until(() => isCaughtUp(cluster))),
   );
   assertStored(cluster, follower, 'a');
 });
@@ -89,7 +89,7 @@ test('the ring status reports a diverged replica until it has been repaired', as
   await ring.cluster.world.pass(5000);
   assert.deepEqual(reported(ring), [{ [ring.follower]: 1 }]);
   await check(ring, 'repair');
-  await ring.cluster.until(() => reported(ring).length === 0, 5000);
+  await ring.cluster.world.until(() => reported(ring).length === 0, { withinMs: 5000 });
   assertStored(ring.cluster, ring.follower, 'a');
 });
 
@@ -100,7 +100,7 @@ test('the ring status still reports a diverged replica after the leader has chan
   tamper(cluster, follower, undefined);
   await check(ring, 'verify');
   cluster.node(leader).leaders.trusted?.handOver(0, cluster.sim(next).actor);
-  await cluster.until(() => cluster.leader(KEY) === next && isCaughtUp(cluster));
+  await cluster.world.until(() => cluster.leader(KEY) === next && isCaughtUp(cluster));
   assert.deepEqual(reported(ring), [{ [follower]: 1 }]);
   await repair({ ...ring, leader: next });
   assert.deepEqual(reported(ring), []);
@@ -142,7 +142,7 @@ test('verification reports unknown, not equal, for a follower that is down or ha
   const { cluster, follower } = ring;
   await corruptBlocks(cluster, follower, rangeOfKey(KEY));
   assert.equal((await check(ring, 'verify'))[follower], 'unknown');
-  await cluster.until(() => !cluster.node(follower).leaders.recovery.damage.has(0) && isCaughtUp(cluster));
+  await cluster.world.until(() => !cluster.node(follower).leaders.recovery.damage.has(0) && isCaughtUp(cluster));
   await cluster.world.pass(2000);
   assert.equal((await check(ring, 'verify'))[follower], 'equal');
   cluster.sim(follower).crash('process');

@@ -1,16 +1,16 @@
 /** Waiters on a simulated ring: their order, and how they follow their keys. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../../src/cluster/buckets.ts';
 import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 const KEY = 'jobs';
 
 interface Cast {
-  readonly cluster: TestCluster;
+  readonly cluster: SimRing;
   readonly leader: string;
   readonly follower: string;
   /** The member without a replica of the key. */
@@ -18,7 +18,7 @@ interface Cast {
 }
 
 async function startRing(seed: string): Promise<Cast> {
-  const cluster = await TestCluster.start({ seed, members: nodesInDc('a', 4), replicaCount: 3, partitionBits: 1 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed, members: nodesInDc('a', 4), partitionBits: 1 });
   const leader = cluster.leader(KEY) ?? assert.fail('no leader');
   const replicas = cluster.replicas(KEY);
   const follower = replicas.find((id) => id !== leader) as string;
@@ -26,7 +26,7 @@ async function startRing(seed: string): Promise<Cast> {
   return { cluster, leader, follower, outsider };
 }
 
-async function send(cluster: TestCluster, id: string, command: string, forMs = 30): Promise<ReplyRecordingConnection> {
+async function send(cluster: SimRing, id: string, command: string, forMs = 30): Promise<ReplyRecordingConnection> {
   const connection = cluster.sim(id).connectRaw();
   connection.send(encodeRespCommand(command.split(' ')));
   await cluster.world.pass(forMs);
@@ -73,7 +73,7 @@ test('a client that is blocked at an isolated leader is served by the new leader
   assert.equal(repliesOf(await send(cluster, follower, `RPUSH ${KEY} a b`, 2500)), '2');
   assert.equal(repliesOf(waiter), '');
   cut.heal();
-  await cluster.until(() => waiter.received.length > 0, 5000);
+  await cluster.world.until(() => waiter.received.length > 0, { withinMs: 5000 });
   assert.equal(repliesOf(waiter), 'jobs a');
   assert.equal(repliesOf(await send(cluster, follower, `LRANGE ${KEY} 0 -1`, 500)), 'b');
 });

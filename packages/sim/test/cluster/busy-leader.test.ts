@@ -5,11 +5,11 @@ import { FEATURE_EVENT_LOOP_STALL_WARNINGS } from '@torc/base/ports/transport';
 import { MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { RecordStore } from '@torc/node/store/record-store';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../../src/cluster/buckets.ts';
 import { underLoad } from '../recovery/ring.ts';
-import { nodesInDc, TestCluster } from './test-cluster.ts';
 
 const TURN_MS = 3500;
 const VALUE_BYTES = 1_000_000;
@@ -26,7 +26,7 @@ const FIRST_RUN = [...Array<number>(5).fill(VALUE_BYTES), 1];
 const MSET = ['MSET', 'k', 'v', '{k}2', 'v'];
 
 interface Ring {
-  readonly cluster: TestCluster;
+  readonly cluster: SimRing;
   /** The leader of the key `k`. */
   readonly leader: string;
   readonly followers: readonly [string, string];
@@ -39,11 +39,10 @@ interface Ring {
 async function startRing(lacks: readonly string[] = []): Promise<Ring> {
   const shape = {
     members: nodesInDc('a', 3),
-    replicaCount: 3,
     partitionBits: 2,
     engine: { memtableBytes: 16 * 1024 * 1024 },
   };
-  const cluster = await TestCluster.start({ seed: 'long turns', ...shape, lacks });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'long turns', ...shape, lacks });
   const { world } = cluster;
   await world.pass(15_000);
   const leader = cluster.leader('k') as string;
@@ -57,7 +56,7 @@ async function startRing(lacks: readonly string[] = []): Promise<Ring> {
     ask: async (id, commands) => {
       const connection = cluster.sim(id).connectRaw();
       for (const command of commands) connection.send(encodeRespCommand(command));
-      await cluster.until(() => connection.received.length === commands.length);
+      await cluster.world.until(() => connection.received.length === commands.length);
       return connection.received.at(-1);
     },
   };
@@ -74,7 +73,7 @@ function whenApplying({ mock }: TestContext, effect: () => void): void {
 }
 
 /** Blocks a follower when it handles a large append. */
-function slowDownFollower({ mock }: TestContext, cluster: TestCluster, id: string): { readonly turns: number } {
+function slowDownFollower({ mock }: TestContext, cluster: SimRing, id: string): { readonly turns: number } {
   const { handlers } = cluster.node(id).peers;
   const deliver = handlers.deliver.bind(handlers);
   const blocked = { turns: 0 };
@@ -167,10 +166,13 @@ test('a leader that is always busy still steps down without a majority', async (
   const { node } = cluster.node(leader);
   cluster.cutOff(leader);
   void cluster.startWrite(leader, 'k', 'v', 'strict');
-  await cluster.until(() => {
-    node.warnOfStall(Number.POSITIVE_INFINITY);
-    return cluster.leader('k') !== leader;
-  }, MAX_STALL_WARNING_DURATION_MS + 2000);
+  await cluster.world.until(
+    () => {
+      node.warnOfStall(Number.POSITIVE_INFINITY);
+      return cluster.leader('k') !== leader;
+    },
+    { withinMs: MAX_STALL_WARNING_DURATION_MS + 2000 },
+  );
 });
 
 /** Makes every MSET lock keys for `ms` before it runs, as a very large one does. Returns how often that work began. */

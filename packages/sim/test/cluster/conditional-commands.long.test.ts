@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_CONDITIONAL_WRITES, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { RequestLog } from '@torc/cluster/replication/request-log';
+import { LWW_DB, nodesInDc, SIBLINGS_DB, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { CallLog, type ClientRequest } from '../../src/cluster/call-log.ts';
 import { type RequestResult, WRITE_CONDITION_FAILED_CODE, type RespCommand } from '../../src/cluster/requests.ts';
 import { checkKeyCallsAreLinearizable } from '../../src/cluster/strong-keys.ts';
-import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, valuesOf } from './test-cluster.ts';
 
 const READ: ClientRequest = {
   client: 'c',
@@ -31,7 +31,7 @@ const CRASHES = 4;
  * after a follower has received a write, so that the reply is lost. Returns the verdict on the history.
  */
 async function swapThroughFailovers(): Promise<string> {
-  const cluster = await TestCluster.start({ seed: 'swaps', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'swaps', members: nodesInDc('a', 3) });
   const { world } = cluster;
   const log = new CallLog(world);
   await world.settle(log.ask(cluster.sim('a1'), { ...READ, kind: 'write', value: 'first' }));
@@ -71,7 +71,7 @@ test('SET IFEQ stays linearizable while leaders are killed, because a resent com
 });
 
 test('an isolated node rejects SET IFEQ at every consistency level, even if its local value matches', async () => {
-  const cluster = await TestCluster.start({ seed: 'cut', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'cut', members: nodesInDc('a', 3) });
   await cluster.write('a1', 'k', 'old', 'all');
   const cut = cluster.cutOff('a3');
   await cluster.world.pass(3000);
@@ -84,7 +84,7 @@ test('an isolated node rejects SET IFEQ at every consistency level, even if its 
 });
 
 test('SET IFEQ compares with the newest sibling, and its write replaces all siblings', async () => {
-  const cluster = await TestCluster.start({ seed: 'siblings', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'siblings', members: nodesInDc('a', 3) });
   const db = SIBLINGS_DB;
   for (const value of ['older', 'old']) await cluster.write('a1', 'k', value, 'strict', { db, context: [] });
   const failed = await cluster.write('a2', 'k', 'new', 'strict', { ...SWAP, db, expected: 'older' });
@@ -95,7 +95,7 @@ test('SET IFEQ compares with the newest sibling, and its write replaces all sibl
 });
 
 /** Sends commands to a node in one pipeline, and returns their replies as text. An error is replaced by its message. */
-async function repliesAt(cluster: TestCluster, id: string, ...commands: readonly string[]): Promise<string[]> {
+async function repliesAt(cluster: SimRing, id: string, ...commands: readonly string[]): Promise<string[]> {
   const connection = cluster.sim(id).connect();
   const steps = commands.map(
     (command): RespCommand => ({ args: command.split(' '), parse: anyReply, takesErrors: true }),
@@ -110,7 +110,7 @@ function anyReply(reply: Reply): RequestResult {
 }
 
 test('an isolated node accepts MSETEX and DELEX for hinted handoff only if they are unconditional', async () => {
-  const cluster = await TestCluster.start({ seed: 'hints', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'hints', members: nodesInDc('a', 3) });
   await cluster.write('a1', 'k', 'old', 'all');
   const cut = cluster.cutOff('a3');
   await cluster.world.pass(3000);
@@ -121,16 +121,16 @@ test('an isolated node accepts MSETEX and DELEX for hinted handoff only if they 
     assert.deepEqual(await repliesAt(cluster, 'a3', command), ['1'], command);
   }
   cut.heal();
-  await cluster.until(() => cluster.node('a3').leaders.hintCount === 0);
+  await cluster.world.until(() => cluster.node('a3').leaders.hintCount === 0);
   const replies = await repliesAt(cluster, 'a1', 'EXISTS k', 'PEXPIRETIME {t}a', 'PEXPIRETIME {t}b');
   assert.deepEqual(replies, ['0', '5000000000000', '5000000000000']);
 });
 
 test('conditional commands are rejected until all members are upgraded, then work with one down', async () => {
-  const cluster = await TestCluster.start({
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed: 'upgrade',
     members: nodesInDc('a', 3),
-    replicaCount: 3,
     lacks: [FEATURE_CONDITIONAL_WRITES],
   });
   const { world } = cluster;
@@ -166,10 +166,10 @@ test('conditional commands are rejected until all members are upgraded, then wor
 });
 
 test("Redis 8's stream and ZRANK options are rejected, also in scripts, while a member runs Torc 0.2", async () => {
-  const cluster = await TestCluster.start({
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed: 'streams',
     members: nodesInDc('a', 3),
-    replicaCount: 3,
     lacks: [FEATURE_REDIS_8_COMMANDS],
   });
   const { world } = cluster;

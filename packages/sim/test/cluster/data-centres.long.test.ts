@@ -4,20 +4,21 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
-import { nodesInDc, TestCluster, valuesOf } from './test-cluster.ts';
 
 const DCS = ['a', 'b', 'c'] as const;
 
-async function threeDcs(seed: string): Promise<TestCluster> {
-  const cluster = await TestCluster.start({
+async function threeDcs(seed: string): Promise<SimRing> {
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed,
     members: DCS.flatMap((dc) => nodesInDc(dc, 3)),
     replicaCount: 9,
     replicaCountByDc: DCS.map((dc) => ({ dc, replicaCount: 3 })),
     partitionBits: 3,
   });
-  await cluster.until(() => convergenceProblems(cluster.world, []).length === 0);
+  await cluster.world.until(() => convergenceProblems(cluster.world, []).length === 0);
   return cluster;
 }
 
@@ -120,10 +121,10 @@ test('while one data centre is down the others serve quorum, and it catches up a
 
 test('local_one and local_quorum requests fail with a LEVEL error in a data centre without replicas', async () => {
   const members = [...nodesInDc('a', 3), ...nodesInDc('b', 1)];
-  const cluster = await TestCluster.start({
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed: 'none here',
     members,
-    replicaCount: 3,
     replicaCountByDc: [{ dc: 'a', replicaCount: 3 }],
   });
   for (const level of ['local_one', 'local_quorum'] as const) {
@@ -136,8 +137,8 @@ test('local_one and local_quorum requests fail with a LEVEL error in a data cent
 
 test('a just-restarted node serves a local_quorum write without the leader in another data centre', async () => {
   const members = DCS.flatMap((dc) => nodesInDc(dc, 1));
-  const cluster = await TestCluster.start({ seed: 'start', members, replicaCount: 3 });
-  await cluster.until(() => convergenceProblems(cluster.world, []).length === 0);
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'start', members });
+  await cluster.world.until(() => convergenceProblems(cluster.world, []).length === 0);
   const at = cluster.replicas('key').at(-1) as string;
   cluster.sim(at).crash('process');
   await cluster.world.settle(cluster.sim(at).start());

@@ -7,22 +7,30 @@ import { test } from 'node:test';
 import { BufferPool } from '@torc/base/buffer-pool';
 import { FEATURE_WALL_TIME_REQUESTS } from '@torc/base/ports/transport';
 import { BatchReader } from '@torc/server/backup/batch-reader';
-import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, type TestClusterOptions, valuesOf } from './test-cluster.ts';
+import {
+  LWW_DB,
+  nodesInDc,
+  SIBLINGS_DB,
+  SimRing,
+  type SimRingOptions,
+  TINY_SHARDED,
+  valuesOf,
+} from '@torc/testkit/sim-ring';
 
 const HOUR_MS = 3_600_000;
 const NODES = ['a1', 'a2', 'a3'];
 const KEYS = Array.from({ length: 60 }, (_, n) => `k${n}`);
 
 /** Starts three nodes and flushes all keys to SSTables. The keys expire `ttlMs` after their writes began. */
-async function filled(ttlMs: number, shape: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
-  const cluster = await TestCluster.start({
+async function filled(ttlMs: number, shape: SimRingOptions = {}): Promise<SimRing> {
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed: 'sweep',
     members: nodesInDc('a', 3),
-    replicaCount: 3,
     partitionBits: 3,
     ...shape,
   });
-  await cluster.until(() => KEYS.every((key) => cluster.leader(key) !== undefined));
+  await cluster.world.until(() => KEYS.every((key) => cluster.leader(key) !== undefined));
   const expiresAtMs = cluster.node('a1').node.wallMs() + ttlMs;
   const writes = KEYS.map((key) => cluster.startWrite('a1', key, 'v', 'all', { expiresAtMs }));
   for (const { outcome } of await cluster.world.settle(Promise.all(writes))) assert.equal(outcome, 'applied');
@@ -31,7 +39,7 @@ async function filled(ttlMs: number, shape: Partial<TestClusterOptions> = {}): P
   return cluster;
 }
 
-function counts(cluster: TestCluster, ids = NODES): number[] {
+function counts(cluster: SimRing, ids = NODES): number[] {
   return ids.map((id) => cluster.node(id).node.engine.valueCount(LWW_DB));
 }
 
@@ -54,7 +62,7 @@ test('a new leader deletes the expired keys that it skipped as a follower', asyn
   assert.ok(left > 0);
   assert.deepEqual(counts(cluster), [left, left, left]);
   cluster.sim('a1').crash('process');
-  await cluster.until(() => counts(cluster, ['a2', 'a3']).every((count) => count === 0), 5000);
+  await cluster.world.until(() => counts(cluster, ['a2', 'a3']).every((count) => count === 0), { withinMs: 5000 });
 });
 
 test('a replica that was down during background expiry drops the expired values when it catches up', async () => {
@@ -62,7 +70,7 @@ test('a replica that was down during background expiry drops the expired values 
   cluster.sim('a3').crash('process');
   await cluster.world.pass(10_000);
   await cluster.world.settle(cluster.sim('a3').start());
-  await cluster.until(() => counts(cluster).every((count) => count === 0), 10_000);
+  await cluster.world.until(() => counts(cluster).every((count) => count === 0), { withinMs: 10_000 });
 });
 
 test('a leader whose wall clock jumps ahead does not expire keys early', async () => {
@@ -93,7 +101,7 @@ test("a backup keeps keys that look expired only because their leader's clock ha
 
 test('a sibling that a read finds expired is deleted from every replica', async () => {
   const cluster = await filled(HOUR_MS);
-  await cluster.until(() => cluster.leader('key', SIBLINGS_DB) !== undefined);
+  await cluster.world.until(() => cluster.leader('key', SIBLINGS_DB) !== undefined);
   const leader = cluster.leader('key', SIBLINGS_DB) as string;
   const expiresAtMs = cluster.node(leader).node.wallMs() + 20_000;
   await cluster.world.settle(cluster.startWrite(leader, 'key', 'old', 'all', { db: SIBLINGS_DB, expiresAtMs }));

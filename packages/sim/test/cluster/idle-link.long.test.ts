@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodesInDc, TestCluster } from './test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 test('a forwarded write at consistency level ALL waits for a slow replica, even after 30 idle seconds', async () => {
-  const cluster = await TestCluster.start({ seed: 'idle', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'idle', members: nodesInDc('a', 3) });
   const [, asked = '', slow = ''] = cluster.replicas('k');
   await cluster.write(asked, 'k', 'first', 'all');
   await cluster.world.pass(30_000);

@@ -13,9 +13,9 @@ import type {
   JoiningNode,
   RefusedTopologyChange,
 } from '@torc/node/membership/change-results';
+import { nodesInDc, SimRing, type SimRingOptions, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { isMemberFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
-import { nodesInDc, TestCluster, type TestClusterOptions, valuesOf } from './test-cluster.ts';
 
 const KEYS = Array.from({ length: 24 }, (_, n) => `key-${n}`);
 
@@ -24,16 +24,16 @@ function joiner(id: string, more: Partial<JoiningNode> = {}): JoiningNode {
 }
 
 /** Starts a cluster of `count` nodes in one rack, and writes the test keys. */
-async function ringOf(count: number, more: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
+async function ringOf(count: number, more: SimRingOptions = {}): Promise<SimRing> {
   const members = nodesInDc('a', count).map((member) => ({ ...member, rack: 'r' }));
-  const shape = { seed: 'members', members, replicaCount: 3, partitionBits: 3, spareAfterMs: Infinity };
-  const cluster = await TestCluster.start({ ...shape, ...more });
+  const shape = { seed: 'members', members, partitionBits: 3, spareAfterMs: Infinity };
+  const cluster = await SimRing.start({ ...TINY_SHARDED, ...shape, ...more });
   await cluster.world.pass(1000);
   for (const key of KEYS) assert.equal((await cluster.write('a1', key, key, 'quorum')).outcome, 'applied');
   return cluster;
 }
 
-async function at<T>(cluster: TestCluster, id: string, ask: (growth: MembershipApi) => Promise<T>): Promise<T> {
+async function at<T>(cluster: SimRing, id: string, ask: (growth: MembershipApi) => Promise<T>): Promise<T> {
   return (await cluster.world.settle(callMembershipApi(cluster.sim(id), ask))) as T;
 }
 
@@ -42,16 +42,16 @@ function accepted<T extends object>(answer: T | RefusedTopologyChange): T {
   return answer;
 }
 
-async function apply(cluster: TestCluster, id: string, request: MemberChangeRequest): Promise<MembershipChangeStatus> {
+async function apply(cluster: SimRing, id: string, request: MemberChangeRequest): Promise<MembershipChangeStatus> {
   return accepted(await at(cluster, id, (growth) => growth.apply(request)));
 }
 
-function listAt(cluster: TestCluster, id: string): MembershipChangeStatus[] {
+function listAt(cluster: SimRing, id: string): MembershipChangeStatus[] {
   return new MembershipApi(cluster.node(id), cluster.sim(id).clock).list();
 }
 
 /** Waits for all membership changes to finish. Asserts that the members are `names`, and that no key is lost. */
-async function settles(cluster: TestCluster, names: string): Promise<void> {
+async function settles(cluster: SimRing, names: string): Promise<void> {
   const { world } = cluster;
   for (let ms = 0; ms < 30_000 && convergenceProblems(world, []).length > 0; ms += 200) await world.pass(200);
   assert.deepEqual(convergenceProblems(world, []), []);
@@ -60,7 +60,7 @@ async function settles(cluster: TestCluster, names: string): Promise<void> {
     assert.deepEqual(valuesOf(await cluster.read(world.members[0]?.id ?? '', key, 'strict')), [key]);
 }
 
-function votersOf({ world: { topology } }: TestCluster): string {
+function votersOf({ world: { topology } }: SimRing): string {
   return topology.voters.map((actor) => memberOf(topology, actor)?.id).join(' ');
 }
 
@@ -126,7 +126,7 @@ for (const victim of ['a1', 'b']) {
   test(`adding a member resumes after a crash of ${victim}, and copies no replica twice`, async () => {
     const cluster = await ringOf(3);
     await apply(cluster, 'a2', { kind: 'add', node: joiner('b') });
-    await cluster.until(() => cluster.probe.counts.has('moves: add'));
+    await cluster.world.until(() => cluster.probe.counts.has('moves: add'));
     cluster.sim(victim).crash('dropped');
     await cluster.world.pass(3000);
     await cluster.world.settle(cluster.sim(victim).start());
@@ -153,7 +153,7 @@ test('a new node can replace a dead voter on the same host, and the old one stay
   dead.crash('dropped');
   await cluster.world.pass(2000);
   await apply(cluster, 'a2', { kind: 'replace', node: 'a1', by: joiner('b', { host: 'h-a1' }) });
-  await cluster.until(() => listAt(cluster, 'a2')[0]?.state === 'done');
+  await cluster.world.until(() => listAt(cluster, 'a2')[0]?.state === 'done');
   assert.equal(votersOf(cluster), 'a2 a3 b');
   await cluster.world.settle(dead.start());
   await settles(cluster, 'a2 a3 b');
@@ -166,7 +166,7 @@ test('a dead member of a two-member ring can be removed, although no partition h
   cluster.sim('a2').crash('dropped');
   await cluster.world.pass(2000);
   await apply(cluster, 'a1', { kind: 'remove', node: 'a2', allowsFewerCopies: true });
-  await cluster.until(() => listAt(cluster, 'a1')[0]?.state === 'done');
+  await cluster.world.until(() => listAt(cluster, 'a1')[0]?.state === 'done');
   await cluster.world.settle(cluster.world.retire(cluster.sim('a2')));
   await settles(cluster, 'a1');
 });
@@ -174,7 +174,7 @@ test('a dead member of a two-member ring can be removed, although no partition h
 test('no key is lost if one of two replicas loses its disk while a third is being added', async () => {
   const cluster = await ringOf(2);
   await apply(cluster, 'a1', { kind: 'add', node: joiner('b') });
-  await cluster.until(() => cluster.probe.counts.has('moves: add'));
+  await cluster.world.until(() => cluster.probe.counts.has('moves: add'));
   cluster.sim('b').crash('process');
   cluster.sim('a2').loseDisk();
   await cluster.world.settle(cluster.sim('a2').start());
@@ -187,13 +187,13 @@ test('no key is lost if one of two replicas loses its disk while a third is bein
 test('an unresponsive joining node blocks no other membership change, and a cancel removes it', async () => {
   const cluster = await ringOf(3);
   const { id } = await apply(cluster, 'a1', { kind: 'add', node: joiner('never') });
-  await cluster.until(() => cluster.sim('never').member !== undefined);
+  await cluster.world.until(() => cluster.sim('never').member !== undefined);
   cluster.sim('never').crash('dropped');
   await apply(cluster, 'a1', { kind: 'add', node: joiner('b') });
-  await cluster.until(() => listAt(cluster, 'a1')[1]?.state === 'done');
+  await cluster.world.until(() => listAt(cluster, 'a1')[1]?.state === 'done');
   assert.match(listAt(cluster, 'a1')[0]?.waitsFor ?? '', /^never to answer/);
   assert.equal(accepted(await at(cluster, 'b', (growth) => growth.cancel(id))).state, 'cancelling');
-  await cluster.until(() => listAt(cluster, 'a1')[0]?.state === 'cancelled');
+  await cluster.world.until(() => listAt(cluster, 'a1')[0]?.state === 'cancelled');
   await cluster.world.settle(cluster.world.retire(cluster.sim('never')));
   await settles(cluster, 'a1 a2 a3 b');
 });
@@ -208,7 +208,7 @@ test('removing a member makes no progress while paused, and cancelling the remov
   assert.equal(cluster.world.topology.epoch, epoch);
   const left = listAt(cluster, 'a2')[0]?.replicasLeft ?? 0;
   accepted(await at(cluster, 'a2', (growth) => growth.resume(id)));
-  await cluster.until(() => (listAt(cluster, 'a2')[0]?.replicasLeft ?? 0) < left);
+  await cluster.world.until(() => (listAt(cluster, 'a2')[0]?.replicasLeft ?? 0) < left);
   accepted(await at(cluster, 'a3', (growth) => growth.cancel(id)));
   await settles(cluster, 'a1 a2 a3 a4');
   assert.equal(listAt(cluster, 'a4')[0]?.state, 'cancelled');
@@ -219,13 +219,13 @@ test('a member whose known peers all left while it was down learns the topology 
   accepted((await at(cluster, 'a1', (growth) => growth.setLabel('k', 'v'))) ?? {});
   await cluster.world.settle(cluster.sim('a3').stop());
   for (const id of ['b', 'c', 'd']) await apply(cluster, 'a1', { kind: 'add', node: joiner(id) });
-  await cluster.until(() => cluster.world.topology.voters.length === 5);
+  await cluster.world.until(() => cluster.world.topology.voters.length === 5);
   const sleeper = cluster.sim('a3');
   await apply(cluster, 'b', { kind: 'weight', node: 'a3', weight: 0 });
   for (const node of ['a1', 'a2']) await apply(cluster, 'b', { kind: 'remove', node });
-  await cluster.until(() => cluster.world.departed.length === 2);
+  await cluster.world.until(() => cluster.world.departed.length === 2);
   await cluster.world.settle(sleeper.start());
-  await cluster.until(
+  await cluster.world.until(
     () => isMemberFullyRecovered(sleeper.member) && sleeper.running.ring.epoch === cluster.world.topology.epoch,
   );
   await settles(cluster, 'a3 b c d');

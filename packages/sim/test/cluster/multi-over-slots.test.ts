@@ -3,12 +3,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 
 test('a value that moves to a partition without a leader stays in its source', async () => {
-  const { world } = createSmallRingFixture(1, 'move', { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 4 });
+  const { world } = new SimRing({ ...SMALL_SHARDED, nodes: 5, partitionBits: 4 });
   const [entry, ...others] = world.members as [SimMember, ...SimMember[]];
   const pairs = Array.from({ length: 12 }, (_, n) => [`source${n}`, `target${n}`]);
   await world.start();

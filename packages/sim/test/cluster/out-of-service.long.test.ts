@@ -6,6 +6,7 @@ import { Replica } from '@torc/cluster/replication/replica';
 import { DcApi } from '@torc/node/moves/dc-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import { QuiesceApi } from '@torc/node/balancing/quiesce-api';
+import { nodesInDc, type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import {
   assertAllKeysRead,
   isCaughtUp,
@@ -16,51 +17,47 @@ import {
   underLoad,
   writeAll,
 } from '../recovery/ring.ts';
-import { nodesInDc, type TestCluster, valuesOf } from './test-cluster.ts';
 
-function apisAt(cluster: TestCluster, id: string): { dcs: DcApi; quiesce: QuiesceApi; growth: MembershipApi } {
+function apisAt(cluster: SimRing, id: string): { dcs: DcApi; quiesce: QuiesceApi; growth: MembershipApi } {
   const [member, { clock }] = [cluster.node(id), cluster.sim(id)];
   const growth = new MembershipApi(member, clock);
   return { growth, dcs: new DcApi(member, growth, clock), quiesce: new QuiesceApi(member, growth, clock) };
 }
 
-async function granted<T extends object>(
-  cluster: TestCluster,
-  work: Promise<T>,
-): Promise<Exclude<T, { refused: string }>> {
+async function granted<T extends object>(cluster: SimRing, work: Promise<T>): Promise<Exclude<T, { refused: string }>> {
   const answer = await cluster.world.settle(work);
   assert.ok(!('refused' in answer), JSON.stringify(answer));
   return answer as Exclude<T, { refused: string }>;
 }
 
-async function refusalOf(cluster: TestCluster, work: Promise<object>): Promise<string> {
+async function refusalOf(cluster: SimRing, work: Promise<object>): Promise<string> {
   return JSON.stringify(await cluster.world.settle(work));
 }
 
-function startDcs(seed: string, replicaCounts: Readonly<Record<string, number>>): Promise<TestCluster> {
+function startDcs(seed: string, replicaCounts: Readonly<Record<string, number>>): Promise<SimRing> {
   const replicaCountByDc = Object.entries(replicaCounts).map(([dc, count]) => ({ dc, replicaCount: count }));
   const members = replicaCountByDc.flatMap(({ dc, replicaCount: count }) => nodesInDc(dc, count));
   return startRing(seed, { members, replicaCount: members.length, replicaCountByDc });
 }
 
-async function done(cluster: TestCluster, at: string): Promise<void> {
+async function done(cluster: SimRing, at: string): Promise<void> {
   const { growth } = apisAt(cluster, at);
   const { epoch } = cluster.world.topology;
-  await cluster.until(() => cluster.node(at).ring.epoch >= epoch);
-  await cluster.until(() => growth.list().every(({ state }) => state === 'done'), 180_000);
+  await cluster.world.until(() => cluster.node(at).ring.epoch >= epoch);
+  await cluster.world.until(() => growth.list().every(({ state }) => state === 'done'), { withinMs: 180_000 });
 }
 
-async function lose(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
+async function lose(cluster: SimRing, ...ids: readonly string[]): Promise<void> {
   for (const id of ids) cluster.sim(id).crash('process');
   await cluster.world.pass(5000);
 }
 
-async function failBack(cluster: TestCluster, at: string, dc: string, ...ids: readonly string[]): Promise<void> {
+async function failBack(cluster: SimRing, at: string, dc: string, ...ids: readonly string[]): Promise<void> {
   await start(cluster, ...ids);
   await cluster.world.pass(5000);
   await granted(cluster, apisAt(cluster, at).dcs.apply({ action: 'failback', dc }));
   await done(cluster, at);
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
 }
 
 test('a member in maintenance hands over leadership, and its reboot delays no command and moves no replica', async () => {
@@ -83,7 +80,7 @@ test('a member in maintenance hands over leadership, and its reboot delays no co
   assert.ok((await underLoad(cluster, ['a1', 'a4'], reboot, 2)) < 100, 'no command waits as long as for an election');
   await cluster.world.pass(15_000);
   assert.equal(leaderCounts(cluster)[1], 0);
-  await cluster.until(() => leaderCounts(cluster).join() === spread, 25_000);
+  await cluster.world.until(() => leaderCounts(cluster).join() === spread, { withinMs: 25_000 });
 });
 
 test('an evacuated data centre gives up all replicas under load, and regains them on failback', async () => {
@@ -109,7 +106,7 @@ test('an evacuated data centre gives up all replicas under load, and regains the
  * Fences data centre `a`, which has half of the replicas. Among the survivors only b3 has the latest writes, and its
  * messages are delayed during the election.
  */
-async function fenceHalf(): Promise<TestCluster> {
+async function fenceHalf(): Promise<SimRing> {
   const cluster = await startDcs('fence half', { a: 3, b: 3 });
   const behind = cluster.cutOff('b1', 'b2');
   await cluster.world.pass(3000);
@@ -158,7 +155,7 @@ test('negative control: simple-majority elections after fencing a data centre lo
 
 /** Writes new keys until `isOver` returns true. Returns the acknowledged keys, with the time at which each was sent. */
 async function writeOn(
-  cluster: TestCluster,
+  cluster: SimRing,
   at: string,
   level: Level,
   isOver: () => boolean,
@@ -248,7 +245,7 @@ test('leadership moves to the data centre that receives the writes, and follows 
       cluster,
       ids,
       async () => {
-        await cluster.until(() => leadsIn(from) === 4, 15_000);
+        await cluster.world.until(() => leadsIn(from) === 4, { withinMs: 15_000 });
         for (let second = 0; second < 13; second += 1) {
           await cluster.world.pass(1000);
           assert.equal(leadsIn(2 - from), 0);

@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RoutedRequest } from '@torc/node/request';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
 import { bytesToText } from '../../src/cluster/buckets.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { memberAt, startRing, until } from '../collections/list-ring.ts';
+import { memberAt } from '../collections/stored-lists.ts';
 
 interface Ring {
   readonly world: ClusterWorld;
@@ -17,7 +18,7 @@ interface Ring {
 }
 
 async function ringWithKey(): Promise<Ring> {
-  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0, cruelty: 0 });
+  const { world } = await SimRing.start({ ...SMALL_SHARDED, cruelty: 0 });
   await sendPipeline(world, memberAt(world, 0), 'SET key old');
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
   return { world, leader, follower: world.members.find((member) => member !== leader) ?? assert.fail() };
@@ -30,7 +31,7 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
   const connection = member.connectRaw();
   // A connection's first routed command runs alone.
   connection.send(encodeRespCommand(['TORC.GET', 'key', 'LEVEL', 'all']));
-  await until(world, 'the first reply', () => connection.received.length === 1);
+  await world.until(() => connection.received.length === 1);
 
   let endLoad = (): void => {};
   const load = t.mock.method(engine, 'load');
@@ -39,11 +40,11 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
     throw NEEDS_DISK_ERROR;
   });
   for (const line of lines) connection.send(encodeRespCommand(line.split(' ')));
-  await until(world, 'a read waits for the disk', () => load.mock.callCount() > 0, 10);
+  await world.until(() => load.mock.callCount() > 0, { stepMs: 10 });
   await world.pass(50);
   assert.deepEqual(await sendPipeline(world, leader, 'SET key new'), ['OK']);
   endLoad();
-  await until(world, 'all replies', () => connection.received.length === 1 + lines.length);
+  await world.until(() => connection.received.length === 1 + lines.length);
   const replies = connection.received.slice(1).flat();
   return replies
     .filter((reply) => reply instanceof Uint8Array)

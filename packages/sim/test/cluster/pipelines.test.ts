@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { FEATURE_PIPELINED_FORWARDING } from '@torc/base/ports/transport';
 import { sha1Hex } from '@torc/base/sha1';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline, replyText } from '../../src/workloads/list-client.ts';
-import { SHARDED_AND_UNSHARDED_DBS, UNSHARDED_DB } from '../../src/workloads/pipeline-ordering.ts';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
+import { UNSHARDED_DB } from '../../src/workloads/pipeline-ordering.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { until } from '../collections/list-ring.ts';
 
 const LAYOUTS = [
   ['a sharded', 0],
@@ -39,12 +39,12 @@ class Ring {
   }
 
   static async start(db: number, lacks: readonly string[] = []): Promise<Ring> {
-    const { world } = createSmallRingFixture(1, 'pipelines', {
-      racks: ['r', 'r', 'r'],
-      partitionBits: 0,
+    const { world } = new SimRing({
+      ...SMALL_SHARDED,
+      nodes: 3,
       cruelty: 0,
-      ...SHARDED_AND_UNSHARDED_DBS,
-      buckets: [...SHARDED_AND_UNSHARDED_DBS.buckets, 'also-sharded'],
+      buckets: DEFAULT_BUCKETS.slice(0, 3),
+      unsharded: [UNSHARDED_DB],
     });
     const engineOptions = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22, segmentBytes: 2 ** 20 };
     for (const member of world.members) Object.assign(member, { lacks, engineOptions });
@@ -64,7 +64,7 @@ class Ring {
 
   async replies(): Promise<string[]> {
     const { received } = this.#connection;
-    await until(this.world, 'all replies', () => received.length === this.#awaited, 1);
+    await this.world.until(() => received.length === this.#awaited, { stepMs: 1 });
     this.#awaited = 0;
     return received.splice(0).map(replyText);
   }

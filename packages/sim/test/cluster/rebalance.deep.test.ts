@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { replicaPartnerCountsByNode } from '@torc/cluster/placement/copysets';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -17,11 +17,8 @@ function rowsOf({ classes }: Topology): number[][] {
 }
 
 test('a rebalance that moves most replicas loses no write, even if a member crashes', async () => {
-  const racks = Array.from({ length: 13 }, () => 'r');
-  const { world, random, violations } = createSmallRingFixture(Number(process.env['TORC_SEED'] ?? 1), 'regrouping', {
-    racks,
-    partitionBits: 6,
-  });
+  const seed = process.env['TORC_SEED'] ?? 1;
+  const { world, random } = new SimRing({ ...SMALL_SHARDED, seed, nodes: 13, partitionBits: 6 });
   const [first, ...others] = world.members as [SimMember, ...SimMember[]];
   const before = rowsOf(world.topology);
   const acknowledged: string[] = [];
@@ -47,13 +44,10 @@ test('a rebalance that moves most replicas loses no write, even if a member cras
     await world.pass(50);
   }
   assert.deepEqual(
-    [
-      ...violations,
-      ...convergenceProblems(
-        world,
-        acknowledged.map((key) => ({ db: 0, key })),
-      ),
-    ],
+    convergenceProblems(
+      world,
+      acknowledged.map((key) => ({ db: 0, key })),
+    ),
     [],
   );
   const after = rowsOf(world.topology);

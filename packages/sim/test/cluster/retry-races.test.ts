@@ -8,13 +8,13 @@ import { Transaction } from '@torc/commands/transaction';
 import { HintRecordBuilder } from '@torc/node/hints/hint-record-builder';
 import { RunningCommand } from '@torc/node/store/running-command';
 import { PartitionRoutingTable } from '@torc/node/routing/partition-routing-table';
+import { LWW_DB, nodesInDc, SIBLINGS_DB, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { CallLog, type CompletedCall, type ClientRequest } from '../../src/cluster/call-log.ts';
 import { checkMixedConsistencyLevels } from '../../src/cluster/mixed-keys.ts';
 import { EXEC_ABORTED } from '../../src/cluster/requests.ts';
 import type { SimConnection } from '../../src/cluster/sim-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { checkCounterIncrementHistory, checkKeyCallsAreLinearizable } from '../../src/cluster/strong-keys.ts';
-import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, valuesOf } from './test-cluster.ts';
 
 const READ: ClientRequest = {
   client: 'c',
@@ -27,7 +27,7 @@ const READ: ClientRequest = {
 };
 
 interface Stage {
-  readonly cluster: TestCluster;
+  readonly cluster: SimRing;
   readonly leader: string;
   readonly follower: string;
   readonly log: CallLog;
@@ -38,7 +38,7 @@ interface Stage {
 
 /** Runs a script on a three-node cluster, followed by one final read. Returns all recorded client calls. */
 async function play(script: (stage: Stage) => Promise<void>): Promise<readonly CompletedCall[]> {
-  const cluster = await TestCluster.start({ seed: 'once', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'once', members: nodesInDc('a', 3) });
   const { world } = cluster;
   const log = new CallLog(world);
   await world.pass(1000);
@@ -152,7 +152,7 @@ test('hinted handoff from an isolated leader does not resurrect its uncommitted 
     await cluster.write(leader, 's', 'hinted', 'one', more);
     assert.deepEqual(valuesOf(await cluster.read(follower, 's', 'strict', more)), []);
     cut.heal();
-    await cluster.until(() => cluster.node(leader).leaders.hintCount === 0);
+    await cluster.world.until(() => cluster.node(leader).leaders.hintCount === 0);
     assert.deepEqual(valuesOf(await cluster.read(follower, 's', 'strict', more)), ['hinted']);
   });
 });
@@ -167,7 +167,7 @@ test('a crashed leader rolls back its uncommitted write on rejoining, even if it
       await cluster.world.pass(200);
     }
     sim.disk.capacityBytes = Number.POSITIVE_INFINITY;
-    await cluster.until(() => cluster.leader('k') === leader);
+    await cluster.world.until(() => cluster.leader('k') === leader);
     await ask(leader);
     const cut = cluster.cutOff(leader);
     await ask(leader, { kind: 'write', value: 'undone' });
@@ -176,13 +176,13 @@ test('a crashed leader rolls back its uncommitted write on rejoining, even if it
     await ask(follower);
     cut.heal();
     await cluster.world.settle(sim.start());
-    await cluster.until(() => cluster.storedValues(leader, 'k').length === 0, 5000);
+    await cluster.world.until(() => cluster.storedValues(leader, 'k').length === 0, { withinMs: 5000 });
   });
 });
 
 for (const aheadMs of [30_000, 7_200_000]) {
   test(`a retried INCR runs once across replica restarts, with the sender's clock ${aheadMs} ms ahead`, async () => {
-    const cluster = await TestCluster.start({ seed: 'ahead', members: nodesInDc('a', 4), replicaCount: 3 });
+    const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'ahead', members: nodesInDc('a', 4) });
     const { world } = cluster;
     const replicas = cluster.replicas('k');
     const asked = world.members.find(({ id }) => !replicas.includes(id)) as SimMember;
@@ -194,11 +194,11 @@ for (const aheadMs of [30_000, 7_200_000]) {
       await world.scheduler.runUntil(() => replicas.some((id) => cluster.storedValues(id, 'k')[0] === '1'), 1000),
     );
     const cut = cluster.cutOff(asked.id);
-    await cluster.until(() => followers.every((id) => cluster.storedValues(id, 'k')[0] === '1'));
+    await cluster.world.until(() => followers.every((id) => cluster.storedValues(id, 'k')[0] === '1'));
     await world.pass(50);
     for (const id of replicas) cluster.sim(id).crash('dropped');
     await world.settle(Promise.all(followers.map((id) => cluster.sim(id).start())));
-    await cluster.until(() => cluster.leader('k') !== undefined);
+    await cluster.world.until(() => cluster.leader('k') !== undefined);
     cut.heal();
     const { outcome } = await world.settle(answer);
     assert.deepEqual([valuesOf(await cluster.read(asked.id, 'k', 'strict')), outcome], [['1'], 'unknown']);
@@ -210,7 +210,7 @@ test('a SET whose reply was lost in a crash of the leader is still answered with
     const { call } = await forward({ kind: 'write', value: 'v' });
     const other = cluster.replicas('k').find((id) => id !== leader && id !== follower) as string;
     cluster.world.network.cut([cluster.sim(leader).host], [cluster.sim(follower).host], 'stall');
-    await cluster.until(() => cluster.storedValues(other, 'k').length > 0);
+    await cluster.world.until(() => cluster.storedValues(other, 'k').length > 0);
     await cluster.world.pass(50);
     cluster.sim(leader).crash('process');
     assert.equal((await cluster.world.settle(call)).answer.outcome, 'applied');

@@ -7,8 +7,8 @@ import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import type { Level } from '@torc/base/consistency-level';
 import type { RingScan } from '@torc/node/scan/ring-scan';
+import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import type { SimRequest } from '../../src/cluster/requests.ts';
-import { LWW_DB, nodesInDc, TestCluster } from './test-cluster.ts';
 
 interface Scanned {
   readonly keys: readonly string[];
@@ -17,7 +17,7 @@ interface Scanned {
 }
 
 async function scanAll(
-  cluster: TestCluster,
+  cluster: SimRing,
   ids: readonly string[],
   count: number,
   level: Level = 'quorum',
@@ -39,11 +39,11 @@ async function scanAll(
   throw new Error('a scan does not end');
 }
 
-function ring(seed: string, partitionBits = 3): Promise<TestCluster> {
-  return TestCluster.start({ seed, members: nodesInDc('a', 4), replicaCount: 3, partitionBits });
+function ring(seed: string, partitionBits = 3): Promise<SimRing> {
+  return SimRing.start({ ...TINY_SHARDED, seed, members: nodesInDc('a', 4), partitionBits });
 }
 
-async function writeAll(cluster: TestCluster, names: readonly string[], more: Partial<SimRequest> = {}): Promise<void> {
+async function writeAll(cluster: SimRing, names: readonly string[], more: Partial<SimRequest> = {}): Promise<void> {
   // Few at a time: a simulated node has memory for a few dozen writes.
   for (let at = 0; at < names.length; at += 20) {
     const writes = names.slice(at, at + 20).map((name) => cluster.startWrite('a1', name, 'value', 'strict', more));
@@ -112,7 +112,7 @@ test('a scan is rejected for an invalid cursor, database or level, and without e
 });
 
 test('a scan that hits corruption in a large hash tag on its only replica fails instead of looping', async () => {
-  const cluster = await TestCluster.start({ seed: 'tag', members: nodesInDc('a', 1), replicaCount: 1 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'tag', members: nodesInDc('a', 1), replicaCount: 1 });
   await writeAll(
     cluster,
     Array.from({ length: 1200 }, (_, n) => `{tag}${n}`),

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { KeyReadResultView } from '@torc/node/store/views';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { memberAt, startRing, until } from './list-ring.ts';
+import { memberAt } from './stored-lists.ts';
 
 const AHEAD_MS = 60_000;
 const TTL_MS = 2000;
@@ -53,7 +54,7 @@ function commandCases(): Case[] {
 
 /** Finds the cases expired through the leader or a follower, and checks them after the leader's death. */
 async function play(cases: readonly Case[], through: 'leader' | 'follower'): Promise<void> {
-  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
+  const { world } = await SimRing.start(SMALL_SHARDED);
   await sendPipeline(world, memberAt(world, 0), 'SET first v');
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
   const follower = world.members.find((member) => member !== leader) ?? assert.fail();
@@ -65,11 +66,7 @@ async function play(cases: readonly Case[], through: 'leader' | 'follower'): Pro
     assert.equal(replies.at(-1), finds.at(-1), finds.join());
   }
   leader.crash('process');
-  await until(
-    world,
-    'another member leads',
-    () => ![undefined, leader.actor].includes(follower.running.router.leaderOf(0)),
-  );
+  await world.until(() => ![undefined, leader.actor].includes(follower.running.router.leaderOf(0)));
   const checks = cases.map(({ check }) => check);
   const replies = await sendPipeline(world, follower, ...checks.map(([line]) => line));
   assert.deepEqual(
@@ -87,7 +84,7 @@ test('an expired key that KEYS has omitted stays absent after a failover', () =>
   play([{ setup: [`SET key v PX ${TTL_MS}`], finds: ['KEYS k*', ''], check: ['EXISTS key', '0'] }], 'follower'));
 
 test("a running command is marked outdated when another client's GET expires a key that it has read", async () => {
-  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
+  const { world } = await SimRing.start(SMALL_SHARDED);
   await sendPipeline(world, memberAt(world, 0), `SET key v PX ${TTL_MS}`);
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
   const lock = leader.running.node.keyLocks.open({ partition: 0 });

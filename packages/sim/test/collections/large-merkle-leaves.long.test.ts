@@ -8,13 +8,12 @@ import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { encodeRecord } from '@torc/base/record/codec';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
+import { nodesInDc, SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { Pipe } from '../../src/network/pipe.ts';
-import { until } from './list-ring.ts';
 
 const KIB = 1024;
 const KEY = '{tag}list';
@@ -39,7 +38,7 @@ interface Ring {
 
 /** Starts a ring of one partition, and writes over 1 MiB with one hash tag. */
 async function filledRing(command: (n: number, value: string) => string): Promise<Ring> {
-  const { world } = createSmallRingFixture(1, 'large leaves', { racks: ['a1', 'a2', 'a3'], partitionBits: 0 });
+  const { world } = new SimRing({ ...SMALL_SHARDED, members: nodesInDc('a', 3) });
   for (const member of world.members) member.engineOptions = ENGINE;
   await world.start();
   await world.pass(2500);
@@ -77,7 +76,7 @@ async function repair(t: TestContext, { leader, world }: Ring, during?: () => Pr
   assert.deepEqual(await verdicts('repair'), ['differs', 'equal']);
   await during?.();
   await world.pass(200);
-  await until(world, 'the ring heals', () => convergenceProblems(world, []).length === 0);
+  await world.until(() => convergenceProblems(world, []).length === 0, { stepMs: 100 });
   assert.deepEqual(await verdicts('verify'), ['equal', 'equal']);
   const sentBytes = pushed.mock.calls.reduce((sum, { arguments: [message] }) => sum + message.length, 0);
   t.diagnostic(`${sentBytes} bytes sent`);

@@ -5,18 +5,12 @@ import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-c
 import type { ShardingLayout } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
-import {
-  assertList,
-  assertCollectionsIntact,
-  LIST_ELEMENTS,
-  memberAt,
-  pageCount,
-  startRing,
-  until,
-} from './list-ring.ts';
+import { assertList, assertCollectionsIntact, LIST_ELEMENTS, memberAt, pageCount } from './stored-lists.ts';
 
 const KEYS = Array.from({ length: 8 }, (_, n) => `list${n}`);
 
@@ -41,19 +35,15 @@ async function setLayout(world: ClusterWorld, layout: ShardingLayout): Promise<s
 }
 
 test('large lists survive partition moves and splits, and KEYS does not show their internal records', async () => {
-  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, partitionsPerMember: 2 });
+  const { world } = await SimRing.start({ ...SMALL_SHARDED, partitionBits: 1, partitionsPerMember: 2 });
   await fill(world);
   const pages = allPages(world);
   assert.ok(pages > 3 * 5 * KEYS.length);
-  const node = { id: 'a4', host: 'a4', rack: 'r', dc: 'a', weight: 100, address: 'a4' };
+  const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'a', weight: 100, address: 'n4' };
   await world.settle(callMembershipApi(memberAt(world, 0), (growth) => growth.apply({ kind: 'add', node })));
-  await until(
-    world,
-    'the move ends',
-    () => world.members.length === 4 && unfinishedMemberChanges(world.topology).length === 0,
-  );
-  await until(world, 'the partitions split', () => world.topology.partitionBits === 3);
-  await until(world, 'the former replicas are dropped', () => allPages(world) === pages);
+  await world.until(() => world.members.length === 4 && unfinishedMemberChanges(world.topology).length === 0);
+  await world.until(() => world.topology.partitionBits === 3);
+  await world.until(() => allPages(world) === pages);
   await assertLists(world);
   assert.ok(pageCount(memberAt(world, 3)) > 0);
   const [keys = ''] = await sendPipeline(world, memberAt(world, 3), 'KEYS *');
@@ -61,7 +51,7 @@ test('large lists survive partition moves and splits, and KEYS does not show the
 });
 
 test('large lists survive a crash of all members, and a member that lost its disk gets them as SSTables', async () => {
-  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, always: ['small-ranges-go-as-tables'] });
+  const { world } = await SimRing.start({ ...SMALL_SHARDED, partitionBits: 1, always: ['small-ranges-go-as-tables'] });
   await fill(world);
   const [first, second, filled] = [memberAt(world, 0), memberAt(world, 1), memberAt(world, 2)];
   for (const member of world.members) member.crash('dropped');
@@ -76,7 +66,12 @@ test('large lists survive a crash of all members, and a member that lost its dis
 });
 
 test('unsharding frees list records that FLUSHDB left on disk, even if garbage collection missed them', async (t) => {
-  const world = await startRing({ racks: ['r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] });
+  const { world } = await SimRing.start({
+    ...SMALL_SHARDED,
+    nodes: 4,
+    partitionBits: 2,
+    buckets: DEFAULT_BUCKETS.slice(0, 2),
+  });
   await fill(world, 1);
   for (const { running } of world.members) t.mock.method(running.node.collector.garbage, 'add', () => {});
   await sendPipeline(world, memberAt(world, 0), 'SELECT 1', 'FLUSHDB');

@@ -7,12 +7,13 @@ import { forEachRecordSync } from '@torc/node/replication/replica-store/record-s
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { sendPipeline, generateListElements } from '../../src/workloads/list-client.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { assertList, assertCollectionsIntact, LIST_ELEMENTS, memberAt, startRing, until } from './list-ring.ts';
+import { assertList, assertCollectionsIntact, LIST_ELEMENTS, memberAt } from './stored-lists.ts';
 
-const SHAPE = { racks: ['r', 'r', 'r'], partitionBits: 0 };
+const SHAPE = SMALL_SHARDED;
 /** Larger than one message of a merge or a full copy, so that both can be interrupted. */
 const BULK = Array.from({ length: 3 }, (_, n) => String(n).repeat(150_000)).join(' ');
 const MORE = generateListElements('more', 60);
@@ -20,7 +21,7 @@ const LATER = `${LIST_ELEMENTS.split(' ').slice(70).join(' ')} ${MORE}`;
 
 /** Restores all members, but starts none. Only the backup of member `newest` has the list as `LATER`. */
 async function restoredRing(newest: number, created = LIST_ELEMENTS): Promise<ClusterWorld> {
-  const world = await startRing(SHAPE);
+  const { world } = await SimRing.start(SHAPE);
   const first = memberAt(world, 0);
   await sendPipeline(
     world,
@@ -89,12 +90,12 @@ test('merging restored backups leaves no half-copied list on an electable replic
     };
     const isHalfWay = (member: SimMember): boolean =>
       member.running.node.keyLocks.building.size > 0 || (stateOf(member) === 'behind' && member !== pair[newest]);
-    await until(world, 'a list is half copied', () => areValid() && pair.some(isHalfWay), 1);
+    await world.until(() => areValid() && pair.some(isHalfWay), { stepMs: 1 });
     const victim = pair.find(isHalfWay) ?? assert.fail();
     interrupted.push(stateOf(victim) ?? '');
     victim.crash('process');
     await world.settle(victim.start());
-    await until(world, 'the merge ends', () => areValid() && pair.every((one) => stateOf(one) === 'whole'), 1);
+    await world.until(() => areValid() && pair.every((one) => stateOf(one) === 'whole'), { stepMs: 1 });
     await world.start();
     await assertCollectionsIntact(world);
     await assertList(world, 'list', LATER);
@@ -114,7 +115,7 @@ function losePage({ running }: SimMember): void {
 }
 
 test('a repair from a follower restores the part of a large list that the leader has lost', async () => {
-  const world = await startRing(SHAPE);
+  const { world } = await SimRing.start(SHAPE);
   await sendPipeline(world, memberAt(world, 0), `RPUSH list ${LIST_ELEMENTS}`);
   const leader = leaderOf(world) ?? assert.fail();
   losePage(leader);
@@ -127,7 +128,7 @@ test('a repair from a follower restores the part of a large list that the leader
 });
 
 test('if every replica has lost part of a list, LRANGE fails with DAMAGED and DEL still deletes the list', async () => {
-  const world = await startRing(SHAPE);
+  const { world } = await SimRing.start(SHAPE);
   const first = memberAt(world, 0);
   await sendPipeline(world, first, `RPUSH list ${LIST_ELEMENTS}`);
   await world.pass(200);

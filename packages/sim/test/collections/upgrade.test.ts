@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import { runRollingUpgradeWorkload } from '../../src/workloads/rolling-upgrade.ts';
 
 test('a rolling upgrade enables collection types once all members support them, then bars old releases', async () => {
@@ -15,8 +15,8 @@ test('an RPUSH on a newly started ring waits until collection types are enabled,
     ["EVAL return(redis.call('RPUSH',KEYS[1],1)) 1 list"],
   ];
   for (const [at, lines] of commands.entries()) {
-    const shape = { racks: ['r', 'r', 'r'], partitionBits: 0, predatesCollections: true };
-    const { world } = createSmallRingFixture(1, 'new ring', shape);
+    const shape = { predatesCollections: true };
+    const { world } = new SimRing({ ...SMALL_SHARDED, ...shape });
     const [first, second, late] = world.members;
     assert.ok(first !== undefined && second !== undefined && late !== undefined);
     await world.start([late.id]);

@@ -6,24 +6,25 @@ import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import { ScalableRingAdapter } from '@torc/node/autoscale/scalable-ring-adapter';
 import { HeatMeter } from '@torc/node/balancing/heat-meter';
+import { SimRing } from '@torc/testkit/sim-ring';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { runPipeline, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';
+import { runPipeline, BOTH_LAYOUTS, UNSHARDED } from './two-layouts.ts';
 
 test('a cross-slot RENAME stops the autoscaler from sharding a database until TORC.DB CLEARUSES is run', async () => {
-  const world = await startRingWithBothLayouts();
-  const [a1, a2] = world.members as [SimMember, SimMember];
-  const growth = new MembershipApi(a1.running, a1.clock);
-  const scaled = new ScalableRingAdapter(a1.running, growth, new DatabaseApi(a1.running, growth, a1.clock));
-  const meter = new HeatMeter(a1.clock.monotonicMs());
-  a1.running.heat.survey.source = { meter, canAutoscale: true, loop: { share: 0, close: () => {} } };
-  await runPipeline(world, a2, UNSHARDED, 'RENAME a b', ...Array.from({ length: 1000 }, (_, n) => `SET k${n} v`));
-  meter.add([{ db: UNSHARDED, slot: 0, name: undefined, access: 'write' }], 9000, 9000, a1.clock.monotonicMs());
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const [n1, n2] = world.members as [SimMember, SimMember];
+  const growth = new MembershipApi(n1.running, n1.clock);
+  const scaled = new ScalableRingAdapter(n1.running, growth, new DatabaseApi(n1.running, growth, n1.clock));
+  const meter = new HeatMeter(n1.clock.monotonicMs());
+  n1.running.heat.survey.source = { meter, canAutoscale: true, loop: { share: 0, close: () => {} } };
+  await runPipeline(world, n2, UNSHARDED, 'RENAME a b', ...Array.from({ length: 1000 }, (_, n) => `SET k${n} v`));
+  meter.add([{ db: UNSHARDED, slot: 0, name: undefined, access: 'write' }], 9000, 9000, n1.clock.monotonicMs());
   const [busy] = (await world.settle(scaled.observe())).observation.unsharded ?? [];
   assert.ok(busy?.db === UNSHARDED && busy.accesses > 0.9 && busy.obstacle !== null, JSON.stringify(busy));
   assert.match((await world.settle(scaled.shard(UNSHARDED))) ?? '', /not confirmed that it is safe/);
 
-  await runPipeline(world, a2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
+  await runPipeline(world, n2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
   assert.equal(await world.settle(scaled.shard(UNSHARDED)), undefined);
   assert.ok(await world.scheduler.runUntil(() => shardingLayoutOf(world.topology, UNSHARDED) === 'sharded', 30_000));
-  assert.deepEqual(await runPipeline(world, a2, UNSHARDED, 'GET k999', 'DBSIZE'), ['v', '1000']);
+  assert.deepEqual(await runPipeline(world, n2, UNSHARDED, 'GET k999', 'DBSIZE'), ['v', '1000']);
 });

@@ -1,43 +1,25 @@
-/** A simulated ring whose database 0 is sharded and whose database 1 is unsharded. */
+/** Options and a client for a simulated ring whose database 0 is sharded and whose database 1 is unsharded. */
 import assert from 'node:assert/strict';
-import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
-import { withShardingLayout } from '@torc/cluster/topology/database-layout';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { type SimRingOptions, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { ClusterWorld, buildInitialTopology } from '../../src/cluster/cluster-world.ts';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '../../src/probe.ts';
-import { SimRandom } from '../../src/random.ts';
 
 export const [SHARDED, UNSHARDED] = [0, 1];
 
 /** The words of a command. A string is split at its spaces. */
 export type CommandArgs = string | readonly string[];
 
-export async function startRingWithBothLayouts(
-  always: SimCoverageAndFaultProbeOptions['always'] = [],
-): Promise<ClusterWorld> {
-  const random = new SimRandom(1).fork('two layouts');
-  const probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, always });
-  const sharded = buildInitialTopology({
-    members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: 'r', dc: 'a', weight: 100 })),
-    partitionBits: 2,
-    classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
-    buckets: ['sharded', 'unsharded'].map((name, db) => ({ name, db, conflict: 'latest', placementClass: 'main' })),
-  });
-  const topology = withShardingLayout(withUnshardedPlacementClass(sharded), [UNSHARDED], 'unsharded');
-  const world = new ClusterWorld({
-    random,
-    probe,
-    topology,
-    roomyShare: 1,
-    engineScale: 16,
-    reportViolation: assert.fail,
-  });
-  await world.start();
-  await world.pass(2500);
-  return world;
-}
+export const BOTH_LAYOUTS: SimRingOptions = {
+  ...SMALL_SHARDED,
+  buckets: DEFAULT_BUCKETS.slice(0, 2),
+  unsharded: [UNSHARDED],
+  partitionBits: 2,
+  cruelty: 0,
+  engineScale: 16,
+};
 
 /** Sends a pipeline on a new connection, whose first reply is that of SELECT. */
 export function send(member: SimMember, db: number, commands: readonly CommandArgs[]): ReplyRecordingConnection {

@@ -2,17 +2,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RingApi } from '@torc/node/ring-api';
+import { SimRing } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { runPipeline, send, SHARDED, textOf, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';
+import { runPipeline, send, SHARDED, textOf, BOTH_LAYOUTS, UNSHARDED } from './two-layouts.ts';
 
 const CLEAR_PREFIX = "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis.call('DEL', key) end return 1";
 
 const KEY_COUNT = 6000;
 
 async function filled(): Promise<{ world: ClusterWorld; leader: SimMember; follower: SimMember }> {
-  const world = await startRingWithBothLayouts();
+  // The engines must hold the tombstones of all keys without refusing writes.
+  const engine = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22 };
+  const { world } = await SimRing.start({ ...BOTH_LAYOUTS, engine });
   const [any] = world.members as [SimMember];
   for (let first = 0; first < KEY_COUNT; first += 500) {
     await runPipeline(
@@ -34,7 +37,7 @@ function storedBy({ running }: SimMember): number {
 
 for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
   test(`transactions and scripts can list and flush all keys, ${always.length > 0 ? 'time-sliced' : 'without yielding'}`, async () => {
-    const world = await startRingWithBothLayouts(always);
+    const { world } = await SimRing.start({ ...BOTH_LAYOUTS, always });
     for (const member of world.members) {
       const run = (...commands: Parameters<typeof send>[2]): Promise<string[]> =>
         runPipeline(world, member, UNSHARDED, ...commands);
@@ -49,19 +52,19 @@ for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
 }
 
 test('a transaction that selects a sharded database cannot list its keys', async () => {
-  const world = await startRingWithBothLayouts();
-  const [a1] = world.members as [SimMember];
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const [n1] = world.members as [SimMember];
   const lastOf = async (from: number, to: number): Promise<string> =>
-    (await runPipeline(world, a1, from, 'MULTI', `SELECT ${to}`, 'KEYS *', 'EXEC')).at(-1) ?? '';
+    (await runPipeline(world, n1, from, 'MULTI', `SELECT ${to}`, 'KEYS *', 'EXEC')).at(-1) ?? '';
   assert.match(await lastOf(UNSHARDED, SHARDED), /^EXECABORT/);
   assert.equal(await lastOf(SHARDED, UNSHARDED), '[OK []]');
 });
 
 test('a script in an unsharded database may use keys of any slot, but none of another database', async () => {
-  const world = await startRingWithBothLayouts();
-  const [a1] = world.members as [SimMember];
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const [n1] = world.members as [SimMember];
   const setIn = (db: number): string => `EVAL redis.call('SELECT',${db})return(redis.call('MSET','c',1,'d',1)) 2 a b`;
-  const replies = await runPipeline(world, a1, UNSHARDED, setIn(UNSHARDED), setIn(SHARDED));
+  const replies = await runPipeline(world, n1, UNSHARDED, setIn(UNSHARDED), setIn(SHARDED));
   assert.equal(replies[0], 'OK');
   assert.match(replies[1] ?? '', /^CROSSSLOT an unsharded database/);
 });
@@ -106,25 +109,25 @@ test('the next leader finishes a FLUSHDB whose leader has crashed', async () => 
 });
 
 test('DBSIZE fails with BUSY while a long script is running in the same database', async () => {
-  const world = await startRingWithBothLayouts(['script-runs-long']);
-  const [a1, a2] = world.members as [SimMember, SimMember];
-  send(a1, UNSHARDED, [['EVAL', "while true do redis.call('GET', 'a') end", '0']]);
+  const { world } = await SimRing.start({ ...BOTH_LAYOUTS, always: ['script-runs-long'] });
+  const [n1, n2] = world.members as [SimMember, SimMember];
+  send(n1, UNSHARDED, [['EVAL', "while true do redis.call('GET', 'a') end", '0']]);
   await world.pass(100);
-  assert.match((await runPipeline(world, a2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
+  assert.match((await runPipeline(world, n2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
 });
 
 test('EXEC aborts and writes nothing if, after FLUSHDB was queued, a member turns out not to support it', async (t) => {
-  const world = await startRingWithBothLayouts();
-  const [a1] = world.members as [SimMember];
-  await runPipeline(world, a1, UNSHARDED, 'SET old 1');
-  const client = send(a1, UNSHARDED, ['MULTI', 'FLUSHDB', 'SET new 1']);
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const [n1] = world.members as [SimMember];
+  await runPipeline(world, n1, UNSHARDED, 'SET old 1');
+  const client = send(n1, UNSHARDED, ['MULTI', 'FLUSHDB', 'SET new 1']);
   assert.ok(await world.scheduler.runUntil(() => client.received.length === 4, 1000));
-  const outdated = t.mock.method(RingApi.prototype, 'memberWithout', () => 'a2');
+  const outdated = t.mock.method(RingApi.prototype, 'memberWithout', () => 'n2');
   client.send(encodeRespCommand(['EXEC']));
   assert.ok(await world.scheduler.runUntil(() => client.received.length === 5, 10_000));
   outdated.mock.restore();
   assert.match(textOf(client.received[4] ?? null), /^EXECABORT/);
-  assert.deepEqual(await runPipeline(world, a1, UNSHARDED, 'KEYS *'), ['[old]']);
+  assert.deepEqual(await runPipeline(world, n1, UNSHARDED, 'KEYS *'), ['[old]']);
 });
 
 test('a FLUSHDB whose reply is lost with its leader does not delete later writes', async () => {

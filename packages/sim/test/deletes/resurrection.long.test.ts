@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { flushAndCompactAllMembers } from '../../src/cluster/convergence.ts';
 import { readLocalRecord } from '../../src/cluster/buckets.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../../src/deletes/resurrection-run.ts';
-import { LWW_DB, nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 
 for (const [seed, how] of RESURRECTION_SCENARIOS.entries()) {
   test(`a deleted value is not resurrected by ${how}`, async () => {
@@ -15,11 +15,11 @@ for (const [seed, how] of RESURRECTION_SCENARIOS.entries()) {
   });
 }
 
-async function ringWithTombstone(seed: string, nodes: number, tombstoneGraceMs: number): Promise<TestCluster> {
-  const cluster = await TestCluster.start({
+async function ringWithTombstone(seed: string, nodes: number, tombstoneGraceMs: number): Promise<SimRing> {
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed,
     members: nodesInDc('a', nodes),
-    replicaCount: 3,
     hintPolicy: { tombstoneGraceMs },
   });
   // Write enough tombstones, in enough sorted runs, to trigger a full compaction.
@@ -32,7 +32,7 @@ async function ringWithTombstone(seed: string, nodes: number, tombstoneGraceMs: 
 }
 
 /** Advances time, compacts, and returns the number of replicas that still have a record of the key. */
-async function recordsAfter(cluster: TestCluster, ms: number, key = 'key'): Promise<number> {
+async function recordsAfter(cluster: SimRing, ms: number, key = 'key'): Promise<number> {
   await cluster.world.pass(ms);
   await flushAndCompactAllMembers(cluster.world);
   return cluster.replicas(key).filter((id) => readLocalRecord(cluster.node(id).node, { db: LWW_DB, key }) !== undefined)

@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { LeaderExecutor } from '@torc/node/routing/leader-executor';
 import type { ForwardedRequest } from '@torc/node/routing/forwarded-request';
+import { LWW_DB, nodesInDc, SIBLINGS_DB, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { readLocalRecord } from '../../src/cluster/buckets.ts';
-import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 
 /** A ring in which the key `k` has a value and a leader. */
-async function ring(nodes: number): Promise<{ cluster: TestCluster; leader: string; followers: string[] }> {
-  const cluster = await TestCluster.start({ seed: 1, members: nodesInDc('a', nodes), replicaCount: 3 });
+async function ring(nodes: number): Promise<{ cluster: SimRing; leader: string; followers: string[] }> {
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 1, members: nodesInDc('a', nodes) });
   assert.equal((await cluster.write('a1', 'k', 'first', 'all')).outcome, 'applied');
   const leader = cluster.leader('k') as string;
   return { cluster, leader, followers: cluster.replicas('k').filter((id) => id !== leader) };
 }
 
-function delivered(cluster: TestCluster): Promise<void> {
-  return cluster.until(() => cluster.world.members.every(({ id }) => cluster.node(id).leaders.hintCount === 0));
+function delivered(cluster: SimRing): Promise<void> {
+  return cluster.world.until(() => cluster.world.members.every(({ id }) => cluster.node(id).leaders.hintCount === 0));
 }
 
 /**

@@ -6,18 +6,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitingHints } from '@torc/node/status/hint-status';
 import type { HintPolicy } from '@torc/node/hints/hint-policy';
-import { nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 
-async function cutOffRing(
-  hintPolicy: Partial<HintPolicy>,
-): Promise<{ cluster: TestCluster; heal: () => Promise<void> }> {
-  const cluster = await TestCluster.start({ seed: 'caps', members: nodesInDc('a', 3), replicaCount: 3, hintPolicy });
+async function cutOffRing(hintPolicy: Partial<HintPolicy>): Promise<{ cluster: SimRing; heal: () => Promise<void> }> {
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'caps', members: nodesInDc('a', 3), hintPolicy });
   await cluster.write('a1', 'before', 'v', 'all');
   const cut = cluster.cutOff('a1');
   await cluster.world.pass(2000);
   const heal = (): Promise<void> => {
     cut.heal();
-    return cluster.until(() => cluster.node('a1').leaders.hintCount === 0);
+    return cluster.world.until(() => cluster.node('a1').leaders.hintCount === 0);
   };
   return { cluster, heal };
 }

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { Level } from '@torc/base/consistency-level';
-import { LWW_DB, nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
+import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 
 const page = readFileSync(new URL('../../../../docs/using/locks-and-counters.md', import.meta.url), 'utf8');
 
@@ -21,7 +21,7 @@ test('the documentation lists the outcome of releasing a lock on an isolated nod
 
 for (const [, level = '', reply, fate] of rows) {
   test(`an isolated node answers ${reply} to a DEL of a lock at level ${level}, and after healing it is ${fate}`, async () => {
-    const cluster = await TestCluster.start({ seed: 'locks', members: nodesInDc('a', 3), replicaCount: 3 });
+    const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'locks', members: nodesInDc('a', 3) });
     await cluster.write('a1', 'other', 'v', 'all');
     const cut = cluster.cutOff('a3');
     await cluster.world.pass(3000);
@@ -35,7 +35,7 @@ for (const [, level = '', reply, fate] of rows) {
     const { outcome, code } = await cluster.write('a3', 'lock', undefined, level as Level);
     assert.equal(code ?? outcome, reply === '0' ? 'applied' : 'UNAVAILABLE');
     cut.heal();
-    await cluster.until(() => cluster.node('a3').leaders.hintCount === 0);
+    await cluster.world.until(() => cluster.node('a3').leaders.hintCount === 0);
     assert.deepEqual(valuesOf(await cluster.read('a1', 'lock', 'strict')), fate === 'kept' ? ['owner'] : []);
   });
 }

@@ -21,7 +21,7 @@ for (const { restarts, gapMs } of CASES) {
       assert.equal((await cluster.write('a1', 'other', 'before the restart', 'one')).outcome, 'applied');
       cluster.sim('a1').crash('process');
       await start(cluster, 'a1');
-      await cluster.until(
+      await cluster.world.until(
         () => cluster.node('a1').leaders.overview.follows + cluster.node('a1').leaders.overview.leads === 4,
       );
     }
@@ -29,7 +29,7 @@ for (const { restarts, gapMs } of CASES) {
     await cluster.world.pass(gapMs);
     await cluster.world.settle(Promise.all(KEYS.map((key) => cluster.startWrite('a3', key, 'later', 'one'))));
     cut.heal();
-    await cluster.until(() => isCaughtUp(cluster) && cluster.node('a3').leaders.hintCount === 0);
+    await cluster.world.until(() => isCaughtUp(cluster) && cluster.node('a3').leaders.hintCount === 0);
     await assertAllKeysRead(cluster, 'a1', 'later');
   });
 }

@@ -1,22 +1,20 @@
 /** Tests sloppy quorums: members that have no replica of a key store hints on behalf of unreachable replicas. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { isCaughtUp, start } from '../recovery/ring.ts';
 
 const KEY = 'key';
 
 /** Six nodes, with the given number of the key's replicas down. */
-async function ringWithout(
-  dead: number,
-): Promise<{ cluster: TestCluster; replicas: readonly string[]; others: string[] }> {
-  const cluster = await TestCluster.start({
+async function ringWithout(dead: number): Promise<{ cluster: SimRing; replicas: readonly string[]; others: string[] }> {
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed: 'stand-ins',
     members: nodesInDc('a', 6),
-    replicaCount: 3,
     partitionBits: 3,
   });
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   const replicas = cluster.replicas(KEY);
   for (const id of replicas.slice(0, dead)) cluster.sim(id).crash('process');
   await cluster.world.pass(2000);
@@ -27,7 +25,7 @@ async function ringWithout(
   };
 }
 
-function holdersOf({ world }: TestCluster): string[] {
+function holdersOf({ world }: SimRing): string[] {
   return world.members.filter(({ member }) => (member?.leaders.hintCount ?? 0) > 0).map(({ id }) => id);
 }
 
@@ -38,7 +36,7 @@ test('with one replica up, a QUORUM write is also stored on a non-replica, and s
   assert.equal(holdersOf(cluster).length, 2);
   cluster.sim(last).loseDisk();
   await start(cluster, ...replicas);
-  await cluster.until(() => isCaughtUp(cluster) && holdersOf(cluster).length === 0);
+  await cluster.world.until(() => isCaughtUp(cluster) && holdersOf(cluster).length === 0);
   assert.deepEqual(valuesOf(await cluster.read(last, KEY, 'strict')), ['v']);
 });
 

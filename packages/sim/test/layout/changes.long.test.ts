@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { runEmptyDbShardingWorkload } from '../../src/workloads/empty-database-sharding.ts';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
 test('resharding a mostly empty database loses no write while members crash or lose their disks', async () => {
@@ -13,13 +13,13 @@ test('resharding a mostly empty database loses no write while members crash or l
 });
 
 test('a database cannot be unsharded while a member runs an earlier release', async () => {
-  const { world } = createSmallRingFixture(1, 'mixed releases', { racks: ['r', 'r', 'r'], partitionBits: 2 });
+  const { world } = new SimRing({ ...SMALL_SHARDED, partitionBits: 2 });
   const [at, old] = world.members as [SimMember, SimMember];
   old.lacks = ['databases'];
   await world.start();
   await world.pass(2500);
   const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);
   const refusal = await world.settle(at.serve(() => api.setLayout([0], 'unsharded')));
-  assert.match(JSON.stringify(refusal), /a2 runs a release without unsharded databases: upgrade/);
+  assert.match(JSON.stringify(refusal), /n2 runs a release without unsharded databases: upgrade/);
   assert.equal(world.topology.formatNumber, 2);
 });

@@ -11,9 +11,10 @@ import { MembershipApi } from '@torc/node/moves/membership-api';
 import { decodeKeyRanges } from '@torc/node/replication/replica-store/change-list';
 import { readBucketFromKeyPrefix, collectionPageBucketOf } from '@torc/storage/key';
 import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
@@ -22,8 +23,8 @@ const KEYS = Array.from({ length: 24 }, (_, n) => `key${n}`);
 const SET_ALL = ['MSET', ...KEYS.flatMap((key) => [key, 'value'])];
 
 async function newRing(): Promise<ClusterWorld> {
-  const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
-  const { world } = createSmallRingFixture(1, 'layout leftovers', shape);
+  const shape = { nodes: 5, partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 2) };
+  const { world } = new SimRing({ ...SMALL_SHARDED, ...shape });
   await world.start();
   await world.pass(2500);
   return world;
@@ -93,7 +94,7 @@ test('unsharding waits, with the database unavailable, while a member is receivi
   let isCopying = true;
   const get = (): boolean => isCopying && shardingLayoutOf(world.topology, DB) === 'unsharded';
   Object.defineProperty((world.members[1] as SimMember).running.leaders, 'hasStagedCopy', { get });
-  assert.match(await setLayout(world, 'unsharded'), /a2 is receiving a copy.*stay closed/);
+  assert.match(await setLayout(world, 'unsharded'), /n2 is receiving a copy.*stay closed/);
   isCopying = false;
   await changeLayout(world, 'unsharded');
   assert.equal(databasesClosedForShardingChange(world.topology), undefined);

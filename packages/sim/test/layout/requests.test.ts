@@ -9,10 +9,10 @@ import {
 } from '@torc/cluster/layout/change-state';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { requireDiskSpace } from '@torc/node/layout/requests';
+import { nodesInDc, SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
-import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import type { ClusterShape, ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -20,9 +20,12 @@ import type { SimMember } from '../../src/cluster/sim-member.ts';
 const GIB = 2 ** 30;
 const KEYS = Array.from({ length: 12 }, (_, n) => `key${n}`);
 
+function inOwnRacks(count: number): ClusterShape['members'] {
+  return nodesInDc('a', count).map((member, n) => ({ ...member, rack: `r${n}` }));
+}
+
 async function filledRing(members: number, lacks: readonly string[] = []): Promise<ClusterWorld> {
-  const racks = Array.from({ length: members }, (_, n) => `r${n}`);
-  const { world } = createSmallRingFixture(1, 'layout requests', { racks, partitionBits: 2 });
+  const { world } = new SimRing({ ...SMALL_SHARDED, members: inOwnRacks(members), partitionBits: 2 });
   memberAt(world, 1).lacks = lacks;
   await world.start();
   await world.pass(1500);
@@ -48,13 +51,6 @@ async function change(world: ClusterWorld, layout: ShardingLayout): Promise<void
   assert.equal(await ask(world, (api) => api.changeLayout([0], layout, 12_000)), '"done"');
 }
 
-async function until(world: ClusterWorld, what: string, holds: () => boolean, stepMs = 20): Promise<void> {
-  for (let ms = 0; !holds(); ms += stepMs) {
-    assert.ok(ms < 30_000, `timed out: ${what}`);
-    await world.pass(stepMs);
-  }
-}
-
 function totalKeyCount({ members }: ClusterWorld): number {
   return members.reduce((sum, { running }) => sum + running.node.engine.valueCount(0), 0);
 }
@@ -78,27 +74,25 @@ test('blocked clients, watches, scans and expiries keep working through unshardi
     assert.deepEqual([...scanned].sort(), KEYS.toSorted());
     await sendPipeline(world, at, 'RPUSH b job', 'SET key0 changed');
     for (const words of [['MULTI'], ['SET', 'key0', 'stale'], ['EXEC']]) watching.send(encodeRespCommand(words));
-    await until(world, 'the clients are answered', () => blocked.received.length > 0 && watching.received.length === 4);
+    await world.until(() => blocked.received.length > 0 && watching.received.length === 4, { withinMs: 30_000 });
     assert.ok(Array.isArray(blocked.received.pop()));
     assert.equal(watching.received.splice(0).at(-1), null);
-    await until(world, 'the key expires unread', () => totalKeyCount(world) === 3 * KEYS.length);
+    await world.until(() => totalKeyCount(world) === 3 * KEYS.length, { withinMs: 30_000 });
   }
 });
 
 test('an unsharding whose initiator crashes stays pending, and completes when that member is back', async () => {
   const world = await filledRing(3);
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
-  await until(
-    world,
-    'another member pauses',
-    () => pendingShardingLayoutSwitchOf(memberAt(world, 1).running.ring.topology) !== undefined,
-    1,
-  );
+  await world.until(() => pendingShardingLayoutSwitchOf(memberAt(world, 1).running.ring.topology) !== undefined, {
+    withinMs: 30_000,
+    stepMs: 1,
+  });
   memberAt(world, 0).crash('process');
   assert.deepEqual(await sendPipeline(world, memberAt(world, 1), 'INCR n'), ['1']);
   assert.match(await ask(world, (api) => api.list(), 1), /"layout":"unsharded",.*"obstacle":"a1 is unreachable/);
   await world.settle(memberAt(world, 0).start());
-  await until(world, 'the change ends', () => shardingLayoutOf(world.topology, 0) === 'unsharded');
+  await world.until(() => shardingLayoutOf(world.topology, 0) === 'unsharded', { withinMs: 30_000 });
 });
 
 test('a cancelled unsharding moves the data back, and a sharding that has taken effect cannot be cancelled', async () => {
@@ -107,11 +101,11 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
     hasShardingLayoutStagingClass(world.topology) &&
     world.topology.buckets[0]?.placementClass.includes('staging') === true;
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
-  await until(world, 'replicas are copied', () => isStaged() && totalKeyCount(world) > 3 * KEYS.length);
+  await world.until(() => isStaged() && totalKeyCount(world) > 3 * KEYS.length, { withinMs: 30_000 });
   const writer = memberAt(world, 0).connectRaw();
   writer.send(encodeRespCommand(['SET', 'key0', 'staged']));
   assert.doesNotMatch(await ask(world, (api) => api.cancel([0])), /refused/);
-  await until(world, 'the ring settles', () => convergenceProblems(world, []).length === 0);
+  await world.until(() => convergenceProblems(world, []).length === 0, { withinMs: 30_000, stepMs: 100 });
   writer.send(encodeRespCommand(['WAIT', '2', '100']));
   await world.pass(200);
   assert.deepEqual(writer.received, ['OK', 2]);
@@ -120,7 +114,7 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
 
   await change(world, 'unsharded');
   await ask(world, (api) => api.changeLayout([0], 'sharded', 0));
-  await until(world, 'the first switch', isStaged);
+  await world.until(isStaged, { withinMs: 30_000 });
   assert.match(await ask(world, (api) => api.cancel([0])), /is sharded already: undo that with torc db unshard 0/);
 });
 
@@ -131,7 +125,7 @@ test('unsharding is refused, leaving the topology unchanged, while a member runs
 });
 
 test('unsharding is refused if a member could not hold the whole database', () => {
-  const { topology } = createSmallRingFixture(1, 'room', { racks: ['a', 'b', 'c', 'd', 'e'], partitionBits: 3 }).world;
+  const { topology } = new SimRing({ ...SMALL_SHARDED, members: inOwnRacks(5), partitionBits: 3 }).world;
   // Five members with 6 GiB each hold three copies of 10 GiB. Three of them need 4 GiB more, and a reserve of 2.5 GiB.
   const check = (freeBytes: number): void => {
     const space = { storedBytes: 6 * GIB, freeBytes, databases: [{ db: 0, bytes: 6 * GIB }] };

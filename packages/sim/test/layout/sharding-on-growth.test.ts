@@ -5,17 +5,18 @@ import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
+import { SimRing } from '@torc/testkit/sim-ring';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { runPipeline, startRingWithBothLayouts } from '../databases/two-layouts.ts';
+import { runPipeline, BOTH_LAYOUTS } from '../databases/two-layouts.ts';
 
 test('a past cross-slot RENAME blocks automatic sharding of database 0, but not manual sharding', async () => {
-  const world = await startRingWithBothLayouts();
-  const [a1, a2] = world.members as [SimMember, SimMember];
-  const growth = new MembershipApi(a1.running, a1.clock);
-  const databases = new DatabaseApi(a1.running, growth, a1.clock);
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const [n1, n2] = world.members as [SimMember, SimMember];
+  const growth = new MembershipApi(n1.running, n1.clock);
+  const databases = new DatabaseApi(n1.running, growth, n1.clock);
   await world.settle(databases.setLayout([0], 'unsharded'));
   await world.settle(growth.setLabel(SHARD_ON_GROWTH_LABEL.key, SHARD_ON_GROWTH_LABEL.value));
-  assert.deepEqual(await runPipeline(world, a2, 0, 'SET a 1', 'RENAME a b'), ['OK', 'OK']);
+  assert.deepEqual(await runPipeline(world, n2, 0, 'SET a 1', 'RENAME a b'), ['OK', 'OK']);
 
   assert.equal(await world.settle(databases.changeLayout([0], 'sharded', 3000)), 'pending');
   const [status] = await world.settle(databases.list());
@@ -23,5 +24,5 @@ test('a past cross-slot RENAME blocks automatic sharding of database 0, but not 
 
   await world.settle(databases.setLayout([0], 'sharded'));
   assert.equal(shardingLayoutOf(world.topology, 0), 'sharded');
-  assert.deepEqual(await runPipeline(world, a2, 0, 'GET b'), ['1']);
+  assert.deepEqual(await runPipeline(world, n2, 0, 'GET b'), ['1']);
 });

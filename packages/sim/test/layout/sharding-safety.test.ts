@@ -3,15 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assessShardingSafety } from '@torc/node/layout/sharding-safety';
 import type { DatabaseMultiSlotUsage } from '@torc/node/databases/multi-slot-usage-record';
+import { SimRing } from '@torc/testkit/sim-ring';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import {
-  runPipeline,
-  SHARDED,
-  startRingWithBothLayouts,
-  UNSHARDED,
-  type CommandArgs,
-} from '../databases/two-layouts.ts';
+import { runPipeline, SHARDED, BOTH_LAYOUTS, UNSHARDED, type CommandArgs } from '../databases/two-layouts.ts';
 
 const setting = (...keys: string[]): string => keys.map((key) => `redis.call('SET', '${key}', 1)`).join(' ');
 
@@ -59,7 +54,7 @@ async function agreeOn(world: ClusterWorld, verdict: string, message?: string): 
 }
 
 test('an unsharded database records exactly those commands that would fail if it were sharded', async () => {
-  const world = await startRingWithBothLayouts();
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
   for (const member of world.members) {
     for (const [verdict, ...commands] of CASES) {
       const name = `${member.id}: ${commands.join('; ')}`;
@@ -79,30 +74,30 @@ test('an unsharded database records exactly those commands that would fail if it
 });
 
 test('the record of cross-slot commands survives crashes, and stays cleared when a down member returns', async () => {
-  const world = await startRingWithBothLayouts();
-  const [a1, a2, a3] = world.members as [SimMember, SimMember, SimMember];
-  await runPipeline(world, a1, UNSHARDED, 'RENAME a b');
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const [n1, n2, n3] = world.members as [SimMember, SimMember, SimMember];
+  await runPipeline(world, n1, UNSHARDED, 'RENAME a b');
   await world.pass(1000);
   for (const member of world.members) member.crash('dropped');
-  a3.loseDisk();
+  n3.loseDisk();
   await world.start();
   await agreeOn(world, 'fails');
-  const { isSafe, warnings } = await world.settle(assessShardingSafety(a3.running.node, UNSHARDED));
+  const { isSafe, warnings } = await world.settle(assessShardingSafety(n3.running.node, UNSHARDED));
   assert.equal(isSafe, false);
   assert.match(warnings.join(), /^database 1 has run commands that would fail .* RENAME with keys 'a' and 'b'$/);
 
-  a3.crash('process');
-  await runPipeline(world, a2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
-  await world.settle(a3.start());
+  n3.crash('process');
+  await runPipeline(world, n2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
+  await world.settle(n3.start());
   await agreeOn(world, 'safe');
 });
 
 test('the pre-sharding safety check passes after a cross-slot MGET, but fails with most members down', async () => {
-  const world = await startRingWithBothLayouts();
-  const [a1, ...others] = world.members as [SimMember, SimMember, SimMember];
-  await runPipeline(world, a1, UNSHARDED, 'MGET a b');
-  const safety = await world.settle(assessShardingSafety(a1.running.node, UNSHARDED));
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const [n1, ...others] = world.members as [SimMember, SimMember, SimMember];
+  await runPipeline(world, n1, UNSHARDED, 'MGET a b');
+  const safety = await world.settle(assessShardingSafety(n1.running.node, UNSHARDED));
   assert.deepEqual([safety.isSafe, safety.warnings.length], [true, 1]);
   for (const member of others) member.crash('process');
-  assert.equal((await world.settle(assessShardingSafety(a1.running.node, UNSHARDED))).isSafe, false);
+  assert.equal((await world.settle(assessShardingSafety(n1.running.node, UNSHARDED))).isSafe, false);
 });

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { BackgroundWorkPacer } from '@torc/node/pacing/background-work-pacer';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 /** Adds a fourth member, and returns the number of copies that the first step starts. */
 async function copiesInFirstStep(context: TestContext, commandsPerSecond: number): Promise<number | undefined> {
   const members = nodesInDc('a', 3).map((member) => ({ ...member, rack: 'r' }));
-  const cluster = await TestCluster.start({ seed: 'pacing', members, replicaCount: 3, partitionBits: 5 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'pacing', members, partitionBits: 5 });
   await cluster.world.pass(2000);
   context.mock.method(BackgroundWorkPacer.prototype, 'remoteAllowance', () => 0);
   for (const { id } of members) {
@@ -21,7 +21,7 @@ async function copiesInFirstStep(context: TestContext, commandsPerSecond: number
   }
   const node = { id: 'b', host: 'h-b', rack: 'r', dc: 'a', weight: 100, address: 'b:6379' };
   await cluster.world.settle(callMembershipApi(cluster.sim('a1'), (api) => api.apply({ kind: 'add', node })));
-  await cluster.until(() => cluster.probe.counts.has('moves: add'));
+  await cluster.world.until(() => cluster.probe.counts.has('moves: add'));
   return cluster.probe.counts.get('moves: add');
 }
 

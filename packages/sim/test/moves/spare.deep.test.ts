@@ -2,19 +2,19 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { moveStatus } from '@torc/node/status/move-status';
+import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { flushAndCompactAllMembers, convergenceProblems } from '../../src/cluster/convergence.ts';
-import { LWW_DB, nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 
 const KEYS = Array.from({ length: 24 }, (_, n) => `key-${n}`);
 const WAIT_MS = 3000;
 
 /** A ring in one rack, with the expected value of each key according to the replies to its writes. */
 class Ring {
-  readonly cluster: TestCluster;
+  readonly cluster: SimRing;
   readonly #values = new Map<string, (string | undefined)[]>();
   #writes = 0;
 
-  private constructor(cluster: TestCluster) {
+  private constructor(cluster: SimRing) {
     this.cluster = cluster;
   }
 
@@ -22,7 +22,7 @@ class Ring {
     const members = nodesInDc('a', nodes).map((member) => ({ ...member, rack: 'r' }));
     const hintPolicy = { tombstoneGraceMs: 0 };
     const ring = new Ring(
-      await TestCluster.start({ seed, members, replicaCount: 3, partitionBits: 2, spareAfterMs, hintPolicy }),
+      await SimRing.start({ ...TINY_SHARDED, seed, members, partitionBits: 2, spareAfterMs, hintPolicy }),
     );
     await ring.cluster.world.pass(2000);
     for (const key of KEYS) assert.ok(await ring.write('a1', key));
@@ -46,7 +46,9 @@ class Ring {
   }
 
   async replaced(id: string, withinMs?: number): Promise<void> {
-    await this.cluster.until(() => this.replicas.every((replica) => replica.id !== id && replica.of === 3), withinMs);
+    await this.cluster.world.until(() => this.replicas.every((replica) => replica.id !== id && replica.of === 3), {
+      withinMs,
+    });
   }
 
   /**
@@ -157,7 +159,7 @@ describe('a spare member', () => {
           const { cluster } = ring;
           cluster.sim('a5').crash('dropped');
           if (way === 'home') await ring.replaced('a5').then(() => cluster.world.settle(cluster.sim('a5').start()));
-          await cluster.until(() => isReached(ring));
+          await cluster.world.until(() => isReached(ring));
           cluster.sim(victim).crash('dropped');
           for (const key of KEYS.slice(0, 3)) await ring.write(victim === 'a2' ? 'a3' : 'a2', key, key === KEYS[0]);
           await cluster.world.settle(cluster.sim(victim).start());
@@ -185,10 +187,10 @@ describe('a spare member', () => {
 
   it('takes over no replica of a member that has never started', async () => {
     const members = nodesInDc('a', 4).map((member) => ({ ...member, rack: 'r' }));
-    const cluster = await TestCluster.start({
+    const cluster = await SimRing.start({
+      ...TINY_SHARDED,
       seed: 'early',
       members,
-      replicaCount: 3,
       partitionBits: 2,
       spareAfterMs: WAIT_MS,
       absent: ['a4'],

@@ -4,15 +4,16 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { FEATURE_PUBSUB } from '@torc/base/ports/transport';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
+import { nodesInDc, SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { runPubSubWorkload } from '../../src/workloads/pubsub.ts';
-import { type SmallRingFixture, createSmallRingFixture } from '../../src/workloads/small-ring.ts';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
-function newRing(): SmallRingFixture & { readonly nodes: readonly [SimMember, SimMember, SimMember] } {
-  const ring = createSmallRingFixture(1, 'pub/sub test', { planted: [], racks: ['a1', 'a2', 'a3'], partitionBits: 2 });
-  return { ...ring, nodes: ring.world.members as [SimMember, SimMember, SimMember] };
+function newRing(): { readonly world: ClusterWorld; readonly nodes: readonly [SimMember, SimMember, SimMember] } {
+  const { world } = new SimRing({ ...SMALL_SHARDED, members: nodesInDc('a', 3), partitionBits: 2 });
+  return { world, nodes: world.members as [SimMember, SimMember, SimMember] };
 }
 
 function textOf(reply: Reply): string {
@@ -21,7 +22,7 @@ function textOf(reply: Reply): string {
 }
 
 /** Sends a command on a new connection, which stays open, and returns the first reply. */
-async function ask({ world }: SmallRingFixture, member: SimMember, command: string): Promise<string> {
+async function ask({ world }: { world: ClusterWorld }, member: SimMember, command: string): Promise<string> {
   const connection = member.connectRaw();
   connection.send(encodeRespCommand(command.split(' ')));
   await world.pass(1200);

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReplicationHost } from '@torc/node/replication/replication-host';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 test('a follower that disconnects just after its disk rejected an append receives that write again', async () => {
-  const cluster = await TestCluster.start({ seed: 'refused', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'refused', members: nodesInDc('a', 3) });
   const { world } = cluster;
   await world.pass(1000);
   const leader = cluster.leader('k') as string;
@@ -28,7 +28,7 @@ test('a follower that disconnects just after its disk rejected an append receive
 });
 
 test('a restarted replica catches up even if its disk rejected a write before replication had started', async (t) => {
-  const cluster = await TestCluster.start({ seed: 'early', members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'early', members: nodesInDc('a', 3) });
   cluster.sim('a3').crash('process');
   const { mock } = t.mock.method(ReplicationHost.prototype, 'begin', () => {});
   await cluster.world.settle(cluster.sim('a3').start());
@@ -38,5 +38,5 @@ test('a restarted replica catches up even if its disk rejected a write before re
   await cluster.world.pass(1000);
   assert.equal(leaders.leadership, undefined);
   leaders.begin();
-  await cluster.until(() => leaders.hasCompleteReplica(0));
+  await cluster.world.until(() => leaders.hasCompleteReplica(0));
 });

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 test('after a disk-full error on the leader, a running command writes nothing and is marked for retry', async () => {
-  const cluster = await TestCluster.start({ seed: 1, members: nodesInDc('a', 3), replicaCount: 3 });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 1, members: nodesInDc('a', 3) });
   await cluster.world.pass(2000);
   await cluster.write('a1', 'k', 'v', 'all');
   const leader = cluster.leader('k') as string;

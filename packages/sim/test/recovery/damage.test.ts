@@ -9,7 +9,7 @@ import { REPLICATION_STATE_BUCKET } from '@torc/node/replication/replica-store/s
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { damagedRanges } from '@torc/storage/maintenance/damage';
-import { LWW_DB, type TestCluster, valuesOf } from '../cluster/test-cluster.ts';
+import { LWW_DB, type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import {
   assertStored,
   assertAllKeysRead,
@@ -26,14 +26,14 @@ import {
 
 const KEY = 'key-7';
 
-async function repaired(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
+async function repaired(cluster: SimRing, ...ids: readonly string[]): Promise<void> {
   const isRepaired = (id: string): boolean =>
     damagedRanges(cluster.node(id).node.engine).length === 0 &&
     cluster
       .node(id)
       .leaders.recovery.reports()
       .every(({ state }) => state === 'whole');
-  await cluster.until(() => cluster.probe.counts.has('damage-given-up') && ids.every(isRepaired));
+  await cluster.world.until(() => cluster.probe.counts.has('damage-given-up') && ids.every(isRepaired));
 }
 
 for (const replicaCount of [3, 2]) {
@@ -46,7 +46,7 @@ for (const replicaCount of [3, 2]) {
       assert.notEqual(cluster.leader(KEY), leader);
       await repaired(cluster, leader);
       assertStored(cluster, leader, 'a');
-      await cluster.until(() => isCaughtUp(cluster) && cluster.leader(KEY) === leader);
+      await cluster.world.until(() => isCaughtUp(cluster) && cluster.leader(KEY) === leader);
     });
   }
 }
@@ -96,7 +96,7 @@ test('a corrupt replica does not vote for a candidate that lacks writes which it
   await corruptBlocks(cluster, damaged, rangeOfKey(KEY));
   cluster.cutOff(leader);
   assert.throws(() => cluster.storedValues(damaged, KEY), DamageError);
-  await cluster.until(() => cluster.probe.counts.has('damage-given-up'));
+  await cluster.world.until(() => cluster.probe.counts.has('damage-given-up'));
   cluster.sim(damaged).crash('dropped');
   await start(cluster, damaged, away);
   await cluster.world.pass(2000);
@@ -128,7 +128,7 @@ test('a running node rewrites its corrupt replication metadata', async () => {
   const cluster = await startRing('marks', { partitionBits: 0 });
   await corruptBlocks(cluster, 'a2', keyRangeOfBucket(REPLICATION_STATE_BUCKET));
   // Read until no more corruption is reported. This finds the corrupt blocks one at a time, as the scrubber would.
-  await cluster.until(() => {
+  await cluster.world.until(() => {
     try {
       forEachRecordSync(cluster.node('a2').node.engine, [keyRangeOfBucket(REPLICATION_STATE_BUCKET)], () => {});
       return true;
@@ -142,7 +142,7 @@ test('a running node rewrites its corrupt replication metadata', async () => {
   cluster.cutOff('a2');
   await cluster.world.settle(cluster.sim('a2').stop());
   await start(cluster, 'a2');
-  await cluster.until(() => cluster.node('a2').leaders.hasCompleteReplica(0));
+  await cluster.world.until(() => cluster.node('a2').leaders.hasCompleteReplica(0));
   assert.deepEqual(cluster.node('a2').leaders.recovery.reports()[0]?.position.term, before?.[0]?.position.term);
   assertStored(cluster, 'a2', 'a');
 });

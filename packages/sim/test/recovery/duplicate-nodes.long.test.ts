@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import type { SimRing } from '@torc/testkit/sim-ring';
 import { SimClock } from '../../src/clock.ts';
 import { type DiskImage, SimDisk } from '../../src/disk/disk.ts';
 import { createEnginePorts } from '../../src/runs/engine-setup.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
 import { assertAllKeysRead, isCaughtUp, restart, startRing, writeAll } from './ring.ts';
 
 interface Twin {
@@ -17,7 +17,7 @@ interface Twin {
 }
 
 /** Starts a copy of a3 on a host of the network. Peers do not dial it. */
-async function startTwin(cluster: TestCluster, host: string, image: DiskImage): Promise<Twin> {
+async function startTwin(cluster: SimRing, host: string, image: DiskImage): Promise<Twin> {
   const { world, probe } = cluster;
   const original = cluster.sim('a3');
   const random = cluster.random.fork(host);
@@ -42,13 +42,13 @@ for (const isCutOff of [true, false]) {
     cluster.world.network.addHost({ name: 'twin' });
     const cut = isCutOff ? cluster.cutOff('a3') : undefined;
     const twin = await startTwin(cluster, 'twin', cluster.sim('a3').copyDisk());
-    await cluster.until(() => twin.member.recoveryStatus.state === 'sound');
+    await cluster.world.until(() => twin.member.recoveryStatus.state === 'sound');
     if (cut !== undefined) {
       await cluster.world.pass(15_000);
       await writeAll(cluster, 'a1', 'a');
       cut.heal();
     }
-    await cluster.until(() => cluster.sim('a3').member === undefined, 10_000);
+    await cluster.world.until(() => cluster.sim('a3').member === undefined, { withinMs: 10_000 });
     await assertAllKeysRead(cluster, 'a1', 'a');
     assert.deepEqual(twin.errors, []);
     assert.equal(cluster.node('a1').ring.epoch, epoch, 'no replica was rebuilt');
@@ -63,9 +63,9 @@ test('if two clones of a node join through different peers, at least one stops o
   for (const name of ['left', 'right']) network.addHost({ name });
   const cuts = [network.cut(['left'], ['h-a2']), network.cut(['right'], ['h-a1'])];
   const twins = [await startTwin(cluster, 'left', image), await startTwin(cluster, 'right', image)];
-  await cluster.until(() => twins.every(({ member }) => member.recoveryStatus.state === 'sound'));
+  await cluster.world.until(() => twins.every(({ member }) => member.recoveryStatus.state === 'sound'));
   for (const cut of cuts) cut.heal();
-  await cluster.until(() => twins.some(({ errors }) => errors.length > 0), 30_000);
+  await cluster.world.until(() => twins.some(({ errors }) => errors.length > 0), { withinMs: 30_000 });
 });
 
 test('reconnects, restarts and an outdated disk are not mistaken for a duplicate node', async () => {
@@ -78,5 +78,5 @@ test('reconnects, restarts and an outdated disk are not mistaken for a duplicate
   cluster.sim('a2').restoreDisk(old);
   await cluster.world.settle(cluster.sim('a2').start());
   await cluster.world.pass(5000);
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { planPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
-import { type TestCluster, valuesOf } from '../cluster/test-cluster.ts';
+import { type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import {
   assertStored,
   assertAllKeysRead,
@@ -22,8 +22,8 @@ import {
  * Runs one round of `torc recover` on a cluster whose only partition is stuck. Returns the recovery step that was
  * chosen.
  */
-async function recover(cluster: TestCluster): Promise<string | undefined> {
-  await cluster.until(() =>
+async function recover(cluster: SimRing): Promise<string | undefined> {
+  await cluster.world.until(() =>
     cluster.world.members.every(({ member }) => member?.leaders.recovery.reports().length === 1),
   );
   assert.equal((await cluster.read('a1', 'key-0', 'strict')).outcome, 'rejected');
@@ -42,7 +42,7 @@ test('a single replica survives a restart, and after a lost disk is empty but ac
   await restart(cluster, 'a2');
   await assertAllKeysRead(cluster, 'a1', 'a');
   await replaceDisks(cluster, 'a2');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   for (const key of KEYS) {
     assert.deepEqual(valuesOf(await cluster.read('a1', key, 'strict')), cluster.replicas(key)[0] === 'a2' ? [] : ['a']);
   }
@@ -55,7 +55,7 @@ test('with two replicas, a strict write needs both, and each can rebuild the oth
   assert.notEqual((await cluster.write('a1', 'other', 'b', 'strict')).outcome, 'applied');
   for (const id of ['a2', 'a1']) {
     await replaceDisks(cluster, id);
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     assertStored(cluster, id, 'a');
   }
 });
@@ -70,7 +70,7 @@ test('after three of five disks are lost, operator recovery keeps the newer surv
   await replaceDisks(cluster, ...lost);
   await start(cluster, behind, ahead);
   assert.equal(await recover(cluster), 'vote');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   for (const id of cluster.replicas('key-0')) assertStored(cluster, id, 'b');
 });
 
@@ -96,6 +96,6 @@ test('when every replica is corrupt, operator recovery merges their readable key
   assert.ok(left.size > Math.max(first.length, second.length), 'each has keys that the other has lost');
   await cluster.world.pass(1000);
   assert.deepEqual([await recover(cluster), await recover(cluster)], ['discard', 'merge']);
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   for (const key of left) assert.deepEqual(valuesOf(await cluster.read('a1', key, 'strict')), ['a'], key);
 });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { usesTopologyVoting } from '@torc/cluster/topology/topology';
 import { TopologyEditor } from '@torc/node/membership/topology-editor';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+import type { SimRing } from '@torc/testkit/sim-ring';
 import { assertStored, assertAllKeysRead, isCaughtUp, replaceDisks, restart, start, startRing } from './ring.ts';
 
 const FIVE = ['a1', 'a2', 'a3', 'a4', 'a5'];
@@ -16,19 +16,19 @@ async function ringWithAuthority(
   t: TestContext,
   seed: string,
   nodes = 3,
-): Promise<{ cluster: TestCluster; allowHandOver: () => void }> {
+): Promise<{ cluster: SimRing; allowHandOver: () => void }> {
   const { mock } = t.mock.method(TopologyEditor.prototype, 'round', () => {});
   const cluster = await startRing(seed, { hasFixedAuthority: true, nodes, replicaCount: nodes });
   return { cluster, allowHandOver: () => mock.restore() };
 }
 
-function agreeing({ world }: TestCluster): string[] {
+function agreeing({ world }: SimRing): string[] {
   return world.members
     .filter(({ member }) => member !== undefined && usesTopologyVoting(member.ring.topology))
     .map(({ id }) => id);
 }
 
-function numbersAt(cluster: TestCluster, id: string): number[] {
+function numbersAt(cluster: SimRing, id: string): number[] {
   return cluster.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
@@ -36,23 +36,23 @@ test('a ring with a fixed topology coordinator rebuilds lost disks, and can upgr
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'upgrade');
   for (const id of ['a2', 'a1']) {
     await restart(cluster, id);
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     await replaceDisks(cluster, id);
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     assertStored(cluster, id, 'a');
   }
   await cluster.world.pass(3000);
   assert.deepEqual(agreeing(cluster), []);
   const numbers = numbersAt(cluster, 'a1');
   allowHandOver();
-  await cluster.until(() => agreeing(cluster).length === 3);
+  await cluster.world.until(() => agreeing(cluster).length === 3);
   assert.deepEqual(numbersAt(cluster, 'a3'), numbers, 'no partition needs an election for it');
   assert.deepEqual(
     cluster.node('a3').ring.topology.history?.map(({ by, text }) => [by, text]),
     [['a1', 'the voters take over']],
   );
   await replaceDisks(cluster, 'a1');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   await assertAllKeysRead(cluster, 'a1', 'a');
 });
 
@@ -65,7 +65,7 @@ test('the topology does not change while the one node that is authorised to chan
   await cluster.world.pass(5000);
   assert.deepEqual([cluster.node('a2').ring.epoch, cluster.node('a5').recoveryStatus.state], [epoch, 'suspect']);
   await start(cluster, 'a1');
-  await cluster.until(() => isCaughtUp(cluster) && agreeing(cluster).length === 5);
+  await cluster.world.until(() => isCaughtUp(cluster) && agreeing(cluster).length === 5);
   assertStored(cluster, 'a5', 'a');
 });
 
@@ -73,9 +73,9 @@ test('an operator can recover a ring whose only topology-deciding node is perman
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'authority gone');
   cluster.sim('a1').crash('process');
   allowHandOver();
-  await cluster.until(() => ['a2', 'a3'].every((id) => cluster.node(id).recoveryStatus.state === 'sound'));
+  await cluster.world.until(() => ['a2', 'a3'].every((id) => cluster.node(id).recoveryStatus.state === 'sound'));
   assert.equal(await cluster.world.settle(cluster.node('a2').changes.recover([1])), true);
-  await cluster.until(() => agreeing(cluster).length === 2);
+  await cluster.world.until(() => agreeing(cluster).length === 2);
   assert.deepEqual(cluster.node('a3').ring.topology.voters, [2]);
   await assertAllKeysRead(cluster, 'a3', 'a');
 });
@@ -86,7 +86,7 @@ test('after a disk loss, an ex-coordinator of the topology waits for the one mem
   let cut: { heal(): void } | undefined;
   cluster.node('a1').ring.onChange(() => void (cut ??= cluster.cutOff('a1', 'a2')));
   allowHandOver();
-  await cluster.until(() => agreeing(cluster).length === 2);
+  await cluster.world.until(() => agreeing(cluster).length === 2);
   for (const id of FIVE) cluster.sim(id).crash('process');
   cut?.heal();
   await start(cluster, 'a3', 'a4', 'a5');
@@ -94,7 +94,7 @@ test('after a disk loss, an ex-coordinator of the topology waits for the one mem
   await cluster.world.pass(5000);
   assert.deepEqual([cluster.node('a1').ring.epoch, cluster.node('a1').recoveryStatus.state], [epoch, 'suspect']);
   await start(cluster, 'a2');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   assert.deepEqual(agreeing(cluster), FIVE);
 });
 
@@ -104,12 +104,12 @@ test('after a disk loss, the node that decides the topology reuses no placement 
   let cut: { heal(): void } | undefined;
   cluster.node('a1').ring.onChange(() => void (cut ??= cluster.cutOff('a1')));
   await replaceDisks(cluster, 'a2');
-  await cluster.until(() => cluster.node('a1').ring.epoch > epoch);
+  await cluster.world.until(() => cluster.node('a1').ring.epoch > epoch);
   const given = numbersAt(cluster, 'a1');
   for (const id of ['a1', 'a2', 'a3']) cluster.sim(id).crash('process');
   cut?.heal();
   await start(cluster, 'a2', 'a3');
   await replaceDisks(cluster, 'a1');
-  await cluster.until(() => cluster.node('a1').recoveryStatus.isCleared);
+  await cluster.world.until(() => cluster.node('a1').recoveryStatus.isCleared);
   assert.ok(numbersAt(cluster, 'a1').every((number, at) => number > (given[at] as number)));
 });

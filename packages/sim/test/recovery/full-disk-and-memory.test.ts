@@ -1,7 +1,7 @@
 /** Tests full disks and exhausted memory, on leaders and on followers. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { type TestCluster, valuesOf } from '../cluster/test-cluster.ts';
+import { type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import { assertStored, assertAllKeysRead, isCaughtUp, leaderCounts, startRing, underLoad, writeAll } from './ring.ts';
 
 const MIB = 1024 * 1024;
@@ -10,7 +10,7 @@ const MIB = 1024 * 1024;
  * Makes a node report a full disk, and returns a function that undoes this. A mock is used because a simulated disk's
  * reserve space is too small to last through the test.
  */
-function fill(t: TestContext, cluster: TestCluster, id: string): () => void {
+function fill(t: TestContext, cluster: SimRing, id: string): () => void {
   const { mock } = t.mock.getter(cluster.node(id).node.engine, 'isFull', () => true);
   return () => mock.restore();
 }
@@ -18,12 +18,12 @@ function fill(t: TestContext, cluster: TestCluster, id: string): () => void {
 test('a leader with a full disk transfers leadership, and regains it only when it has free space', async (t) => {
   const cluster = await startRing('full leader');
   const makeRoom = fill(t, cluster, 'a1');
-  await cluster.until(() => leaderCounts(cluster)[0] === 0, 100);
+  await cluster.world.until(() => leaderCounts(cluster)[0] === 0, { withinMs: 100 });
   await writeAll(cluster, 'a1', 'b');
   await cluster.world.pass(12_000);
   assert.equal(leaderCounts(cluster)[0], 0);
   makeRoom();
-  await cluster.until(() => leaderCounts(cluster)[0] !== 0);
+  await cluster.world.until(() => leaderCounts(cluster)[0] !== 0);
 });
 
 for (const full of [
@@ -58,7 +58,7 @@ for (const [at, role] of ['leader', 'follower'].entries()) {
     await writeAll(cluster, other, 'f');
     assert.deepEqual(valuesOf(await cluster.read(full, 'key-0', 'strict')), ['f']);
     cluster.sim(full).disk.capacityBytes = Number.POSITIVE_INFINITY;
-    await cluster.until(() => !cluster.node(full).node.engine.isFull && isCaughtUp(cluster));
+    await cluster.world.until(() => !cluster.node(full).node.engine.isFull && isCaughtUp(cluster));
     assertStored(cluster, full, 'f');
   });
 }
@@ -81,6 +81,6 @@ test('a follower whose memory is full takes no more appends, and catches up late
   await writeAll(cluster, leader, 'b');
   assertStored(cluster, follower, 'a');
   mock.restore();
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   assertStored(cluster, follower, 'b');
 });

@@ -1,23 +1,23 @@
 /** Tests restarting all nodes of a cluster. Each node rebuilds its replication backlog from its commit log. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { SimRing } from '@torc/testkit/sim-ring';
 import { flushAndCompactAllMembers } from '../../src/cluster/convergence.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
 import { assertStored, assertAllKeysRead, isCaughtUp, start, startRing, writeAll } from './ring.ts';
 
 const ALL = ['a1', 'a2', 'a3'];
 
-function copiesIn({ probe }: TestCluster): number {
+function copiesIn({ probe }: SimRing): number {
   return probe.counts.get('leader: a follower is copied') ?? 0;
 }
 
-async function stop(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
+async function stop(cluster: SimRing, ...ids: readonly string[]): Promise<void> {
   await cluster.world.settle(Promise.all(ids.map((id) => cluster.sim(id).stop())));
 }
 
-async function startAll(cluster: TestCluster): Promise<void> {
+async function startAll(cluster: SimRing): Promise<void> {
   await start(cluster, ...ALL);
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   await cluster.world.pass(100);
 }
 
@@ -35,14 +35,14 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-function crashAll(cluster: TestCluster): void {
+function crashAll(cluster: SimRing): void {
   for (const id of ALL) cluster.sim(id).crash('dropped');
 }
 
 /**
  * Starts a cluster whose keys are flushed to SSTables, and whose log limit is large enough for the test's later writes.
  */
-async function flushedRing(seed: string): Promise<TestCluster> {
+async function flushedRing(seed: string): Promise<SimRing> {
   const cluster = await startRing(seed);
   await stop(cluster, ...ALL);
   const sizes = { memoryBytes: 1 << 20, memtableBytes: 1 << 17, segmentBytes: 1 << 16, logBytes: 1 << 20 };

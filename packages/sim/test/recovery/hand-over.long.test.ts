@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Leader } from '@torc/cluster/replication/leader/leader';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import {
   assertAllKeysRead,
   isCaughtUp,
@@ -18,27 +18,22 @@ import {
 /** The leader lease. An election after a crash takes at least this long. */
 const LEASE_MS = 100;
 
-async function stopMs({ world }: TestCluster, ...ids: readonly string[]): Promise<number> {
+async function stopMs({ world }: SimRing, ...ids: readonly string[]): Promise<number> {
   const beganMs = world.scheduler.nowMs();
   await world.settle(Promise.all(world.members.filter(({ id }) => ids.includes(id)).map((member) => member.stop())));
   return world.scheduler.nowMs() - beganMs;
 }
 
 test('a new ring is led by its preferred replicas, also when one of them starts late', async () => {
-  const cluster = await TestCluster.start({
-    seed: 'new',
-    members: nodesInDc('a', 3),
-    replicaCount: 3,
-    partitionBits: 3,
-  });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'new', members: nodesInDc('a', 3), partitionBits: 3 });
   const isSpread = (): boolean => KEYS.every((key) => cluster.leader(key) === cluster.replicas(key)[0]);
   assert.ok(isSpread());
   for (const member of cluster.world.members) member.loseDisk();
   await start(cluster, 'a1', 'a2');
-  await cluster.until(() => KEYS.every((key) => cluster.leader(key) !== undefined));
+  await cluster.world.until(() => KEYS.every((key) => cluster.leader(key) !== undefined));
   await start(cluster, 'a3');
-  await cluster.until(() => isCaughtUp(cluster) && cluster.node('a3').leaders.overview.follows > 0);
-  await cluster.until(isSpread, 500);
+  await cluster.world.until(() => isCaughtUp(cluster) && cluster.node('a3').leaders.overview.follows > 0);
+  await cluster.world.until(isSpread, { withinMs: 500 });
 });
 
 test('after all nodes restart, a preferred replica that starts late leads without the usual delay', async () => {
@@ -48,7 +43,7 @@ test('after all nodes restart, a preferred replica that starts late leads withou
   await start(cluster, 'a1', 'a2');
   await assertAllKeysRead(cluster, 'a1', 'a');
   await start(cluster, 'a3');
-  await cluster.until(() => leaderCounts(cluster).join() === spread, 2000);
+  await cluster.world.until(() => leaderCounts(cluster).join() === spread, { withinMs: 2000 });
 });
 
 for (const nodes of [3, 5]) {
@@ -88,28 +83,29 @@ test('a restarted preferred replica regains leadership after ten seconds, and no
   await cluster.world.pass(9700);
   assert.equal(leaderCounts(cluster)[1], 0);
   const longestMs = await underLoad(cluster, ['a1', 'a2', 'a3'], () =>
-    cluster.until(() => leaderCounts(cluster).join() === spread, 1000),
+    cluster.world.until(() => leaderCounts(cluster).join() === spread, { withinMs: 1000 }),
   );
   assert.ok(longestMs < LEASE_MS, `${longestMs} ms`);
 });
 
 test('leadership returns to a preferred replica in batches of 64 partitions', async (t) => {
-  const cluster = await TestCluster.start({
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed: 'many',
     members: nodesInDc('a', 2),
     replicaCount: 2,
     partitionBits: 8,
   });
-  await cluster.until(() => leaderCounts(cluster).join() === '128,128');
+  await cluster.world.until(() => leaderCounts(cluster).join() === '128,128');
   // With one of two disks full, no majority has free space. The full node then leads all partitions.
   const full = t.mock.getter(cluster.node('a1').node.engine, 'isFull', () => true);
-  await cluster.until(() => leaderCounts(cluster)[0] === 256);
+  await cluster.world.until(() => leaderCounts(cluster)[0] === 256);
   full.mock.restore();
   const { mock } = t.mock.method(Leader.prototype, 'handOver');
-  await cluster.until(() => mock.callCount() > 0);
+  await cluster.world.until(() => mock.callCount() > 0);
   await cluster.world.pass(50);
   assert.equal(mock.callCount(), 64);
-  await cluster.until(() => leaderCounts(cluster).join() === '128,128');
+  await cluster.world.until(() => leaderCounts(cluster).join() === '128,128');
 });
 
 for (const moment of ['handOver', 'stepDown'] as const) {
@@ -118,7 +114,7 @@ for (const moment of ['handOver', 'stepDown'] as const) {
     const [preferred = '', ...others] = cluster.replicas('key-0');
     await stopMs(cluster, preferred);
     await start(cluster, preferred);
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     await cluster.world.pass(9800);
     const real: (...args: never[]) => void = Reflect.get(Leader.prototype, moment);
     const { mock } = t.mock.method(Leader.prototype, moment, function (this: Leader, ...args: never[]) {
@@ -128,7 +124,7 @@ for (const moment of ['handOver', 'stepDown'] as const) {
       real.apply(this, args);
     });
     const longestMs = await underLoad(cluster, others, async () => {
-      await cluster.until(() => mock.callCount() > 0);
+      await cluster.world.until(() => mock.callCount() > 0);
       await cluster.world.pass(50);
     });
     assert.ok(longestMs < 1000, `${longestMs} ms`);

@@ -25,16 +25,17 @@ test('leadership moves to the only node with clients, and spreads again when oth
   const cluster = await startRing('gather', { partitionBits: 3 });
   const spread = leaderCounts(cluster).join();
   const gather = async (): Promise<void> => {
-    await cluster.until(() => leaderCounts(cluster).join() === '0,8,0', 5000);
+    await cluster.world.until(() => leaderCounts(cluster).join() === '0,8,0', { withinMs: 5000 });
     await cluster.world.pass(11_000);
     assert.deepEqual(leaderCounts(cluster), [0, 8, 0], 'they do not return to the preferred replicas meanwhile');
     for (const id of ['a1', 'a2', 'a3']) assert.equal(cluster.node(id).router.colocatedAt, cluster.sim('a2').actor);
   };
   assert.ok((await underLoad(cluster, ['a2'], gather, 8)) < 100, 'no command waits as long as for an election');
-  await underLoad(cluster, ['a1', 'a3'], () => cluster.until(() => leaderCounts(cluster).join() === spread, 2500));
-  await cluster.until(
-    () => ['a1', 'a2', 'a3'].every((id) => cluster.node(id).router.colocatedAt === undefined),
-    12_000,
+  await underLoad(cluster, ['a1', 'a3'], () =>
+    cluster.world.until(() => leaderCounts(cluster).join() === spread, { withinMs: 2500 }),
   );
+  await cluster.world.until(() => ['a1', 'a2', 'a3'].every((id) => cluster.node(id).router.colocatedAt === undefined), {
+    withinMs: 12_000,
+  });
   await assertAllKeysRead(cluster, 'a1', 'a');
 });

@@ -3,8 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import type { DiskImage } from '../../src/disk/disk.ts';
-import { type TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 import {
   assertStored,
   assertAllKeysRead,
@@ -18,7 +18,7 @@ import {
   writeAll,
 } from './ring.ts';
 
-function numbersAt(cluster: TestCluster, id: string): number[] {
+function numbersAt(cluster: SimRing, id: string): number[] {
   return cluster.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
@@ -26,7 +26,7 @@ function numbersAt(cluster: TestCluster, id: string): number[] {
 const ONE_VOTER = { voters: 1 };
 
 /** Crashes a1, and writes the value `b` to a2 and a3 only. Returns a copy of a3's disk from before that write. */
-async function writeWithoutA1(cluster: TestCluster): Promise<DiskImage> {
+async function writeWithoutA1(cluster: SimRing): Promise<DiskImage> {
   const copy = cluster.sim('a3').copyDisk();
   await restart(cluster, 'a3');
   cluster.sim('a1').crash('process');
@@ -41,8 +41,8 @@ test("rebuilding a lost disk fails no request, and raises each partition's place
   await cluster.world.pass(500);
   await underLoad(cluster, ['a1', 'a2'], async () => {
     await start(cluster, 'a3');
-    await cluster.until(() => cluster.node('a2').ring.isRebuildingAnywhere);
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => cluster.node('a2').ring.isRebuildingAnywhere);
+    await cluster.world.until(() => isCaughtUp(cluster));
   });
   assertStored(cluster, 'a3', 'a');
   assert.deepEqual(
@@ -69,10 +69,10 @@ for (const how of ['lost', 'an old copy']) {
     if (how === 'lost') cluster.sim('a3').loseDisk();
     else cluster.sim('a3').restoreDisk(copy);
     await start(cluster, 'a1', 'a3');
-    await cluster.until(() => cluster.node('a3').recoveryStatus.isCleared);
+    await cluster.world.until(() => cluster.node('a3').recoveryStatus.isCleared);
     assert.equal((await cluster.read('a1', 'key-0', 'strict')).outcome, 'rejected');
     await start(cluster, 'a2');
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     for (const id of ['a1', 'a2', 'a3']) assertStored(cluster, id, 'b');
   });
 }
@@ -84,13 +84,13 @@ test('a node that starts isolated on an old disk image is found to be stale befo
   cluster.sim('a3').restoreDisk(copy);
   const cut = cluster.cutOff('a3');
   await start(cluster, 'a1', 'a3');
-  await cluster.until(() => cluster.node('a3').leaders.hasCompleteReplica(0));
+  await cluster.world.until(() => cluster.node('a3').leaders.hasCompleteReplica(0));
   cut.heal();
-  await cluster.until(() => cluster.node('a3').recoveryStatus.isCleared);
+  await cluster.world.until(() => cluster.node('a3').recoveryStatus.isCleared);
   assert.equal(cluster.node('a3').leaders.hasCompleteReplica(0), false);
   assert.equal((await cluster.read('a1', 'key-0', 'strict')).outcome, 'rejected');
   await start(cluster, 'a2');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   await assertAllKeysRead(cluster, 'a3', 'b');
 });
 
@@ -105,11 +105,11 @@ test('a node on an old disk image never counts as up to date after crashing at a
     node.restoreDisk(copy);
     await start(cluster, 'a3');
     node.disk.armCrash({ operation: node.disk.operations + 1 + step, moment: 'during' });
-    await cluster.until(() => node.member?.recoveryStatus.isCleared !== false);
+    await cluster.world.until(() => node.member?.recoveryStatus.isCleared !== false);
     hasCrashed = node.member === undefined;
     node.crash('random');
     await start(cluster, 'a3');
-    await cluster.until(() => node.member?.leaders.overview.leaderless === 1);
+    await cluster.world.until(() => node.member?.leaders.overview.leaderless === 1);
     assert.equal(node.member?.leaders.hasCompleteReplica(0), false, `step ${step}`);
   }
   assert.ok(step > 5);
@@ -122,7 +122,7 @@ test('deleted keys stay deleted when a node restarts on a disk image from before
   await writeAll(cluster, 'a1', undefined);
   cluster.sim('a3').restoreDisk(copy);
   await start(cluster, 'a3');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   for (const key of KEYS) assert.deepEqual(cluster.storedValues('a3', key), []);
 });
 
@@ -132,7 +132,7 @@ test('a restart without data loss does not change the topology', async () => {
   for (const how of ['process', 'random', 'dropped'] as const) {
     cluster.sim('a3').crash(how);
     await start(cluster, 'a3');
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
   }
   assert.equal(cluster.node('a1').ring.epoch, epoch);
 });
@@ -142,7 +142,7 @@ test('replacing every disk in turn loses no data, and the rebuilt nodes can lead
   for (const id of ['a3', 'a2', 'a3', 'a1']) {
     await restart(cluster, id);
     await replaceDisks(cluster, id);
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     assertStored(cluster, id, 'a');
   }
   cluster.sim('a2').crash('process');
@@ -158,7 +158,7 @@ test('a node that lost its disk does not keep creating files while it waits for 
   assert.equal(cluster.node('a3').recoveryStatus.state, 'suspect');
   assert.ok(created.mock.callCount() <= 6, `${created.mock.callCount()} files`);
   await start(cluster, 'a1');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   await restart(cluster, 'a3');
   assert.equal(cluster.node('a3').recoveryStatus.suspicionCount, 0);
 });
@@ -174,7 +174,7 @@ for (const [beforeHours, afterHours] of [
     cluster.sim('a3').clock.jumpWall((afterHours - beforeHours) * 3_600_000);
     await replaceDisks(cluster, 'a3');
     await writeAll(cluster, 'a3', 'new');
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     assertStored(cluster, 'a3', 'new');
   });
 }
@@ -187,6 +187,6 @@ test('a node with a lost disk is not rebuilt without a majority of the voters', 
   await cluster.world.pass(5000);
   assert.deepEqual([cluster.node('a1').ring.epoch, cluster.node('a2').recoveryStatus.state], [epoch, 'suspect']);
   cut.heal();
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   assertStored(cluster, 'a2', 'a');
 });

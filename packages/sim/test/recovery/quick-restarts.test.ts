@@ -1,10 +1,10 @@
 /** Tests repeated failovers in which a leader crashes right after another node has restarted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LWW_DB, nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
+import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
-function ring(): Promise<TestCluster> {
-  return TestCluster.start({ seed: 1, members: nodesInDc('a', 3), replicaCount: 3 });
+function ring(): Promise<SimRing> {
+  return SimRing.start({ ...TINY_SHARDED, seed: 1, members: nodesInDc('a', 3) });
 }
 
 test('peers reconnect to a restarted node at once, even after a long downtime', async () => {
@@ -13,7 +13,9 @@ test('peers reconnect to a restarted node at once, even after a long downtime', 
   away.crash('process');
   await cluster.world.pass(30_000);
   await cluster.world.settle(away.start());
-  await cluster.until(() => ['a1', 'a2'].every((id) => cluster.node(id).peers.isConnected(away.actor)), 150);
+  await cluster.world.until(() => ['a1', 'a2'].every((id) => cluster.node(id).peers.isConnected(away.actor)), {
+    withinMs: 150,
+  });
 });
 
 test('increments in flight when the leader crashes still succeed, for 24 consecutive crashes', async () => {

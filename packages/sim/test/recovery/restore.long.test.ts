@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareTerms, type Term } from '@torc/cluster/replication/term';
 import { readSmallFile } from '@torc/node/membership/small-file';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+import type { SimRing } from '@torc/testkit/sim-ring';
 import { assertStored, assertAllKeysRead, isCaughtUp, KEYS, start, startRing, writeAll } from './ring.ts';
 
 const ALL = ['a1', 'a2', 'a3'];
@@ -15,18 +15,18 @@ const PARTITIONS = [0, 1, 2, 3];
 /** The content of each file, by path. */
 type Backup = ReadonlyMap<string, Uint8Array>;
 
-function filesOf(cluster: TestCluster, id: string, from: string, to: string): [string, Uint8Array][] {
+function filesOf(cluster: SimRing, id: string, from: string, to: string): [string, Uint8Array][] {
   const { disk } = cluster.sim(id);
   return disk.list(from).map((name) => [to + name, readSmallFile(disk, `${from}/${name}`, Infinity) as Uint8Array]);
 }
 
-async function backUp(cluster: TestCluster, id: string): Promise<Backup> {
+async function backUp(cluster: SimRing, id: string): Promise<Backup> {
   const { path } = await cluster.world.settle(cluster.node(id).node.engine.checkpoint('backup'));
   return new Map([...filesOf(cluster, id, path, ''), ...filesOf(cluster, id, 'cluster', 'cluster/')]);
 }
 
 /** Stops the node and replaces its disk. */
-function restore(cluster: TestCluster, id: string, backup: Backup): void {
+function restore(cluster: SimRing, id: string, backup: Backup): void {
   cluster.sim(id).loseDisk();
   const { disk } = cluster.sim(id);
   disk.makeDirectory('cluster');
@@ -40,7 +40,7 @@ function restore(cluster: TestCluster, id: string, backup: Backup): void {
 }
 
 /** Backs up a1 and a2 while the keys have the value `a`, runs `between`, and backs up a3. Then restores all three. */
-async function restoredRing(seed: string, between: (cluster: TestCluster) => Promise<void>): Promise<TestCluster> {
+async function restoredRing(seed: string, between: (cluster: SimRing) => Promise<void>): Promise<SimRing> {
   const cluster = await startRing(seed);
   const backups = [await backUp(cluster, 'a1'), await backUp(cluster, 'a2')];
   await between(cluster);
@@ -51,8 +51,8 @@ async function restoredRing(seed: string, between: (cluster: TestCluster) => Pro
   return cluster;
 }
 
-async function assertEqualReplicas(cluster: TestCluster): Promise<void> {
-  await cluster.until(() => isCaughtUp(cluster));
+async function assertEqualReplicas(cluster: SimRing): Promise<void> {
+  await cluster.world.until(() => isCaughtUp(cluster));
   await cluster.world.pass(500);
   for (const partition of PARTITIONS) {
     const checks = ALL.map((id) => cluster.node(id).leaders.antiEntropy.check(partition, 'verify', 'urgent'));
@@ -64,7 +64,7 @@ async function assertEqualReplicas(cluster: TestCluster): Promise<void> {
   }
 }
 
-function termsAt(cluster: TestCluster, id: string): Term[] {
+function termsAt(cluster: SimRing, id: string): Term[] {
   return PARTITIONS.map((partition) => cluster.node(id).leaders.leadership?.termOf(partition) as Term);
 }
 
@@ -108,7 +108,7 @@ test('a restored ring reuses no term, even if the leaders changed between the ba
     for (const id of ALL) {
       await ring.world.settle(ring.sim(id).stop());
       await start(ring, id);
-      await ring.until(() => isCaughtUp(ring));
+      await ring.world.until(() => isCaughtUp(ring));
     }
     await writeAll(ring, 'a1', 'b');
     before = termsAt(ring, 'a3');
@@ -161,10 +161,10 @@ test('a restore is still detected after a power failure at any disk operation of
     hasCrashed = sim.disk.crashed !== undefined;
     sim.crash('dropped');
     await start(cluster, 'a1', 'a2');
-    await cluster.until(() => cluster.leader('key-0') !== undefined);
+    await cluster.world.until(() => cluster.leader('key-0') !== undefined);
     await cluster.world.pass(500);
     await start(cluster, 'a3');
-    await cluster.until(() => isCaughtUp(cluster));
+    await cluster.world.until(() => isCaughtUp(cluster));
     assertStored(cluster, 'a1', 'b');
   }
 });

@@ -6,74 +6,69 @@ import { keyRangesOverlap, keyRangeOfRingPositions } from '@torc/node/store/rang
 import type { KeyRange } from '@torc/storage/key';
 import { listTableBlocks } from '@torc/storage/sstable/table-blocks';
 import { BLOCK_TYPE_DATA } from '@torc/storage/sstable/table-format';
+import { LWW_DB, nodesInDc, SimRing, type SimRingOptions, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { SimCompressor } from '../../src/compressor.ts';
-import { LWW_DB, nodesInDc, TestCluster, type TestClusterOptions, valuesOf } from '../cluster/test-cluster.ts';
 
 export const KEYS: readonly string[] = Array.from({ length: 40 }, (_, n) => `key-${n}`);
 
-interface RingShape extends Partial<TestClusterOptions> {
+interface RingShape extends SimRingOptions {
   readonly nodes?: number;
 }
 
 /** Starts a cluster in which every key has the value `a` on every replica. */
-export async function startRing(seed: string, { nodes = 3, ...shape }: RingShape = {}): Promise<TestCluster> {
-  const cluster = await TestCluster.start({
+export async function startRing(seed: string, { nodes = 3, ...shape }: RingShape = {}): Promise<SimRing> {
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed,
     members: nodesInDc('a', nodes),
-    replicaCount: 3,
     partitionBits: 2,
     ...shape,
   });
   await writeAll(cluster, 'a1', 'a');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   await cluster.world.pass(100);
   return cluster;
 }
 
-export async function writeAll(
-  cluster: TestCluster,
-  at: string,
-  value: string | undefined,
-  keys = KEYS,
-): Promise<void> {
+export async function writeAll(cluster: SimRing, at: string, value: string | undefined, keys = KEYS): Promise<void> {
   for (const key of keys) {
     const answer = await cluster.write(at, key, value, 'strict');
     assert.equal(answer.outcome, 'applied', `${key}: ${JSON.stringify(answer)}`);
   }
 }
 
-export async function assertAllKeysRead(cluster: TestCluster, at: string, value: string): Promise<void> {
+export async function assertAllKeysRead(cluster: SimRing, at: string, value: string): Promise<void> {
   for (const key of KEYS) assert.deepEqual(valuesOf(await cluster.read(at, key, 'strict')), [value], key);
 }
 
-export function assertStored(cluster: TestCluster, id: string, value: string): void {
+export function assertStored(cluster: SimRing, id: string, value: string): void {
   for (const key of KEYS)
     if (cluster.replicas(key).includes(id)) assert.deepEqual(cluster.storedValues(id, key), [value], key);
 }
 
 /** All nodes run, all partitions have leaders, and no replica is behind or shown as being rebuilt. */
-export function isCaughtUp({ world }: TestCluster): boolean {
+export function isCaughtUp({ world }: SimRing): boolean {
   return world.members.every(({ member }) => {
     if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
     return member.leaders.overview.leaderless === 0 && member.leaders.overview.behind.size === 0;
   });
 }
 
-export function leaderCounts({ world }: TestCluster): number[] {
+export function leaderCounts({ world }: SimRing): number[] {
   return world.members.map(({ member }) => member?.leaders.overview.leads ?? 0);
 }
 
-export async function start(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
+export async function start(cluster: SimRing, ...ids: readonly string[]): Promise<void> {
   await cluster.world.settle(Promise.all(ids.map((id) => cluster.sim(id).start())));
 }
 
-export async function restart(cluster: TestCluster, id: string): Promise<void> {
+export async function restart(cluster: SimRing, id: string): Promise<void> {
   cluster.sim(id).crash('process');
   await start(cluster, id);
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
 }
 
-export async function replaceDisks(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
+export async function replaceDisks(cluster: SimRing, ...ids: readonly string[]): Promise<void> {
   for (const id of ids) cluster.sim(id).loseDisk();
   await start(cluster, ...ids);
 }
@@ -83,7 +78,7 @@ export async function replaceDisks(cluster: TestCluster, ...ids: readonly string
  * in ms.
  */
 export async function underLoad(
-  cluster: TestCluster,
+  cluster: SimRing,
   ids: readonly string[],
   during: () => Promise<void>,
   each = 4,
@@ -109,7 +104,7 @@ export async function underLoad(
 }
 
 /** Flips a bit in every block that has keys of the range, and empties the caches. The node goes on running. */
-export async function corruptBlocks(cluster: TestCluster, id: string, range: KeyRange): Promise<void> {
+export async function corruptBlocks(cluster: SimRing, id: string, range: KeyRange): Promise<void> {
   const { node } = cluster.node(id);
   await cluster.world.settle(node.flush().then(() => node.engine.compact()));
   const { cache, memtables, records, versionSet } = node.engine.parts;

@@ -1,13 +1,13 @@
 /** The start of a rebuild is spread over many event-loop turns. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 test('a leader that rebuilds a follower takes at most four partition snapshots per event-loop turn', async (t) => {
-  const cluster = await TestCluster.start({
+  const cluster = await SimRing.start({
+    ...TINY_SHARDED,
     seed: 'transfer turns',
     members: nodesInDc('a', 3),
-    replicaCount: 3,
     partitionBits: 6,
   });
   const { random, world } = cluster;

@@ -5,20 +5,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS } from '@torc/cluster/agreement/proposer';
 import { changeMember } from '@torc/cluster/topology/edits';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+import type { SimRing } from '@torc/testkit/sim-ring';
 import { assertStored, assertAllKeysRead, isCaughtUp, replaceDisks, start, startRing } from './ring.ts';
 
-function reweigh(cluster: TestCluster, at: string, weight: number): Promise<boolean> {
+function reweigh(cluster: SimRing, at: string, weight: number): Promise<boolean> {
   const deadlineMs = cluster.sim(at).clock.monotonicMs() + 5000;
   return cluster.world.settle(cluster.node(at).changes.propose((now) => changeMember(now, 1, { weight }), deadlineMs));
 }
 
-function lastChange(cluster: TestCluster, at: string): string {
+function lastChange(cluster: SimRing, at: string): string {
   const { by, text } = cluster.node(at).ring.topology.history?.at(-1) ?? {};
   return `${by}: ${text}`;
 }
 
-function isRebuilt(cluster: TestCluster, id: string): boolean {
+function isRebuilt(cluster: SimRing, id: string): boolean {
   const { recoveryStatus, ring } = cluster.node(id);
   return recoveryStatus.isCleared && !ring.isRebuildingAnywhere;
 }
@@ -29,7 +29,7 @@ for (const nodes of [4, 5]) {
     const lost = `a${nodes}`;
     cluster.sim('a1').crash('process');
     await replaceDisks(cluster, lost);
-    await cluster.until(() => cluster.node(lost).recoveryStatus.isCleared);
+    await cluster.world.until(() => cluster.node(lost).recoveryStatus.isCleared);
     assert.equal(lastChange(cluster, lost), `a2: ${lost} rebuilds 4 replicas; 4 new placement numbers`);
     assert.deepEqual(
       ['a2', 'a3'].map((id) => cluster.node(id).changes.isLeading),
@@ -37,7 +37,7 @@ for (const nodes of [4, 5]) {
     );
     // With four replicas, the two remaining ones are not a majority, so a1 has to be started.
     if (nodes === 4) await start(cluster, 'a1');
-    await cluster.until(() => isRebuilt(cluster, lost));
+    await cluster.world.until(() => isRebuilt(cluster, lost));
     assertStored(cluster, lost, 'a');
   });
 }
@@ -65,7 +65,7 @@ test('a voter that lost its disk cannot form a majority with a voter that missed
   assert.equal(await reweigh(cluster, 'a1', 8), false);
   assert.equal(cluster.node('a3').recoveryStatus.state, 'suspect');
   await start(cluster, 'a2');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   assert.equal(cluster.node('a3').ring.member(1)?.weight, 7);
 });
 
@@ -78,7 +78,7 @@ test('a topology change that a majority accepted survives a crash of its propose
   assert.equal(cluster.node('a2').ring.epoch, ring.epoch, 'nobody uses it');
   for (const member of cluster.world.members) member.crash('dropped');
   await start(cluster, 'a2', 'a3');
-  await cluster.until(
+  await cluster.world.until(
     () => cluster.node('a2').changes.isLeading && cluster.node('a3').recoveryStatus.state === 'sound',
   );
   assert.equal(await reweigh(cluster, 'a2', 8), true);
@@ -93,7 +93,7 @@ test('a sole topology voter that lost its disk jumps to a much higher epoch, so 
   for (const weight of [7, 8, 9]) assert.equal(await reweigh(cluster, 'a1', weight), true);
   await replaceDisks(cluster, 'a1');
   await start(cluster, 'a2');
-  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.until(() => isCaughtUp(cluster));
   assert.ok(cluster.node('a2').ring.epoch > epoch + EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS);
   assert.match(cluster.node('a2').ring.topology.history?.[0]?.text ?? '', /^most voters lost their disks; a1 rebuilds/);
   await assertAllKeysRead(cluster, 'a1', 'a');
@@ -107,7 +107,7 @@ test('after most voters lose their disks, topology changes wait until every memb
   await cluster.world.pass(5000);
   assert.equal(cluster.node('a1').recoveryStatus.state, 'suspect');
   await start(cluster, 'a4');
-  await cluster.until(() => ['a1', 'a2'].every((id) => cluster.node(id).recoveryStatus.isCleared));
+  await cluster.world.until(() => ['a1', 'a2'].every((id) => cluster.node(id).recoveryStatus.isCleared));
   assert.equal(cluster.node('a1').ring.member(1)?.weight, 7);
 });
 
@@ -125,11 +125,11 @@ test('an operator can force a new set of topology voters only while a majority o
   assert.equal(await world.settle(changes.recover([1, 2])), false, 'the operator agreed to another loss');
   assert.equal(await world.settle(changes.recover([1, 2, 3])), true);
   assert.match(lastChange(cluster, 'a6'), /^a6: an operator replaced lost voters; voters: a4, a5, a6/);
-  await cluster.until(
+  await cluster.world.until(
     () => cluster.node('a4').changes.isLeading && cluster.node('a4').ring.epoch > EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS,
   );
   assert.equal(await reweigh(cluster, 'a4', 8), true);
   await start(cluster, 'a1', 'a2', 'a3');
-  await cluster.until(() => isCaughtUp(cluster) && cluster.node('a1').ring.member(1)?.weight === 8);
+  await cluster.world.until(() => isCaughtUp(cluster) && cluster.node('a1').ring.member(1)?.weight === 8);
   await assertAllKeysRead(cluster, 'a1', 'a');
 });

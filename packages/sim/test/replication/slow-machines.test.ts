@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AdaptiveTimeout } from '@torc/cluster/replication/adaptive-timeout';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 /**
  * `blockMs` is the duration of a blocking disk call after the election. A flush makes about 20 of those in a row, so at
@@ -15,7 +15,7 @@ const SLOW_DISKS = [
 
 for (const { seed, syncMs, blockMs } of SLOW_DISKS) {
   test(`the surviving nodes elect a stable leader when each disk operation takes ${syncMs} ms`, async () => {
-    const ring = await TestCluster.start({ seed, members: nodesInDc('a', 3), replicaCount: 3, partitionBits: 3 });
+    const ring = await SimRing.start({ ...TINY_SHARDED, seed, members: nodesInDc('a', 3), partitionBits: 3 });
     await ring.write('a1', 'k', 'before', 'all');
     const leader = ring.leader('k') as string;
     const others = ring.replicas('k').filter((id) => id !== leader);

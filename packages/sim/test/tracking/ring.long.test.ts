@@ -3,20 +3,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_TRACKING } from '@torc/base/ports/transport';
 import { sha1Hex } from '@torc/base/sha1';
+import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { PushReply, type Reply } from '@torc/wire/resp/reply';
 import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { replyText } from '../../src/workloads/list-client.ts';
-import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 const DROP_ALL = 'invalidate null';
 
 class Client {
-  readonly #ring: TestCluster;
+  readonly #ring: SimRing;
   readonly #connection: ReplyRecordingConnection;
 
-  constructor(ring: TestCluster, member: SimMember) {
+  constructor(ring: SimRing, member: SimMember) {
     this.#ring = ring;
     this.#connection = member.connectRaw();
   }
@@ -31,7 +31,7 @@ class Client {
 }
 
 interface Setting {
-  readonly ring: TestCluster;
+  readonly ring: SimRing;
   readonly leader: SimMember;
   readonly follower: SimMember;
   /** A tracking client of `follower`. */
@@ -41,8 +41,8 @@ interface Setting {
 }
 
 async function setUp(options = ''): Promise<Setting> {
-  const ring = await TestCluster.start({ seed: 'tracking', members: nodesInDc('a', 3), replicaCount: 3 });
-  await ring.until(() => ring.leader('k') !== undefined);
+  const ring = await SimRing.start({ ...TINY_SHARDED, seed: 'tracking', members: nodesInDc('a', 3) });
+  await ring.world.until(() => ring.leader('k') !== undefined);
   await ring.world.pass(1000);
   const leader = ring.sim(ring.leader('k') as string);
   const [follower, third] = ring.world.members.filter((member) => member !== leader) as [SimMember, SimMember];
@@ -190,7 +190,7 @@ test('while a member runs an older release, tracking is refused, and existing cl
   const { ring, leader, follower, client } = await setUp('BCAST');
   leader.lacks = [FEATURE_TRACKING];
   await ring.world.settle(leader.stop().then(() => leader.start()));
-  await ring.until(() => ring.leader('k') === leader.id);
+  await ring.world.until(() => ring.leader('k') === leader.id);
   const [refusal = ''] = await new Client(ring, follower).send(['CLIENT TRACKING ON']);
   assert.match(refusal, /runs an older release/);
   await client.send([], 2000);

@@ -3,7 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { type Pipeline, type PlainReply, SimRing } from '../../transcripts/sim-ring.ts';
+import { type Pipeline, type PlainReply, SimRing } from '@torc/testkit/sim-ring';
+import { SHARDED, drain } from '../../support/sharded-ring.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `k${n}`);
 
@@ -22,7 +23,7 @@ describe('a member that has handed over its last replica', () => {
   }
 
   before(async () => {
-    ring = await SimRing.start(4, { partitionBits: 4 });
+    ring = await SimRing.start({ ...SHARDED, nodes: 4, partitionBits: 4 });
     const ask = ring.pipeline('n4');
     const [ranges] = (await ask('CLUSTER SLOTS')) as [[number, number, ...[string][]][]];
     const slots = (await ask(...KEYS.map((key) => `CLUSTER KEYSLOT ${key}`))) as number[];
@@ -37,14 +38,14 @@ describe('a member that has handed over its last replica', () => {
     version6 = await connect('version6', 3, 'node-redis', '6.4.0');
     otherLibrary = await connect('other', 3, 'ioredis', '6.2.0');
     await plain5(`GET ${foreign}`);
-    await ring.drain('n4');
+    await drain(ring, 'n4');
   });
 
   test('redirects a node-redis 5 cluster client with MOVED for one second, and then serves it again', async () => {
     for (const reply of await cluster5(`SET ${own} 1`, `SET ${own} 2`)) {
       assert.match(reply as string, /^-MOVED \d+ n[123]:7379$/);
     }
-    await ring.pass(1000);
+    await ring.world.pass(1000);
     assert.deepEqual(await cluster5(`GET ${own}`), ['v']);
   });
 

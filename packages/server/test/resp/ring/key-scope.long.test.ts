@@ -1,18 +1,19 @@
 /** With `--key-scope node`, a client that scans every master finds every key. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Name, SimRing } from '../../transcripts/sim-ring.ts';
+import { SimRing } from '@torc/testkit/sim-ring';
+import { SHARDED } from '../../support/sharded-ring.ts';
 
 const KEYS = Array.from({ length: 300 }, (_, n) => `key:${n}`).sort();
 
 async function filledRing(): Promise<SimRing> {
-  const ring = await SimRing.start(3, { partitionBits: 4, keyScope: 'node' });
-  await ring.pass(15_000);
+  const ring = await SimRing.start({ ...SHARDED, partitionBits: 4, keyScope: 'node' });
+  await ring.world.pass(15_000);
   await ring.pipeline('n1')(...KEYS.map((key) => `SET ${key} v`));
   return ring;
 }
 
-async function scan(ring: SimRing, ...names: readonly Name[]): Promise<string[]> {
+async function scan(ring: SimRing, ...names: readonly string[]): Promise<string[]> {
   const keys: string[] = [];
   for (const name of names) {
     const ask = ring.pipeline(name);
@@ -26,9 +27,9 @@ async function scan(ring: SimRing, ...names: readonly Name[]): Promise<string[]>
   return keys.sort();
 }
 
-async function quiesce(ring: SimRing, name: Name, forMs: number): Promise<void> {
+async function quiesce(ring: SimRing, name: string, forMs: number): Promise<void> {
   await ring.pipeline('n1')(`TORC.QUIESCE ${name} ${forMs}`);
-  await ring.pass(15_000);
+  await ring.world.pass(15_000);
 }
 
 function distinct(keys: readonly string[]): string[] {
@@ -69,6 +70,6 @@ test('scanning node by node misses no key if a node becomes a master midway, and
   const first = await scan(ring, 'n1');
   await quiesce(ring, 'n2', 0);
   assert.deepEqual(distinct([...first, ...(await scan(ring, 'n3'))]), KEYS);
-  await ring.pass(600_000);
+  await ring.world.pass(600_000);
   assert.deepEqual(await scan(ring, 'n1', 'n2', 'n3'), KEYS);
 });

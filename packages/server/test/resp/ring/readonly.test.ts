@@ -1,17 +1,18 @@
 /** READONLY allows stale reads only on a follower, and only on a connection that has not chosen a read level. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Name, type PlainReply, SimRing } from '../../transcripts/sim-ring.ts';
+import { type PlainReply, SimRing } from '@torc/testkit/sim-ring';
+import { ONE_PARTITION } from '../../support/sharded-ring.ts';
 
 /** Isolates a node, overwrites the key on the majority side, and reads it at that node as the network heals. */
-async function readAfterOverwrite(at: Name, ...setup: readonly string[]): Promise<PlainReply | undefined> {
-  const ring = await SimRing.start(3);
+async function readAfterOverwrite(at: string, ...setup: readonly string[]): Promise<PlainReply | undefined> {
+  const ring = await SimRing.start(ONE_PARTITION);
   await ring.pipeline('n1')('TORC.LEVEL WRITE all', 'SET k old');
   const ask = ring.pipeline(at);
   await ask(...setup);
-  ring.network.isolate([at]);
+  ring.world.network.isolate([at]);
   assert.deepEqual((await ring.pipeline('n2')('TORC.LEVEL WRITE strict', 'SET k new')).at(-1), 'OK');
-  ring.network.heal();
+  ring.world.network.heal();
   const [value] = await ask('GET k');
   return value;
 }

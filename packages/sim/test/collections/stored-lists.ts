@@ -1,31 +1,16 @@
-/** A simulated ring with paged lists, and checks of its replicas. */
+/** Paged lists, and checks of their replicas on a simulated ring. */
 import assert from 'node:assert/strict';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { collectionPageBucketOf } from '@torc/storage/key';
 import { sendPipeline, generateListElements } from '../../src/workloads/list-client.ts';
-import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
 export const LIST_ELEMENTS: string = generateListElements('e', 150);
 
-export async function startRing(options: Parameters<typeof createSmallRingFixture>[2]): Promise<ClusterWorld> {
-  const { world } = createSmallRingFixture(1, 'lists', options);
-  await world.start();
-  await world.pass(2500);
-  return world;
-}
-
 export function memberAt({ members }: ClusterWorld, index: number): SimMember {
   return members[index] ?? assert.fail(`there is no member ${index}`);
-}
-
-export async function until(world: ClusterWorld, what: string, holds: () => boolean, stepMs = 100): Promise<void> {
-  for (let ms = 0; !holds(); ms += stepMs) {
-    assert.ok(ms < 60_000, `timeout: ${what}`);
-    await world.pass(stepMs);
-  }
 }
 
 export function pageCount({ running }: SimMember, db = 0): number {
@@ -34,9 +19,9 @@ export function pageCount({ running }: SimMember, db = 0): number {
 
 /** Waits until the ring is at rest, and checks that every member has valid trees and no other pages. */
 export async function assertCollectionsIntact(world: ClusterWorld): Promise<void> {
-  await until(world, 'the ring heals', () => convergenceProblems(world, []).length === 0);
+  await world.until(() => convergenceProblems(world, []).length === 0, { stepMs: 100 });
   await world.pass(2000);
-  await until(world, 'the collectors rest', () => world.members.every(({ running }) => running.node.collector.isIdle));
+  await world.until(() => world.members.every(({ running }) => running.node.collector.isIdle));
   await world.pass(200);
   for (const member of world.members) {
     const { broken, unreachable } = checkCollections(member.running.node.engine);
