@@ -8,6 +8,7 @@ import process from 'node:process';
 import { FAULT_NAMES, FAULTS, type FaultName } from '@torc/testkit/nemesis/faults/faults';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
+import { RING_LAYOUTS } from '@torc/testkit/processes/torc-ring';
 import { booleanFlag, flag, helpList, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
 import { anyText, integer, oneOf, positiveNumber } from '../cli/flag-parsers.ts';
 
@@ -24,6 +25,12 @@ const options = await parseCommandLine({
     faults: flag('--faults <list>', 'comma-separated fault names, all, or none', parseFaults, 'all'),
     longest: flag('--longest <s>', 'maximum duration of a fault', integer(1), '60'),
     nodes: flag('--nodes <n>', 'number of nodes', integer(3), '5'),
+    layout: flag(
+      '--layout <name>',
+      'sharded, or default, which shards database 0 only with more than 3 nodes',
+      oneOf(RING_LAYOUTS),
+      'default',
+    ),
     clients: flag(
       '--clients <n>',
       'clients in each of two workloads, half at strict, half at quorum',
@@ -70,6 +77,7 @@ async function nemesis(): Promise<void> {
     faults: options.faults,
     longestMs: options.longest * 1000,
     nodes: options.nodes,
+    layout: options.layout,
     clients: options.clients,
     thinkMs: options.think,
     large: { clients: options.large, size: LARGE_SIZE },

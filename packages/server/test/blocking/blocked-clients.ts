@@ -34,7 +34,9 @@ export class BlockedClients implements AsyncDisposable {
   static async start(layout: Deployment): Promise<BlockedClients> {
     const owned = new AsyncDisposableStack();
     const nodes =
-      layout === 'ring' ? owned.use(await InProcessRing.start()).nodes : [owned.use(await StandaloneNode.start())];
+      layout === 'ring'
+        ? owned.use(await InProcessRing.start({ layout: 'sharded' })).nodes
+        : [owned.use(await StandaloneNode.start())];
     const [first, last] = [nodes[0], nodes.at(-1)] as [StandaloneNode, StandaloneNode];
     const near = owned.use(await RawRespClient.connect(first.port));
     return new BlockedClients(first.server, near, owned.use(await RawRespClient.connect(last.port)), owned);

@@ -17,7 +17,7 @@ test('BLPOP fails when the commands pipelined after it fill the input buffer, an
 });
 
 test('time spent blocked does not count against the latency budget of queued commands', async () => {
-  await using ring = await InProcessRing.start({ latencyBudgetMs: 500 });
+  await using ring = await InProcessRing.start({ layout: 'sharded', latencyBudgetMs: 500 });
   using client = await RawRespClient.connect(ring.port);
   await sendCommandLine(client, 'SET key value');
   assert.deepEqual((await client.sendMany('BLPOP list 0.7\r\nGET key\r\n', 2)).map(flatReplyText), ['null', 'value']);

@@ -87,7 +87,7 @@ describe('large collections', () => {
   });
 
   test('on a ring, COPY of a large list is complete, and SCAN TYPE finds the copies', async () => {
-    await using ring = await InProcessRing.start();
+    await using ring = await InProcessRing.start({ layout: 'sharded' });
     using client = await RawRespClient.connect(ring.port);
     for (const tag of ['{a}', '{b}', '{c}']) {
       await fill(client, `${tag}list`);

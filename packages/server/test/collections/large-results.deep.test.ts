@@ -7,7 +7,7 @@ import { InProcessRing } from '../support/in-process-ring.ts';
 import { StandaloneNode } from '../support/standalone-node.ts';
 
 test('a stored result of a few large elements may exceed the size limit of one log entry', async () => {
-  await using ring = await InProcessRing.start();
+  await using ring = await InProcessRing.start({ layout: 'sharded' });
   using client = await RawRespClient.connect(ring.port);
   for (let n = 0; n < 24; n += 1) await client.command('SADD', '{a}set', `${n}`.padEnd(1_000_000, '.'));
   assert.equal(await sendCommandLine(client, 'COPY {a}set {a}result'), '1');

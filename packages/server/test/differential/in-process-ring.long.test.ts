@@ -1,7 +1,8 @@
 /**
  * Compares an in-process ring with the local redis-server, using the same scenarios as for a standalone
- * node. All commands take the ring's code path. Keys are put into one slot, except in commands that Redis's own clients
- * would split across nodes.
+ * node. All commands take the ring's code path. In the sharded layout, keys are put into one slot, except in commands
+ * that Redis's own clients would split across nodes. Each layout gets one protocol version here, and the other in
+ * `ring.long.test.ts`.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -12,8 +13,9 @@ import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { InProcessMember } from '../support/in-process-member.ts';
 import { Coverage } from './coverage.ts';
-import { RespConnection } from './pair.ts';
+import { flushAll } from './pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { RING_LAYOUTS, type RingLayout } from '@torc/testkit/processes/torc-ring';
 import { isTorcOnly } from './rules.ts';
 import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
 import { CLIENTS_SCENARIO } from './scenarios/clients.ts';
@@ -41,7 +43,7 @@ const SCRIPTS = [
   PUBSUB_SCENARIO,
   LUA_COMMANDS_SCENARIO,
 ];
-/** Scenarios that run with all keys in one slot. */
+/** In the sharded layout, these need all their keys in one slot. */
 const TAGGED = [TRANSACTIONS_SCENARIO, ERROR_PRECEDENCE_SCENARIO, WATCHED_CHANGES_SCENARIO];
 
 /** Transaction commands and multi-key commands that need a single slot. They are compared with all keys in one slot. */
@@ -54,40 +56,40 @@ describe('an in-process ring and redis-server give the same replies', {
 }, () => {
   const coverage = new Coverage();
   let folder: string;
-  let node: InProcessMember;
+  let nodes: Record<RingLayout, InProcessMember>;
   let redis: RedisProcess;
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    [node, redis] = await Promise.all([
-      InProcessMember.start({ dataDirectory: join(folder, 'data') }),
-      RedisProcess.start(),
-    ]);
+    const start = (layout: RingLayout): Promise<InProcessMember> =>
+      InProcessMember.start({ dataDirectory: join(folder, layout), layout });
+    nodes = { default: await start('default'), sharded: await start('sharded') };
+    redis = await RedisProcess.start();
   });
   after(async () => {
-    await Promise.all([node[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
+    await Promise.all([...Object.values(nodes), redis].map((server) => server[Symbol.asyncDispose]()));
     await rm(folder, { recursive: true, force: true });
   });
 
-  for (const protocol of [2, 3] as const) {
+  for (const layout of RING_LAYOUTS) {
+    const isSharded = layout === 'sharded';
+    const protocol = isSharded ? 3 : 2;
+
     for (const script of [...SCRIPTS, ...TAGGED]) {
-      // This scenario does not depend on the protocol version, so it runs only with RESP2.
-      if (script === WATCHED_CHANGES_SCENARIO && protocol === 3) continue;
-      test(`RESP${protocol}, ${script.name}`, async () => {
-        const ring = { isRing: true, isTagged: TAGGED.includes(script) };
-        await script.run({ torcPort: node.port, redisPort: redis.port, protocol, coverage, ...ring });
+      // `ring.long.test.ts` runs this long scenario in both layouts.
+      if (script === WATCHED_CHANGES_SCENARIO && isSharded) continue;
+      test(`${layout} layout, RESP${protocol}, ${script.name}`, async () => {
+        await flushAll(nodes[layout].port, redis.port);
+        const ring = { layout, isTagged: isSharded && TAGGED.includes(script) };
+        await script.run({ torcPort: nodes[layout].port, redisPort: redis.port, protocol, coverage, ...ring });
       });
     }
 
     for (const isTagged of [true, false]) {
       const where = isTagged ? 'in one slot' : 'across slots';
-      test(`RESP${protocol}, ${commands} random commands ${where}, seed ${SEED}`, async () => {
-        for (const port of [node.port, redis.port]) {
-          const line = await RespConnection.open(port);
-          await line.send([['FLUSHALL']]);
-          line.socket.destroy();
-        }
-        const rows = isTagged ? RANDOM_RUN_COMMANDS : RANDOM_RUN_COMMANDS.filter(({ name }) => !TOGETHER.has(name));
-        const between = { torcPorts: [node.port], redisPort: redis.port, rows, isTagged };
+      test(`${layout} layout, RESP${protocol}, ${commands} random commands ${where}, seed ${SEED}`, async () => {
+        await flushAll(nodes[layout].port, redis.port);
+        const rows = RANDOM_RUN_COMMANDS.filter(({ name }) => isTagged || !isSharded || !TOGETHER.has(name));
+        const between = { torcPorts: [nodes[layout].port], redisPort: redis.port, rows, layout, isTagged };
         const problems = await compareRandomCommands({
           ...between,
           seed: SEED,
@@ -105,7 +107,7 @@ describe('an in-process ring and redis-server give the same replies', {
     const keyed = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ keys }) => keys[0] > 0);
     const uncovered = (): string[] =>
       coverage.missing(new Set()).filter((name) => keyed.some((row) => row.name === name) && !isTorcOnly(name));
-    const between = { torcPorts: [node.port], redisPort: redis.port, seed: SEED, coverage, isTagged: true };
+    const between = { torcPorts: [nodes.sharded.port], redisPort: redis.port, seed: SEED, coverage, isTagged: true };
     assert.deepEqual(await compareUntilCovered(between, uncovered), []);
     assert.deepEqual(uncovered(), []);
   });

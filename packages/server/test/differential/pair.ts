@@ -56,6 +56,17 @@ export class ConnectionPair implements Disposable {
   }
 }
 
+export async function flushAll(torcPort: number, redisPort: number): Promise<void> {
+  using pair = await ConnectionPair.open(torcPort, redisPort, 2);
+  await pair.one('FLUSHALL');
+}
+
+/** Whether a command uses a second database. A ring in the default layout rejects such commands. */
+export function spansDatabases(command: CommandToSend): boolean {
+  const [name, ...args] = command.map((word) => Buffer.from(word).toString().toLowerCase());
+  return name === 'move' || (name === 'copy' && args.includes('db'));
+}
+
 /** Rewrites a command so that all its keys are in one slot. */
 function tagged(command: CommandToSend): CommandToSend {
   const [name = '', sub = ''] = command.map(String);

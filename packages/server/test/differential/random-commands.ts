@@ -4,9 +4,10 @@ import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { KEYS, randomCommand } from './arguments.ts';
 import { suiteOf } from './collections/suites.ts';
 import type { Coverage } from './coverage.ts';
-import { ConnectionPair } from './pair.ts';
+import { spansDatabases, ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import type { RingLayout } from '@torc/testkit/processes/torc-ring';
 import { isTorcOnly, RULES } from './rules.ts';
 
 /**
@@ -54,6 +55,8 @@ export interface RandomRunOptions {
   readonly coverage: Coverage;
   /** Keys are put into one slot. */
   readonly isTagged?: boolean;
+  /** In the default layout of a ring, nothing atomic can use two databases, so the commands stay in database 0. */
+  readonly layout?: RingLayout;
   /** Whether to continue after a difference is found. Useful for exploration. */
   readonly goesOn: boolean;
 }
@@ -154,7 +157,7 @@ interface Made {
  * Generates a batch of commands, mostly string, key and bitmap commands. Inside a transaction, EXEC is chosen more
  * often.
  */
-function makeBatch(talk: Talk, { rows, isTagged }: RandomRunOptions, random: SeededRandom): Made[] {
+function makeBatch(talk: Talk, { rows, isTagged, layout }: RandomRunOptions, random: SeededRandom): Made[] {
   const batch: Made[] = [];
   const data = rows.filter(({ group }) => ['string', 'generic', 'bitmap'].includes(group));
   // Whether a transaction may be open. Once a batch contains MULTI, this stays true for the rest of the batch.
@@ -168,6 +171,7 @@ function makeBatch(talk: Talk, { rows, isTagged }: RandomRunOptions, random: See
     // In a sharded database, a queued DBSIZE also counts the later writes of its transaction.
     if (inside && isTagged === true && row.name === 'dbsize') continue;
     const command = randomCommand(row, random);
+    if (layout === 'default' && (row.name === 'select' || spansDatabases(command))) continue;
     if (row.name === 'multi') inside = true;
     batch.push({ row, command });
   }

@@ -1,15 +1,15 @@
 /**
  * Compares a ring of three with redis-server. The same commands, spread over the ring's nodes, must get identical
- * replies.
+ * replies. Each layout gets one protocol version here, and the other in `in-process-ring.long.test.ts`.
  */
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
+import { after, before, beforeEach, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { RING_LAYOUTS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Coverage } from './coverage.ts';
-import { RespConnection } from './pair.ts';
+import { flushAll } from './pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { isTorcOnly } from './rules.ts';
 import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
@@ -35,62 +35,66 @@ const CARRIED = COMMANDS.rows
 /** ROLE depends on which node is the Sentinel master; `sentinel/ring.test.ts` checks it. */
 const RANDOM_COMMANDS = RANDOM_RUN_COMMANDS.filter(({ name }) => name !== 'role');
 
+/** In the sharded layout, these need all their keys in one slot. */
+const ONE_SLOT_SCENARIOS = [TRANSACTIONS_SCENARIO, ERROR_PRECEDENCE_SCENARIO, WATCHED_CHANGES_SCENARIO];
+const CROSS_SLOT_SCENARIOS = [SCAN_SCENARIO, CROSS_SLOT_SCENARIO, RING_SCRIPTS_SCENARIO];
+
 describe('a ring of three and redis-server give the same replies', {
   skip: skipUnlessTorc || redisServerMissing || redisCliMissing,
 }, () => {
   const coverage = new Coverage();
-  let ring: TorcRing;
   let redis: RedisProcess;
-  before(async () => {
-    [ring, redis] = await Promise.all([TorcRing.start({ layout: 'sharded' }), RedisProcess.start()]);
-  });
-  after(async () => {
-    await Promise.all([ring[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
-  });
+  before(async () => (redis = await RedisProcess.start()));
+  after(() => redis[Symbol.asyncDispose]());
 
-  for (const script of [TRANSACTIONS_SCENARIO, ERROR_PRECEDENCE_SCENARIO, WATCHED_CHANGES_SCENARIO]) {
-    test(script.name, async () => {
-      const between = { torcPort: ring.node(2).port, redisPort: redis.port, protocol: 2 as const, coverage };
-      await script.run({ ...between, isRing: true, isTagged: true });
-    });
-  }
+  for (const layout of RING_LAYOUTS) {
+    const isTagged = layout === 'sharded';
+    const protocol = isTagged ? 2 : 3;
 
-  for (const protocol of [2, 3] as const) {
-    for (const script of [SCAN_SCENARIO, CROSS_SLOT_SCENARIO, RING_SCRIPTS_SCENARIO]) {
-      test(`RESP${protocol}, ${script.name}`, async () => {
-        const torcPort = ring.node(protocol).port;
-        await script.run({ torcPort, redisPort: redis.port, protocol, coverage });
-      });
-    }
+    describe(`${layout} layout, RESP${protocol}`, () => {
+      let ring: TorcRing;
+      before(async () => (ring = await TorcRing.start({ layout })));
+      after(() => ring[Symbol.asyncDispose]());
+      beforeEach(() => flushAll(ring.node(1).port, redis.port));
 
-    test(`RESP${protocol}, ${commands} random commands spread over the nodes, seed ${SEED}`, async () => {
-      for (const port of [ring.node(1).port, redis.port]) {
-        const line = await RespConnection.open(port);
-        await line.send([['FLUSHALL']]);
-        line.socket.destroy();
+      for (const [at, script] of [...ONE_SLOT_SCENARIOS, ...CROSS_SLOT_SCENARIOS].entries()) {
+        test(script.name, async () => {
+          const between = {
+            torcPort: ring.node((at % 3) + 1).port,
+            redisPort: redis.port,
+            protocol,
+            coverage,
+          } as const;
+          await script.run({ ...between, layout, isTagged: isTagged && ONE_SLOT_SCENARIOS.includes(script) });
+        });
       }
-      const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_COMMANDS, isTagged: true };
-      const problems = await compareRandomCommands({
-        ...between,
-        seed: SEED,
-        commands,
-        protocol,
-        coverage,
-        goesOn: false,
+
+      test(`${commands} random commands spread over the nodes, seed ${SEED}`, async () => {
+        const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_COMMANDS, layout, isTagged };
+        const problems = await compareRandomCommands({
+          ...between,
+          seed: SEED,
+          commands,
+          protocol,
+          coverage,
+          goesOn: false,
+        });
+        assert.deepEqual(problems, [], `TORC_SEED=${SEED} repeats it\n${problems.join('\n')}`);
       });
-      assert.deepEqual(problems, [], `TORC_SEED=${SEED} repeats it\n${problems.join('\n')}`);
+
+      // The sharded layout runs last, and supports all commands.
+      if (layout !== 'sharded') return;
+      test(`every command that a ring supports was compared, seed ${SEED}`, async (context) => {
+        // No script runs long here, so there is none to kill.
+        const uncovered = (): string[] =>
+          coverage
+            .missing(new Set(['script|kill', 'function|kill']))
+            .filter((name) => CARRIED.some((row) => row.name === name));
+        const between = { torcPorts: ring.ports, redisPort: redis.port, seed: SEED, coverage, isTagged: true };
+        assert.deepEqual(await compareUntilCovered(between, uncovered), []);
+        assert.deepEqual(uncovered(), []);
+        context.diagnostic(`${CARRIED.length} carried, ${coverage.total} replies compared`);
+      });
     });
   }
-
-  test(`every command that a ring supports was compared, seed ${SEED}`, async (context) => {
-    // No script runs long here, so there is none to kill.
-    const uncovered = (): string[] =>
-      coverage
-        .missing(new Set(['script|kill', 'function|kill']))
-        .filter((name) => CARRIED.some((row) => row.name === name));
-    const between = { torcPorts: ring.ports, redisPort: redis.port, seed: SEED, coverage, isTagged: true };
-    assert.deepEqual(await compareUntilCovered(between, uncovered), []);
-    assert.deepEqual(uncovered(), []);
-    context.diagnostic(`${CARRIED.length} carried, ${coverage.total} replies compared`);
-  });
 });

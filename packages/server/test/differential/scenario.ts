@@ -7,6 +7,7 @@ import { COMMANDS } from '../../src/admin/server-commands.ts';
 import type { Coverage } from './coverage.ts';
 import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import type { RingLayout } from '@torc/testkit/processes/torc-ring';
 import { RULES } from './rules.ts';
 
 export interface ScenarioContext {
@@ -14,8 +15,8 @@ export interface ScenarioContext {
   readonly redisPort: number;
   readonly protocol: 2 | 3;
   readonly coverage: Coverage;
-  /** True if Torc runs as a ring. Scenarios then skip the checks that apply only to a standalone node. */
-  readonly isRing?: boolean;
+  /** Set if Torc runs as a ring. Scenarios then skip the checks that do not apply to it. */
+  readonly layout?: RingLayout;
   /** Keys are put into one slot. */
   readonly isTagged?: boolean;
 }

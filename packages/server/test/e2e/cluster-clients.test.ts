@@ -16,7 +16,7 @@ describe('cluster clients on a ring', { skip: skipUnlessTorc }, () => {
   /** Counts the commands that the receiving node forwarded to another node. */
   let forwarded = 0;
   before(async () => {
-    ring = await InProcessRing.start();
+    ring = await InProcessRing.start({ layout: 'sharded' });
     for (const { leaders } of ring.nodes) {
       leaders.interceptor = ({ rangeId }, _ended, carry) => {
         if (!leaders.leads(partitionOfHashRange(rangeId, 8) ?? 0)) forwarded += 1;

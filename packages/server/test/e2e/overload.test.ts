@@ -12,7 +12,7 @@ import { until } from '@torc/testkit/until';
 const KEYS = 20;
 
 test('under overload, an INCR that is rejected has no effect, and every other is applied once', async () => {
-  await using ring = await InProcessRing.start({ latencyBudgetMs: 1 });
+  await using ring = await InProcessRing.start({ layout: 'sharded', latencyBudgetMs: 1 });
   using client = await RawRespClient.connect(ring.port);
   const counts = Array.from({ length: KEYS }, () => 0);
   /**

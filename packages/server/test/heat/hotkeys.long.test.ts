@@ -133,7 +133,7 @@ describe('HOTKEYS on a standalone node', () => {
 describe('hot keys on a ring member', () => {
   let ring: InProcessRing;
   before(async () => {
-    ring = await InProcessRing.start();
+    ring = await InProcessRing.start({ layout: 'sharded' });
   });
   after(() => ring[Symbol.asyncDispose]());
 

@@ -1,5 +1,5 @@
 /**
- * Runs twenty seconds of fault injection: five processes under load are killed and suspended at random. The checks look
+ * Runs a short fault injection in each layout: processes under load are killed and suspended at random. The checks look
  * for lost writes, stale reads, deleted values that return, values never written, and increments applied twice. `npm
  * run nemesis` runs longer and with all faults. TORC_SEED=N repeats the random choices.
  */
@@ -17,39 +17,46 @@ import { until } from '@torc/testkit/until';
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
-test('five nodes that are killed and suspended under load lose no acknowledged write', {
-  skip: skipUnlessTorc,
-  timeout: 900_000,
-}, async (t) => {
-  const report = await runNemesis({
-    seed,
-    seconds: 20,
-    nodes: 5,
-    clients: 16,
-    thinkMs: 15,
-    faults: ['kill', 'stop', 'stall', 'stall-in-write'],
-    longestMs: 6000,
-    large: { clients: 1, size: 4000 },
-    // On a busy machine, a node that waits for a core causes elections.
-    calmMs: 0,
-    least: { troubles: 6, writes: 200 },
+/** With more than three nodes, the default layout would shard database 0, which has most of the load. */
+const RINGS = [
+  { layout: 'default', nodes: 3, seconds: 10 },
+  { layout: 'sharded', nodes: 5, seconds: 20 },
+] as const;
+
+for (const ring of RINGS) {
+  test(`${ring.nodes} nodes in the ${ring.layout} layout lose no acknowledged write when killed and suspended`, {
+    skip: skipUnlessTorc,
+    timeout: 900_000,
+  }, async (t) => {
+    const report = await runNemesis({
+      seed,
+      ...ring,
+      clients: 16,
+      thinkMs: 15,
+      faults: ['kill', 'stop', 'stall', 'stall-in-write'],
+      longestMs: 6000,
+      large: { clients: 1, size: 4000 },
+      // On a busy machine, a node that waits for a core causes elections.
+      calmMs: 0,
+      least: { troubles: 6, writes: 200 },
+    });
+    const lines = reportLines(report).join('\n');
+    t.diagnostic(`TORC_SEED=${seed}\n${lines}`);
+    assert.ok(report.isSound, `TORC_SEED=${seed}\n${lines}\n${report.evidence.join('\n')}`);
+    const struck = Object.values(report.faults).reduce((sum, count) => sum + count.struck, 0);
+    assert.ok(struck >= 4, `only ${struck} times was a node in trouble`);
+    const { strict, quorum } = report.acknowledged;
+    assert.ok(strict > 40 && quorum > 40, `no load: ${strict} and ${quorum} writes were acknowledged`);
+    for (const name of ['INCR', 'SET NX', 'APPEND', 'GETDEL', 'MULTI']) {
+      assert.ok((report.ordered.answered[name] ?? 0) >= 10, `hardly any ${name} was answered\n${lines}`);
+    }
+    const large = Object.values(report.large.calls).reduce((sum, { answered }) => sum + answered, 0);
+    assert.ok(large > 0, `no large call was answered\n${lines}`);
+    assert.ok(report.jobs.taken >= 20, `only ${report.jobs.taken} jobs were taken`);
+    assert.ok(report.expiry.written >= 20, `only ${report.expiry.written} values with an expiry were written`);
+    assert.ok(report.versions >= 3, `only ${report.versions} versions under contexts were judged`);
   });
-  const lines = reportLines(report).join('\n');
-  t.diagnostic(`TORC_SEED=${seed}\n${lines}`);
-  assert.ok(report.isSound, `TORC_SEED=${seed}\n${lines}\n${report.evidence.join('\n')}`);
-  const struck = Object.values(report.faults).reduce((sum, count) => sum + count.struck, 0);
-  assert.ok(struck >= 4, `only ${struck} times was a node in trouble`);
-  const { strict, quorum } = report.acknowledged;
-  assert.ok(strict > 40 && quorum > 40, `no load: ${strict} and ${quorum} writes were acknowledged`);
-  for (const name of ['INCR', 'SET NX', 'APPEND', 'GETDEL', 'MULTI']) {
-    assert.ok((report.ordered.answered[name] ?? 0) >= 10, `hardly any ${name} was answered\n${lines}`);
-  }
-  const large = Object.values(report.large.calls).reduce((sum, { answered }) => sum + answered, 0);
-  assert.ok(large > 0, `no large call was answered\n${lines}`);
-  assert.ok(report.jobs.taken >= 20, `only ${report.jobs.taken} jobs were taken`);
-  assert.ok(report.expiry.written >= 20, `only ${report.expiry.written} values with an expiry were written`);
-  assert.ok(report.versions >= 3, `only ${report.versions} versions under contexts were judged`);
-});
+}
 
 test('the election monitor reports an election that happens while no fault is scheduled', {
   skip: skipUnlessTorc,

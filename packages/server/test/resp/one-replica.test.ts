@@ -21,7 +21,9 @@ for (const isStandalone of [true, false]) {
     before(async () => {
       dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
       const options = { dataDirectory, host: '127.0.0.1', port: 0, maxConnections: 100, version: '0' };
-      server = await (isStandalone ? TorcServer.start(options) : InProcessMember.start(options));
+      server = await (isStandalone
+        ? TorcServer.start(options)
+        : InProcessMember.start({ ...options, layout: 'sharded' }));
     });
     after(async () => {
       await (server instanceof TorcServer ? server.close() : server[Symbol.asyncDispose]());

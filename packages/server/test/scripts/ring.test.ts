@@ -11,7 +11,7 @@ const KEYS = Array.from({ length: 12 }, (_, n) => `key${n}`);
 
 describe('scripts on a ring', () => {
   let ring: InProcessRing;
-  before(async () => (ring = await InProcessRing.start()));
+  before(async () => (ring = await InProcessRing.start({ layout: 'sharded' })));
   after(() => ring[Symbol.asyncDispose]());
 
   async function ask(node: number, ...commands: string[][]): Promise<string[]> {

@@ -6,7 +6,9 @@ import assert from 'node:assert/strict';
 import type { MemberAddress } from '@torc/base/address';
 import { RingApi } from '@torc/node/ring-api';
 import { enrolDataDirectory } from '@torc/node/membership/enrol';
+import { initialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
 import { composeNode } from '@torc/node/compose';
+import type { RingOptions } from '@torc/testkit/processes/torc-ring';
 import { NodeRuntime } from '../../src/runtime.ts';
 import { membershipFromPeerList, type PeerListEntry, parsePeerList } from '../../src/settings/peer-list.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
@@ -50,13 +52,14 @@ export class InProcessMember implements AsyncDisposable {
     this.#close = close;
   }
 
-  /** Starts member `number` of the cluster described by `cluster`. Each member leads a share of the partitions. */
+  /** Starts member `number` of the cluster described by `cluster`. */
   static async start(
     options: Pick<
       ServeOptions,
       'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes' | 'latencyBudgetMs' | 'treeSizes'
     > &
-      Pick<RespServerOptions, 'table'>,
+      Pick<RespServerOptions, 'table'> &
+      Pick<RingOptions, 'layout'>,
     cluster: TestClusterState = new TestClusterState(1),
     number = 1,
   ): Promise<InProcessMember> {
@@ -64,7 +67,8 @@ export class InProcessMember implements AsyncDisposable {
     const { members, network, places } = cluster;
     const setting = await NodeRuntime.acquireSilently(options);
     const { clock, disk } = setting.ports;
-    const { identity, topology } = await enrolDataDirectory(disk, membershipFromPeerList(members, name, true));
+    const layouts = initialShardingLayouts(options.layout === 'sharded' ? { unsharded: [] } : {}, members.length);
+    const { identity, topology } = await enrolDataDirectory(disk, membershipFromPeerList(members, name, true, layouts));
     const { actor, boot } = identity;
     const { member } = await composeNode(setting.ports, setting.listener, setting.options, {
       actor,

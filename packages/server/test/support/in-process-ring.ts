@@ -1,10 +1,8 @@
-/**
- * An in-process cluster of three nodes, for testing clients that route by hash slot. Each node leads a third of the
- * partitions.
- */
+/** An in-process cluster of three nodes. In the sharded layout, each node leads a third of the partitions. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { RingOptions } from '@torc/testkit/processes/torc-ring';
 import type { ServeOptions } from '../../src/server.ts';
 import { TestClusterState, InProcessMember } from './in-process-member.ts';
 
@@ -17,7 +15,9 @@ export class InProcessRing implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  static async start(options: Pick<ServeOptions, 'latencyBudgetMs' | 'treeSizes'> = {}): Promise<InProcessRing> {
+  static async start(
+    options: Pick<ServeOptions, 'latencyBudgetMs' | 'treeSizes'> & Pick<RingOptions, 'layout'> = {},
+  ): Promise<InProcessRing> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
     const beside = new TestClusterState(3);
     const nodes = await Promise.all(

@@ -21,7 +21,7 @@ export class MemberWithClient implements AsyncDisposable {
 
   static async begin(table?: CommandTable): Promise<MemberWithClient> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    const node = await InProcessMember.start({ dataDirectory: join(folder, 'data'), table });
+    const node = await InProcessMember.start({ layout: 'sharded', dataDirectory: join(folder, 'data'), table });
     return new MemberWithClient(node, folder, await RespConnection.open(node.port));
   }
 

@@ -10,11 +10,13 @@ import type { NemesisLoad } from './load.ts';
 import type { LinearizabilityLoad } from './linearizability-load.ts';
 import type { JobQueueLoad } from './queue-load.ts';
 import type { LinearizabilityViolation } from './slot-history.ts';
+import type { RingLayout } from '../processes/torc-ring.ts';
 
 const MAX_LISTED = 20;
 
 export interface NemesisReport {
   readonly seed: string;
+  readonly layout: RingLayout;
   readonly nodes: number;
   readonly loadSeconds: number;
   /**
@@ -98,6 +100,7 @@ export interface FinalCheckResults {
 
 export interface NemesisRunState extends FinalCheckResults {
   readonly seed: string;
+  readonly layout: RingLayout;
   readonly impossible: Readonly<Record<string, string>>;
   readonly loadMs: number;
   readonly ring: NemesisRing;
@@ -129,6 +132,7 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
   ];
   return {
     seed: outcome.seed,
+    layout: outcome.layout,
     nodes: ring.machines.length,
     loadSeconds: round(outcome.loadMs / 1000),
     isSound: verify?.isOk === true && outcome.unswept === 0 && wrongs.every(({ length }) => length === 0),
@@ -205,6 +209,7 @@ function rowsOf(report: NemesisReport): Row[] {
   return [
     ['seed', report.seed],
     ['nodes', report.nodes],
+    ['layout', report.layout],
     ['load', `${report.loadSeconds} s`],
     ...Object.entries(report.faults).map(
       ([name, { tried, struck }]): Row => [`fault ${name}`, tried === 0 ? 'NOT TRIED' : `${struck} of ${tried} struck`],

@@ -7,6 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
+import type { RingLayout } from '../processes/torc-ring.ts';
 import { saveWriteLog } from './write-log.ts';
 import { NemesisClient } from './client.ts';
 import { FAULTS, type FaultName } from './faults/faults.ts';
@@ -41,6 +42,7 @@ export interface NemesisOptions {
   readonly seed: string;
   readonly seconds: number;
   readonly nodes: number;
+  readonly layout: RingLayout;
   readonly clients: number;
   readonly thinkMs: number;
   readonly faults: readonly FaultName[];
@@ -77,7 +79,7 @@ interface RunParts {
  * logs.
  */
 export async function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
-  const { seed, nodes, clients, thinkMs, longestMs, calmMs } = options;
+  const { seed, nodes, layout, clients, thinkMs, longestMs, calmMs } = options;
   const impossible = impossibleOf(options.faults);
   for (const [name, why] of Object.entries(impossible)) options.progress?.(`${name} cannot be injected here: ${why}`);
   const faults = options.faults.filter((name) => !(name in impossible));
@@ -89,7 +91,7 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
   try {
     await ring.start({
       nodes,
-      layout: 'sharded',
+      layout,
       hasProxies: needs.has('proxies'),
       hasSmallDisks: needs.has('small disks'),
       flags: FLAGS,
@@ -103,7 +105,7 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
     const cast = { ring, random, load, large, trouble, ordered: new LinearizabilityLoad(), queues: new JobQueueLoad() };
     const loadMs = await runLoadWithFaults(cast, options);
     const ending = await runFinalChecks(cast, options);
-    const report = nemesisReport({ seed, impossible, loadMs, ...cast, ...ending });
+    const report = nemesisReport({ seed, layout, impossible, loadMs, ...cast, ...ending });
     keepsData = !report.isSound || options.keeps === true;
     if (!keepsData) return report;
     writeFileSync(join(ring.folder, 'faults.log'), `${trouble.log.join('\n')}\n`);

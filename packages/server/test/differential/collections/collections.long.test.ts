@@ -1,5 +1,6 @@
 /**
- * Compares the commands on collections with redis-server: with default, tiny and cold pages, and on a ring of three.
+ * Compares the commands on collections with redis-server: with default, tiny and cold pages, and on a ring of three
+ * in both layouts.
  *
  * `TORC_DIFFERENTIAL_GROUPS=hash,set` selects suites, and `TORC_DIFFERENTIAL_SETUPS=tiny` selects setups. `TORC_SEED`
  * repeats a run, and `TORC_DIFFERENTIAL_COMMANDS` sets its length.
@@ -12,12 +13,13 @@ import { InProcessRing } from '../../support/in-process-ring.ts';
 import { StandaloneNode } from '../../support/standalone-node.ts';
 import { Coverage } from '../coverage.ts';
 import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import type { RingLayout } from '@torc/testkit/processes/torc-ring';
 import { runSuite, type SuiteRunOptions } from './suite-run.ts';
 import type { Suite } from './suite.ts';
 import { rowsOf, SUITES } from './suites.ts';
 import { SEED } from '../seed.ts';
 
-type Servers = AsyncDisposable & Pick<SuiteRunOptions, 'torcPorts' | 'beforeBatch'>;
+type Servers = AsyncDisposable & Pick<SuiteRunOptions, 'torcPorts' | 'beforeBatch' | 'layout'>;
 
 interface Setup {
   readonly name: string;
@@ -38,7 +40,8 @@ const SETUPS: readonly Setup[] = [
   { name: 'default', protocol: 3, callsEach: 35, start: () => standalone({}, false) },
   { name: 'tiny', protocol: 2, callsEach: 55, start: () => standalone(TINY, false) },
   { name: 'cold', protocol: 3, callsEach: 10, start: () => standalone(TINY, true) },
-  { name: 'ring', protocol: 2, callsEach: 10, start: ring },
+  { name: 'ring', protocol: 2, callsEach: 10, start: () => ring('sharded') },
+  { name: 'default-ring', protocol: 3, callsEach: 10, start: () => ring('default') },
 ];
 
 async function standalone(settings: Partial<typeof TINY>, isCold: boolean): Promise<Servers> {
@@ -47,9 +50,13 @@ async function standalone(settings: Partial<typeof TINY>, isCold: boolean): Prom
   return isCold ? { ...servers, beforeBatch: () => node.evict() } : servers;
 }
 
-async function ring(): Promise<Servers> {
-  const led = await InProcessRing.start(TINY);
-  return { torcPorts: led.nodes.map(({ port }) => port), [Symbol.asyncDispose]: () => led[Symbol.asyncDispose]() };
+async function ring(layout: RingLayout): Promise<Servers> {
+  const led = await InProcessRing.start({ ...TINY, layout });
+  return {
+    layout,
+    torcPorts: led.nodes.map(({ port }) => port),
+    [Symbol.asyncDispose]: () => led[Symbol.asyncDispose](),
+  };
 }
 
 function isSelected(variable: string, name: string): boolean {

@@ -6,7 +6,7 @@ export const ERROR_PRECEDENCE_SCENARIO: Scenario = {
   async run(context) {
     using judge = await ReplyComparer.open(context);
     // A standalone Torc node must answer like a Redis with cluster mode disabled.
-    if (context.isRing !== true) {
+    if (context.layout === undefined) {
       await judge.same('CLUSTER', 'INFO');
       judge.is((await judge.both('HELLO')).torc, /"mode" \$"standalone"/, 'HELLO');
     }

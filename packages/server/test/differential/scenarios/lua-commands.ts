@@ -120,7 +120,8 @@ export const LUA_COMMANDS_SCENARIO: Scenario = {
   async run(context) {
     using judge = await ReplyComparer.open(context);
     await judge.same('FLUSHALL');
-    for (const source of SOURCES)
+    // In the default layout, a script cannot use two databases.
+    for (const source of SOURCES.filter((one) => context.layout !== 'default' || !one.includes("'SELECT', 1")))
       await judge.same('EVAL', source, '2', '{s}1', '{s}2', 'one', Uint8Array.of(0, 200, 13));
     await compareScriptCommands(judge);
     await compareFunctions(judge);

@@ -14,7 +14,7 @@ export const TOOL_COMMANDS_SCENARIO: Scenario = {
       for (const line of lines) await judge.same(...line.split(' '));
     };
     await same('ROLE', 'MODULE LIST', 'MODULE HELP', 'MODULE NOPE', 'FLUSHALL');
-    if (context.isRing === true) {
+    if (context.layout !== undefined) {
       await judge.differs(['SWAPDB', '0', '1'], /SWAPDB is not allowed in cluster mode/, /OK/);
     } else {
       await same('MSET only0 a both b', 'PEXPIREAT both 7258118400000', 'SELECT 1', 'MSET only1 c both d');

@@ -11,7 +11,7 @@ import { InProcessMember } from '../../support/in-process-member.ts';
 test('forwarded replies keep their positions when an earlier write fails because its leader steps down', async (t) => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
   t.after(() => rm(dataDirectory, { recursive: true }));
-  await using node = await InProcessMember.start({ dataDirectory });
+  await using node = await InProcessMember.start({ layout: 'sharded', dataDirectory });
   node.leaders.enableFastPath();
   // Intercept TORC.GET. The key `abandon` simulates the leader stepping down, and the key `late` delays the reply.
   node.leaders.interceptor = ({ body }, ended) => {

@@ -8,7 +8,7 @@ import { Redis } from 'ioredis';
 import { InProcessRing } from '../../support/in-process-ring.ts';
 
 test('if one node leads all slots, CLUSTER SLOTS lists other masters only if leaders were colocated', async (t) => {
-  await using ring = await InProcessRing.start();
+  await using ring = await InProcessRing.start({ layout: 'sharded' });
   const { leaders, port, server } = ring.nodes[0] ?? assert.fail();
   const { actor } = server.node.identity;
   const client = new Redis({ host: '127.0.0.1', port });

@@ -15,7 +15,7 @@ const VALUE_BYTES = 300_000;
 test('replies queued behind a large uncommitted reply are sent after the commit', async (t) => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
   t.after(() => rm(dataDirectory, { recursive: true }));
-  await using node = await InProcessMember.start({ dataDirectory });
+  await using node = await InProcessMember.start({ layout: 'sharded', dataDirectory });
   node.leaders.enableFastPath();
   // Intercept TORC.GET. The reply for the key `late` is delayed until the next key is requested.
   let answerLate: (() => void) | undefined;
