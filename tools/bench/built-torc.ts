@@ -7,7 +7,7 @@ export function nodeArgsOf(main: string): readonly string[] {
   return main.endsWith('.ts') ? ['--conditions=torc-src', main] : [main];
 }
 
-/** Runs a command of the CLI against the node at `port`. Rejects if it fails. */
-export async function runTorcCommand(main: string, port: number, words: readonly string[]): Promise<void> {
-  await promisify(execFile)(process.execPath, [...nodeArgsOf(main), ...words, '--port', String(port)]);
+/** Runs a command of the CLI against the node at `port`. Resolves to its output, or rejects if it fails. */
+export async function runTorcCommand(main: string, port: number, words: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [...nodeArgsOf(main), ...words, '--port', String(port)])).stdout;
 }

@@ -4,7 +4,7 @@ import { type Cluster, respCluster } from './contenders/contender.ts';
 import { startKvrocks, startRedis, startWithTwoReplicas } from './contenders/redis.ts';
 import { startRing, startTorc } from './contenders/torc.ts';
 import { findServer, type RedisPrograms } from './contenders/redis-programs.ts';
-import { mainFileOf, ringNodeCommands } from './ring.ts';
+import { type BenchRing, mainFileOf, ringNodeCommands } from './ring.ts';
 import { totalCpuMs } from './server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from './statistics.ts';
 
@@ -49,7 +49,7 @@ export async function startSyncedKvrocks(
 export async function startReplicatedPair(
   folder: string,
   programs: RedisPrograms,
-  layout: { readonly sharded: boolean },
+  layout: BenchRing,
 ): Promise<TorcAndRedis> {
   return {
     torc: await startRing(await ringNodeCommands(join(folder, 'torc'), mainFileOf(), layout)),

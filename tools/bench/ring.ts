@@ -1,13 +1,29 @@
-/** The command lines of a ring of Torc nodes. All benchmarks that need a ring use them. */
+/**
+ * The command lines of a ring of Torc nodes. They follow the plan of the tests' ring, but benchmarks launch the
+ * processes themselves, on a chosen disk and in the same way as the other servers.
+ */
 import { torcMainFile } from '@torc/testkit/processes/torc-command';
 import { join } from 'node:path';
 import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
-import { freePorts, type Program } from './server-process.ts';
+import { planRing } from '@torc/testkit/processes/torc-ring';
+import { nodeArgsOf } from './built-torc.ts';
+import type { Program } from './server-process.ts';
 
 export const NODE_NAMES = nodeNames(3);
 
 export function nodeNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `n${index + 1}`);
+}
+
+export interface BenchRing {
+  /** Shards every database. Otherwise the ring has the default layout. */
+  readonly sharded: boolean;
+  readonly nodes?: number;
+}
+
+/** Describes a ring for the heading of a report. */
+export function ringText({ sharded, nodes = NODE_NAMES.length }: BenchRing): string {
+  return `a ring of ${nodes} with ${sharded ? 'sharded databases' : 'the default layout'}`;
 }
 
 /** Returns this checkout's bundle, or the sources of the given checkout. */
@@ -25,25 +41,21 @@ export function profileFlags(folder: string | undefined): readonly string[] {
 
 /**
  * Returns the command that starts each of the ring's nodes. `main` is Torc's entry file. If its name ends in `.ts`,
- * Torc runs from source. `sharded` shards every database; otherwise the ring has the default layout.
+ * Torc runs from source.
  */
 export async function ringNodeCommands(
   folder: string,
   main: string,
-  { sharded }: { readonly sharded: boolean },
+  { sharded, nodes = NODE_NAMES.length }: BenchRing,
   runtimeFlags: readonly string[] = [],
-  names: readonly string[] = NODE_NAMES,
 ): Promise<readonly Program[]> {
-  const ports = await freePorts(2 * names.length);
-  const peerPorts = ports.splice(names.length);
-  const peers = names.map((name, i) => `${name}=127.0.0.1:${peerPorts[i]}/resp=${ports[i]}`).join(',');
-  const runtime = [...(main.endsWith('.ts') ? ['--conditions=torc-src'] : []), ...runtimeFlags];
-  return names.map((name, i) => ({
+  const { founders } = await planRing({ nodes });
+  return founders.map(({ name, port, flags }) => ({
     file: process.execPath,
-    args: [...runtime, main, 'start', '--bootstrap', '--node', name, '--peers', peers, '--data', join(folder, name)],
+    args: [...runtimeFlags, ...nodeArgsOf(main), 'start', ...flags, '--data', join(folder, name)],
     // Unlike the flag, the variable does not stop a release that lacks the setting.
     env: sharded ? { TORC_UNSHARDED: 'none' } : {},
     ready: /^torc joined/m,
-    port: ports[i] as number,
+    port,
   }));
 }

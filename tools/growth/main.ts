@@ -39,7 +39,7 @@ function figures(load: ReadVerifyingWorkload, from: number, to: number): string 
 }
 
 async function changes(ring: TorcRing, load: ReadVerifyingWorkload, count: number, seed: number): Promise<void> {
-  say(`seed ${seed}`);
+  say(`seed ${seed}, sharded databases`);
   const many = new MembershipChurn(ring, new SimRandom(seed));
   for (let number = 1; number <= count; number += 1) {
     const line = await many.make(number);
@@ -48,6 +48,7 @@ async function changes(ring: TorcRing, load: ReadVerifyingWorkload, count: numbe
 }
 
 async function curve(ring: TorcRing, load: ReadVerifyingWorkload, svg: string | undefined): Promise<void> {
+  say('the default layout, in which database 0 is sharded from the fourth member on');
   const phases: Phase[] = [];
   await growAndShrink(ring, load, (phase) => phases.push(phase));
   await load.stop();

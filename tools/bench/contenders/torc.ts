@@ -70,6 +70,6 @@ export async function startRing(programs: readonly Program[]): Promise<Cluster> 
 }
 
 function nodeCommands(folder: string, options: ContenderOptions): Promise<readonly Program[]> {
-  const { torcMain = mainFileOf(), profileFolder, nodes } = options;
-  return ringNodeCommands(folder, torcMain, options, profileFlags(profileFolder), nodeNames(nodes));
+  const { torcMain = mainFileOf(), profileFolder } = options;
+  return ringNodeCommands(folder, torcMain, options, profileFlags(profileFolder));
 }

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Progress } from '../../cli/progress.ts';
 import { keysByLeader } from '../load/leaders.ts';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, ringNodeCommands } from '../ring.ts';
+import { ringText, mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { startServer, type Program, type ServerProcess } from '../server-process.ts';
 import { minMedianMaxOf } from '../statistics.ts';
@@ -55,7 +55,7 @@ export async function benchFailover(options: FailoverBenchOptions): Promise<void
   };
   const lines = [
     machineText(machine, `Node ${process.version}`),
-    `${options.kills} kills, ${options.clients} clients: the longest wait for a reply, each time`,
+    `${options.kills} kills, ${options.clients} clients, ${ringText(options)}: the longest wait for a reply, each time`,
     `median ${median.toFixed(0)} ms, minimum ${min.toFixed(0)}, maximum ${max.toFixed(0)}`,
     `${counted.acknowledged} increments acknowledged, ${counted.unknown} of unknown outcome, ${counted.refused} refused`,
     ...(wrong.length === 0 ? ['every counter is what was acknowledged'] : wrong),

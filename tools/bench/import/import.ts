@@ -10,7 +10,7 @@ import type { Cluster } from '../contenders/contender.ts';
 import { startWithTwoReplicas } from '../contenders/redis.ts';
 import { startRing } from '../contenders/torc.ts';
 import { findServer } from '../contenders/redis-programs.ts';
-import { mainFileOf, profileFlags, ringNodeCommands } from '../ring.ts';
+import { ringText, mainFileOf, profileFlags, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { ratioMinMedianMax } from '../statistics.ts';
 import { mebibytesText, ratioText, minMedianMaxText } from '../text.ts';
@@ -47,7 +47,9 @@ export async function benchImport(options: ImportBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const keyCount = Math.ceil((megabytes * 1e6) / (KEY_BYTES + valueBytes));
   const input = { keyCount, commandFile: join(dataRoot, 'keys.resp'), rdbFile: join(dataRoot, 'keys.rdb') };
-  console.log(`${megabytes} MB in ${keyCount.toLocaleString('en')} keys, beside ${server.software}`);
+  console.log(
+    `${megabytes} MB in ${keyCount.toLocaleString('en')} keys into ${ringText(options)}, beside ${server.software}`,
+  );
   writeCommands(input, valueBytes);
   const rounds: { readonly redis: Load; readonly torc: TorcLoad }[] = [];
   const loadText = ({ seconds, serverCpuSeconds }: Load): string =>

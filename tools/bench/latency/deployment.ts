@@ -117,8 +117,8 @@ export class Deployment {
     return `127.0.0.1:${port}@${peerPort}`;
   }
 
-  runTorcCommand(words: readonly string[]): Promise<void> {
-    return runTorcCommand(this.contender.torcMain as string, this.#ports[0] as number, words);
+  async runTorcCommand(words: readonly string[]): Promise<void> {
+    await runTorcCommand(this.contender.torcMain as string, this.#ports[0] as number, words);
   }
 
   /** Ends the servers cleanly (`stop`) or at once (`kill`). */

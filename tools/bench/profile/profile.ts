@@ -8,7 +8,7 @@ import { fillCluster, runClusterLoad, openLoadConnections } from '../load/closed
 import { type Workload, workloadName } from '../throughput/workloads.ts';
 import { describeMachine } from '../machine.ts';
 import { PERF_FLAGS, runPerf, perfRecord, requirePerf } from './perf.ts';
-import { mainFileOf, ringNodeCommands } from '../ring.ts';
+import { ringText, mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { machineText, rateText, renderTable } from '../text.ts';
 import { CODE_AREAS, percentByArea, type SampledFunction, parsePerfReport } from './areas.ts';
@@ -45,6 +45,7 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
     }
     await Promise.all(cluster.servers.map((server) => server.stop()));
   }
+  process.stdout.write(`Rows without "lone" are from ${ringText(options)}\n`);
   process.stdout.write(`${report(profiles, options.functions)}\n${machineText(machine, machine.runtime)}`);
   const rows = profiles.map(({ sampled, ...row }) => ({ ...row, percent: percentByArea(sampled) }));
   writeResult(options.jsonFile, { bench: 'profile', machine, options, rows });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { requireRedis } from '../contenders/redis-programs.ts';
 import { startRedis } from '../contenders/redis.ts';
 import { startTorc } from '../contenders/torc.ts';
-import { mainFileOf, ringNodeCommands } from '../ring.ts';
+import { ringText, mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type ServerProcess, startServer, totalCpuMs } from '../server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
@@ -31,7 +31,9 @@ export async function benchPubSub(options: PubSubBenchOptions): Promise<void> {
   const redis = requireRedis(options.programs);
   const contenders = await startAll(options);
   const measurements: Measurement[] = [];
-  console.log(`Deliveries of ${messageBytes} bytes to ${subscribers} subscribers, beside ${redis}`);
+  console.log(
+    `Deliveries of ${messageBytes} bytes to ${subscribers} subscribers: one node and ${ringText(options)}, beside ${redis}`,
+  );
   for (const { load } of contenders) await load.run(16, messageBytes, WARM_SECONDS);
   for (const pipeline of pipelines) {
     for (let round = 0; round < options.rounds; round += 1) {

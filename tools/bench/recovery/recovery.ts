@@ -1,14 +1,12 @@
 /**
  * `npm run bench -- recovery`: whether the cost of recovery is proportional to the missed changes or to the total data.
  */
-import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
-import { nodeArgsOf } from '../built-torc.ts';
+import { runTorcCommand } from '../built-torc.ts';
 import { describeMachine } from '../machine.ts';
-import { NODE_NAMES, ringNodeCommands, mainFileOf } from '../ring.ts';
+import { ringText, NODE_NAMES, ringNodeCommands, mainFileOf } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type Program, type ServerProcess, startServer, totalCpuMs } from '../server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
@@ -45,7 +43,8 @@ interface Return {
   readonly followerReadBytes: number;
 }
 
-class Ring {
+/** A ring whose data directories can be kept for later runs. */
+class FilledRing {
   readonly keys: KeySetOptions;
   readonly #main: string;
   readonly #folder: string;
@@ -60,14 +59,14 @@ class Ring {
   }
 
   /** Creates a ring and fills it with data. Its nodes are stopped when this resolves. */
-  static async filled(
+  static async create(
     parent: string,
     megabytes: number,
     { torcMain = mainFileOf(), valueBytes, sharded }: RecoveryOptions,
-  ): Promise<Ring> {
+  ): Promise<FilledRing> {
     const count = Math.ceil((megabytes * 1e6) / (valueBytes + ENTRY_BYTES));
     const folder = join(parent, `recovery-${count}-${valueBytes}${sharded ? '-sharded' : ''}`);
-    const ring = new Ring(torcMain, folder, await ringNodeCommands(folder, torcMain, { sharded }), {
+    const ring = new FilledRing(torcMain, folder, await ringNodeCommands(folder, torcMain, { sharded }), {
       count,
       valueBytes,
     });
@@ -97,9 +96,8 @@ class Ring {
     await Promise.all(this.servers.splice(0).map((server) => server[how]()));
   }
 
-  async torc(...words: string[]): Promise<string> {
-    const args = [...nodeArgsOf(this.#main), ...words, '--port', String(this.ports[0])];
-    return (await promisify(execFile)(process.execPath, args)).stdout;
+  torc(...words: string[]): Promise<string> {
+    return runTorcCommand(this.#main, this.ports[0] as number, words);
   }
 
   async converge(): Promise<void> {
@@ -116,9 +114,10 @@ class Ring {
 export async function benchRecovery(options: RecoveryOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
+  process.stdout.write(`Recovery of ${ringText(options)}\n\n`);
   const parent = options.keeps ? options.dataFolder : dataRoot;
-  const small = await Ring.filled(parent, SMALL_MEGABYTES, options);
-  const large = await Ring.filled(parent, options.megabytes, options);
+  const small = await FilledRing.create(parent, SMALL_MEGABYTES, options);
+  const large = await FilledRing.create(parent, options.megabytes, options);
   const crashes = options.parts.includes('crash') ? await crashInTurns(small, large, options.rounds) : undefined;
   if (crashes !== undefined) process.stdout.write(`${crashReport(crashes, options).join('\n')}\n`);
   const returned = options.parts.includes('return') ? await leaveAndReturn(large, options.rewrites) : undefined;
@@ -127,7 +126,7 @@ export async function benchRecovery(options: RecoveryOptions): Promise<void> {
   writeResult(options.jsonFile, { bench: 'recovery', machine, options, crashes, returned });
 }
 
-async function crashInTurns(small: Ring, large: Ring, rounds: number): Promise<Crashes> {
+async function crashInTurns(small: FilledRing, large: FilledRing, rounds: number): Promise<Crashes> {
   const crashes: Crashes = { small: [], large: [] };
   for (let round = 1; round <= rounds; round += 1) {
     process.stderr.write(`all nodes are killed: round ${round} of ${rounds}\n`);
@@ -137,7 +136,7 @@ async function crashInTurns(small: Ring, large: Ring, rounds: number): Promise<C
   return crashes;
 }
 
-async function crash(ring: Ring): Promise<Crash> {
+async function crash(ring: FilledRing): Promise<Crash> {
   await ring.start();
   await ring.converge();
   await Promise.all([writeUntilKilled(ring.ports, ring.keys), sleep(LOAD_MS).then(() => ring.stop('kill'))]);
@@ -153,7 +152,7 @@ async function crash(ring: Ring): Promise<Crash> {
   return { readyMs, servedMs, cpuMs, readBytes };
 }
 
-async function leaveAndReturn(ring: Ring, rewrites: number): Promise<Return> {
+async function leaveAndReturn(ring: FilledRing, rewrites: number): Promise<Return> {
   process.stderr.write('one node is killed, and returns\n');
   await ring.start();
   await ring.settle();

@@ -18,6 +18,7 @@ import { requireRedis } from '../contenders/redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { rateLimiterConnectionOpener } from './rate-limiter-connection.ts';
 import type { ScriptBenchOptions } from './options.ts';
+import { ringText } from '../ring.ts';
 
 const SIZE = { keys: 100_000, connections: 50 };
 
@@ -30,7 +31,7 @@ export async function benchScript(options: ScriptBenchOptions): Promise<void> {
   const redis = requireRedis(options.programs);
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
-  console.log(`A rate limiter's script, beside ${redis}`);
+  console.log(`A rate limiter's script: one node and ${ringText(options)}, beside ${redis}`);
   for (const { name, start } of SETUPS) {
     mkdirSync(join(dataRoot, name));
     const started = await start(join(dataRoot, name), options.programs, options);

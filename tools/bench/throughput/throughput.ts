@@ -17,6 +17,7 @@ import { requireRedisBenchmark } from './redis-benchmark-driver.ts';
 import { throughputReport } from './report.ts';
 import { chooseLoadGenerator, RunningContender } from './running-contender.ts';
 import { type Measurement, workloadName, type WorkloadResult } from './workloads.ts';
+import { ringText } from '../ring.ts';
 
 /** The warm-up of a workload ends after this many pipelines, even if it has not reached `warmOperations`. */
 const WARM_PIPELINES = 250_000;
@@ -39,9 +40,9 @@ export async function benchThroughput(options: ThroughputOptions): Promise<void>
   }
   const measurements = await measure(options, running);
   await Promise.all([...running.values()].map((one) => one.stop()));
-  const layout = nodes === 1 ? 'One node' : `A ring of ${nodes}, ${sharded ? 'sharded' : 'with the default layout'}`;
+  const layout = nodes === 1 ? 'one node' : ringText(options);
   const parts = [
-    `${layout}: ${keys} keys, ${rounds} rounds of ${seconds} s. Figures are median (minimum - maximum) of the rounds`,
+    `On ${layout}: ${keys} keys, ${rounds} rounds of ${seconds} s. Figures are median (minimum - maximum) of the rounds`,
     throughputReport([...running.keys()], measurements),
     machineText(machine, software),
   ];
