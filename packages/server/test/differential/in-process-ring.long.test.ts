@@ -75,8 +75,8 @@ describe('an in-process ring and redis-server give the same replies', {
     const protocol = isSharded ? 3 : 2;
 
     for (const script of [...SCRIPTS, ...TAGGED]) {
-      // `ring.long.test.ts` runs this long scenario in both layouts.
-      if (script === WATCHED_CHANGES_SCENARIO && isSharded) continue;
+      // `ring.long.test.ts` runs this long scenario in the default layout.
+      if (script === WATCHED_CHANGES_SCENARIO && !isSharded) continue;
       test(`${layout} layout, RESP${protocol}, ${script.name}`, async () => {
         await flushAll(nodes[layout].port, redis.port);
         const ring = { layout, isTagged: isSharded && TAGGED.includes(script) };

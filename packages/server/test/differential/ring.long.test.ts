@@ -58,6 +58,8 @@ describe('a ring of three and redis-server give the same replies', {
       beforeEach(() => flushAll(ring.node(1).port, redis.port));
 
       for (const [at, script] of [...ONE_SLOT_SCENARIOS, ...CROSS_SLOT_SCENARIOS].entries()) {
+        // `in-process-ring.long.test.ts` runs this long scenario in the sharded layout.
+        if (script === WATCHED_CHANGES_SCENARIO && layout === 'sharded') continue;
         test(script.name, async () => {
           const between = {
             torcPort: ring.node((at % 3) + 1).port,
