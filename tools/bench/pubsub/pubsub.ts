@@ -31,9 +31,8 @@ export async function benchPubSub(options: PubSubBenchOptions): Promise<void> {
   const redis = requireRedis(options.programs);
   const contenders = await startAll(options);
   const measurements: Measurement[] = [];
-  console.log(
-    `Deliveries of ${messageBytes} bytes to ${subscribers} subscribers: one node and ${ringText(options)}, beside ${redis}`,
-  );
+  console.log(`Deliveries of ${messageBytes} bytes to ${subscribers} subscribers, beside ${redis}`);
+  console.log(`Torc runs as one node, and as ${ringText(options)}`);
   for (const { load } of contenders) await load.run(16, messageBytes, WARM_SECONDS);
   for (const pipeline of pipelines) {
     for (let round = 0; round < options.rounds; round += 1) {

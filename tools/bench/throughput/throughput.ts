@@ -42,7 +42,7 @@ export async function benchThroughput(options: ThroughputOptions): Promise<void>
   await Promise.all([...running.values()].map((one) => one.stop()));
   const layout = nodes === 1 ? 'one node' : ringText(options);
   const parts = [
-    `On ${layout}: ${keys} keys, ${rounds} rounds of ${seconds} s. Figures are median (minimum - maximum) of the rounds`,
+    `On ${layout}: ${keys} keys, ${rounds} rounds of ${seconds} s. Figures are median (minimum - maximum)`,
     throughputReport([...running.keys()], measurements),
     machineText(machine, software),
   ];
