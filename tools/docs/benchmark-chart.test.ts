@@ -14,8 +14,16 @@ test('the chart is up to date with the table on the benchmarks page', () => {
   assert.equal(read(BENCHMARKS_CHART), benchmarkChart(read(BENCHMARKS_PAGE)), 'run npm run docs');
 });
 
-test('the README has the same throughput figures as the benchmarks page', () => {
-  const rows = [...read(BENCHMARKS_PAGE).matchAll(/^\| (SET|GET) throughput, Torc \/ Redis (.*)$/gm)];
-  assert.equal(rows.length, 2);
-  for (const [, command, cells] of rows) assert.ok(read('README.md').includes(`| \`${command}\` ${cells}`), command);
+test("the README's latencies are those of one node and of the default ring on the benchmarks page", () => {
+  const [standalone = [], ring = []] = ['standalone', 'default ring'].map((layout) =>
+    new RegExp(`^\\| Torc, ${layout} \\| (.*) \\|$`, 'm').exec(read(BENCHMARKS_PAGE))?.[1]?.split(' | '),
+  );
+  for (const [command, at] of [
+    ['SET', 0],
+    ['GET', 3],
+  ] as const) {
+    const row = new RegExp(`^\\| \`${command}\` at .*`, 'm').exec(read('README.md'))?.[0].split(' | ') ?? [];
+    const expected = [standalone, ring].map((cells) => cells.slice(at, at + 2).join(' / '));
+    assert.deepEqual([row[1], row[3]], expected, command);
+  }
 });

@@ -1,16 +1,29 @@
 /** Generates the configuration reference from the table of settings. */
+import assert from 'node:assert/strict';
 import { formatEffectiveConfig } from '../../src/settings/effective-config.ts';
 import { environmentVariableOf, type Setting } from '../../src/settings/setting.ts';
 import { resolveSettings } from '../../src/settings/resolve-settings.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../../src/settings/start-settings.ts';
 
-const BEGIN = `# Configuration
+/** The settings that most people need, and when they need each. */
+const COMMON_SETTINGS: Readonly<Record<string, string>> = {
+  data: 'Choose the data directory.',
+  port: 'Choose the port for clients.',
+  bind: 'Accept clients from other machines. This also needs a password.',
+  'requirepass-file': 'Require a [password](../operating/security.md#users).',
+  memory: 'Give the node more [RAM](../operating/install.md#memory) for its caches.',
+  maxmemory: 'Limit the data on disk, for a [cache](../using/cache.md).',
+  'maxmemory-policy': 'Evict keys above that limit.',
+  peers: 'List the first members of a [ring](../operating/deploy.md), together with `node` and `bootstrap`.',
+  'http-port': 'Serve [HTTP](../using/http.md) and the [live page](../operating/live-page.md).',
+  'metrics-port': 'Serve [metrics and health checks](../operating/monitoring.md).',
+};
 
-This page lists every setting of \`torc start\`, and is generated from the table of settings in the code. For advice on
-tuning the storage engine, see
-[tuning](../operating/install.md#tuning-the-storage-engine).
+const SOURCES = `
+The rest of this page is the complete list, generated from the table of settings in the code. There is separate advice on
+[tuning the storage engine](../operating/install.md#tuning-the-storage-engine).
 
-Each setting can be given in three ways:
+## Giving a setting
 
 | source | example | notes |
 |---|---|---|
@@ -56,16 +69,21 @@ export function configurationPage(): string {
   });
   const { resolved } = resolveSettings(ALL_SETTINGS, { flags: new Map(), environment: {}, file: new Map() });
   const file = `\n## As a file\n\n\`\`\`toml\n${formatEffectiveConfig(START_SETTINGS, resolved)}\`\`\`\n`;
-  return `${BEGIN}${groups.join('')}${file}`;
+  const common = Object.entries(COMMON_SETTINGS).map(([name, purpose]) => {
+    const setting = ALL_SETTINGS.find((one) => one.name === name) ?? assert.fail(`there is no setting ${name}`);
+    return `| \`${name}\` | ${defaultOf(setting)} | ${purpose} |\n`;
+  });
+  const begin = '# Configuration\n\nMost people need only these settings of `torc start`:\n\n';
+  return `${begin}| name | default | purpose |\n|---|---|---|\n${common.join('')}${SOURCES}${groups.join('')}${file}`;
 }
 
-function rowOf({ name, about, defaultValue, choices, valueName }: Setting): string {
-  const says =
-    typeof defaultValue === 'object'
-      ? defaultValue.description
-      : valueName === undefined
-        ? 'off'
-        : (defaultValue ?? '–');
+function defaultOf({ defaultValue, valueName }: Setting): string {
+  if (typeof defaultValue === 'object') return defaultValue.description;
+  return valueName === undefined ? 'off' : (defaultValue ?? '–');
+}
+
+function rowOf(setting: Setting): string {
+  const { name, about, choices } = setting;
   const text = choices === undefined ? about : `${about} (choices: ${choices.join(', ')})`;
-  return `| \`${name}\` | ${says} | \`${environmentVariableOf(name)}\` | ${text} |\n`;
+  return `| \`${name}\` | ${defaultOf(setting)} | \`${environmentVariableOf(name)}\` | ${text} |\n`;
 }
