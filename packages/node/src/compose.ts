@@ -34,6 +34,7 @@ import { EvictionSettings } from './eviction/eviction-settings.ts';
 import { Evictor } from './eviction/evictor.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { EXPIRY_EVENT_FLAGS } from './pubsub/keyspace-events.ts';
+import { BackgroundWriter } from './store/background-writer.ts';
 import { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-writer.ts';
 import { resetReplicationState } from './replication/replica-store/reset-state.ts';
 import { KeyLocks } from './store/key-locks.ts';
@@ -195,9 +196,10 @@ export async function composeNodeParts(
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker, keyChanges }));
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore });
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks);
-  const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
-  const collector = new PageGarbageCollector({ ports, clock, engine, pacer, recordStore, expirer, keyLocks, buckets });
-  const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, keyLocks };
+  const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
+  const base = { ports, clock, engine, pacer, recordStore, expirer, backgroundWriter, broker, stamps, keyLocks };
+  const [sweep, collector] = [new ExpirySweep(base), new PageGarbageCollector({ ...base, buckets })];
+  const parts = { ...base, sweep, collector };
   const evictor = new Evictor({ ...parts, buckets, actor, random: ports.random.fork('eviction') }, settings);
   // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
   recordStart(engine, { actor, boot });

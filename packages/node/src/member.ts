@@ -22,9 +22,7 @@ import { MultiSlotUsageExchange } from './databases/multi-slot-usage-exchange.ts
 import { shardingMayBreakClients } from './databases/multi-slot-usage-record.ts';
 import { ShardingLayoutChangeDriver } from './layout/change-driver.ts';
 import { ShardingLayoutSwitchParticipant } from './layout/switch-participant.ts';
-import { leaderPageCollectorScope } from './collector/leader-page-collector-scope.ts';
-import { LeaderEvictionScope } from './eviction/leader-eviction-scope.ts';
-import { LeaderExpirySweepScope } from './expiry/leader-expiry-sweep-scope.ts';
+import { EvictionPeers } from './eviction/eviction-peers.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import type { CommitLogBatchListener, NodeParts } from './node-parts.ts';
 import { registerFetchRecordHandler } from './peers/fetch-record.ts';
@@ -33,6 +31,7 @@ import { CollectionSupportUpgrade } from './membership/collection-support-upgrad
 import { PartitionSplitProposer } from './membership/partition-split-proposer.ts';
 import { ReplicationHost, type ReplicationHostDeps } from './replication/replication-host.ts';
 import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
+import { LeaderWriteScope } from './routing/leader-write-scope.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import { BlockingWaitRelay } from './routing/blocking-wait-relay.ts';
@@ -218,12 +217,12 @@ function warnPeersOfStalls({ engine, recordStore }: NodeParts, { stallWarnings }
 function deleteAsLeader(
   parts: NodeParts,
   core: Pick<RingMember, 'ring' | 'peers' | 'leaders' | 'router'>,
-): LeaderEvictionScope {
-  const expiry = new LeaderExpirySweepScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
-  parts.sweep.use(expiry);
-  parts.collector.use(leaderPageCollectorScope(parts.identity.actor, core, expiry));
-  const eviction = new LeaderEvictionScope({ ...core, node: parts });
-  parts.evictor.use(eviction);
+): EvictionPeers {
+  const deps = { ...core, clock: parts.ports.clock, node: parts };
+  parts.backgroundWriter.enterRing(new LeaderWriteScope(deps));
+  parts.sweep.enterRing();
+  const eviction = new EvictionPeers(deps);
+  parts.evictor.enterRing(eviction);
   return eviction;
 }
 

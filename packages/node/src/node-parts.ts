@@ -13,6 +13,7 @@ import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './limits.ts';
 import type { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import type { Broker } from './pubsub/broker.ts';
+import type { BackgroundWriter } from './store/background-writer.ts';
 import type { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-writer.ts';
 import type { KeyLocks } from './store/key-locks.ts';
 import type { CommandWorkBudget } from './time/command-work-budget.ts';
@@ -57,6 +58,7 @@ export interface NodeParts {
   readonly pacer: BackgroundWorkPacer;
   readonly recordStore: RecordStore;
   readonly expirer: ExpiredValueTombstoneWriter;
+  readonly backgroundWriter: BackgroundWriter;
   readonly sweep: ExpirySweep;
   readonly collector: PageGarbageCollector;
   readonly evictor: Evictor;

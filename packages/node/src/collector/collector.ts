@@ -14,11 +14,9 @@ import type { Timer } from '@torc/base/ports/clock';
 import { type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
-import { standaloneExpirySweepScope } from '../expiry/expiry-sweep-scope.ts';
 import { type BackgroundWorkPacer, BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import type { GarbageEntry, GarbageQueue } from '../store/collections/garbage-queue.ts';
 import { sleep } from '../time/sleep.ts';
-import { type PageCollectorScope, standalonePageCollectorScope } from './page-collector-scope.ts';
 import { PageCollectorStep, type PageCollectorStepResult, type PageCollectorStepDeps } from './page-collector-step.ts';
 import { discardDamagedPages } from './damaged-pages.ts';
 import { CollectionGarbageSweep } from './collection-garbage-sweep.ts';
@@ -56,7 +54,6 @@ export class PageGarbageCollector {
   readonly #step: PageCollectorStep;
   readonly #sweep: CollectionGarbageSweep;
   readonly #skipsSweeps: boolean;
-  #scope: PageCollectorScope;
   #state: 'new' | 'idle' | 'busy' | 'closed' = 'new';
   #roundTimer: Timer | undefined;
   #sweepTimer: Timer | undefined;
@@ -68,12 +65,11 @@ export class PageGarbageCollector {
 
   constructor(deps: CollectorDeps) {
     this.#deps = deps;
-    this.#scope = standalonePageCollectorScope(deps.buckets, standaloneExpirySweepScope(deps.engine, deps.expirer));
     this.garbage = deps.recordStore.garbage;
     this.garbage.onAdd = () => this.#wake();
     this.garbage.onNewId = () => this.#scheduleSweep();
     deps.keyLocks.onAbandoned = (db, id) => this.garbage.add(db, id);
-    this.#step = new PageCollectorStep(deps, () => (this.#isClosed() ? undefined : this.#scope));
+    this.#step = new PageCollectorStep(deps, () => this.#isClosed());
     this.#sweep = new CollectionGarbageSweep(deps.engine, this.garbage);
     this.#skipsSweeps = deps.ports.probe.planted('collector-does-not-sweep');
   }
@@ -92,13 +88,8 @@ export class PageGarbageCollector {
     this.sweepSoon();
   }
 
-  /** Replaces the scope when the node becomes a member of a ring. */
-  use(scope: PageCollectorScope): void {
-    this.#scope = scope;
-  }
-
-  /** Schedules a sweep of the page buckets within `ranges`. Default: the whole scope. */
-  sweepSoon(ranges: readonly KeyRange[] = this.#scope.ranges()): void {
+  /** Schedules a sweep of the page buckets within `ranges`. Default: the partitions that this node leads. */
+  sweepSoon(ranges: readonly KeyRange[] = this.#ledRanges()): void {
     if (!this.#skipsSweeps) this.#sweep.add(ranges);
     this.#wake();
     if (this.#hasPages()) this.#scheduleSweep();
@@ -125,6 +116,12 @@ export class PageGarbageCollector {
       this.#sweepTimer = undefined;
       this.sweepSoon();
     });
+  }
+
+  #ledRanges(): KeyRange[] {
+    const { scope } = this.#deps.backgroundWriter;
+    const led = [...scope.partitions.all()].filter(({ partition }) => scope.termOf(partition) !== undefined);
+    return led.flatMap(({ partition }) => scope.partitions.rangesOf(partition));
   }
 
   #hasPages(): boolean {
@@ -189,7 +186,9 @@ export class PageGarbageCollector {
   }
 
   async #afterFailure(entry: GarbageEntry, error: unknown): Promise<PageCollectorStepResult> {
-    if (!(error instanceof DamageError) || this.#scope.hasReplicas || this.#isClosed()) throw error;
+    // A ring rebuilds damaged pages from other replicas instead.
+    if (!(error instanceof DamageError) || this.#deps.backgroundWriter.scope.isReplicated || this.#isClosed())
+      throw error;
     this.#step.lister.close();
     return (await discardDamagedPages(this.#deps, entry, error, () => this.#isClosed())) ? 'more' : 'done';
   }

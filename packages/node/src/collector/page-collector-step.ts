@@ -9,6 +9,7 @@
  * 5. Replacing a head ends the locks that can see it, so a deleted collection is freed regardless of locks. A live one
  *    is shared with them (`collector-key-lock-arbiter.ts`).
  */
+import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import {
@@ -24,13 +25,13 @@ import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
+import type { BackgroundWriter } from '../store/background-writer.ts';
 import { type GarbageEntry, isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import type { ExpiredValueTombstoneWriter } from '../store/expired-value-tombstone-writer.ts';
 import type { KeyLocks } from '../store/key-locks.ts';
 import type { RecordStore } from '../store/record-store.ts';
 import { KeyReadResultView } from '../store/views.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
-import type { PageCollectorScope } from './page-collector-scope.ts';
 import { CollectorKeyLockArbiter } from './collector-key-lock-arbiter.ts';
 import { earliestElementExpiryMs, expireSomeElements, freeSomeDetachedTreeNodes } from './type-cleanup.ts';
 import { CollectionPageLister } from './collection-page-lister.ts';
@@ -44,6 +45,7 @@ export interface PageCollectorStepDeps {
   readonly engine: Engine;
   readonly recordStore: RecordStore;
   readonly expirer: ExpiredValueTombstoneWriter;
+  readonly backgroundWriter: BackgroundWriter;
   readonly keyLocks: KeyLocks;
 }
 
@@ -75,7 +77,7 @@ export class PageCollectorStep {
   freedPages = 0;
   readonly lister: CollectionPageLister;
   readonly #deps: PageCollectorStepDeps;
-  readonly #scope: () => PageCollectorScope | undefined;
+  readonly #isClosed: () => boolean;
   readonly #bugs: Record<'trustsQueue' | 'ignoresLocks' | 'leavesExpiredHead', boolean>;
   readonly #turns = new CollectorKeyLockArbiter();
   readonly #record = new RecordView();
@@ -84,11 +86,10 @@ export class PageCollectorStep {
   #headKey = new EngineKey();
   #confirmed = { wallMs: 0, atMs: Number.NEGATIVE_INFINITY };
 
-  /** `scope` returns `undefined` once the collector is closed. */
-  constructor(deps: PageCollectorStepDeps, scope: () => PageCollectorScope | undefined) {
+  constructor(deps: PageCollectorStepDeps, isClosed: () => boolean) {
     const { probe } = deps.ports;
     this.#deps = deps;
-    this.#scope = scope;
+    this.#isClosed = isClosed;
     this.lister = new CollectionPageLister(deps.engine);
     this.#bugs = {
       trustsQueue: probe.planted('collector-trusts-queue'),
@@ -105,17 +106,21 @@ export class PageCollectorStep {
       return 'key' in found ? this.#maintain(garbage, found) : this.#freePages(garbage, found);
     });
     if (end !== NEEDS_TIME) return end;
-    const wallMs = (await this.#scope()?.confirmTime(this.#deps.clock.wallMs())) ?? 0;
+    if (this.#isClosed()) return 'more';
+    const wallMs = await this.#deps.backgroundWriter.scope.confirmTime(this.#deps.clock.wallMs());
     this.#confirmed = { wallMs, atMs: this.#deps.ports.clock.monotonicMs() };
     return 'more';
   }
 
   #inspect({ db, id, hasNoHead = false }: GarbageEntry): Dead | Owned | 'done' | 'later' {
     const { engine, keyLocks, recordStore } = this.#deps;
-    const scope = this.#scope();
-    const term = scope?.termAt(db, id.position) ?? 'elsewhere';
-    if (scope === undefined || term === 'elsewhere') return 'done';
-    if (term === 'later') return 'later';
+    const { scope } = this.#deps.backgroundWriter;
+    const partition = scope.partitions.at(db, id.position);
+    if (partition === undefined || this.#isClosed()) return 'done';
+    const term = scope.termOf(partition);
+    // The partition's leader finds the collection in its own sweep.
+    if (term === undefined) return 'done';
+    if (!scope.canWrite(partition)) return 'later';
     if (keyLocks.building.has(id.stamp) && !this.#bugs.ignoresLocks) return 'done';
     const owner = recordStore.pages.read(db, id, COLLECTION_OWNER_KEY_PAGE_NUMBER, true);
     // Without the owner page the head cannot be found, so only an empty database proves that there is none.
@@ -123,7 +128,7 @@ export class PageCollectorStep {
     const dead = { term, ownerBytes: owner.length };
     const key = new EngineKey().pointAt(db, owner.bytes, owner.start + 1, owner.end);
     // A head lies in the partition of its pages. The key is elsewhere only if it was deleted before a layout change.
-    if (!scope.isSamePartition(db, id.position, key.position) || this.#bugs.trustsQueue) return dead;
+    if (scope.partitions.at(db, key.position) !== partition || this.#bugs.trustsQueue) return dead;
     this.#headKey = key;
     const isFound = engine.read(key, this.#record);
     const { bytes, start } = this.#record;
@@ -211,8 +216,11 @@ export class PageCollectorStep {
     return this.#deps.ports.clock.monotonicMs() - this.#confirmed.atMs >= CONFIRM_INTERVAL_MS;
   }
 
+  /** `#inspect` must have allowed the write in the same synchronous step. */
   #write({ db, id }: GarbageEntry, work: () => void): void {
-    this.#scope()?.write(db, id.position, work);
+    const { backgroundWriter } = this.#deps;
+    const hasRun = backgroundWriter.write(backgroundWriter.scope.partitions.at(db, id.position) as number, work);
+    assert(hasRun, 'the collector writes only as the leader');
   }
 
   /** Repeats `work` until the records that it reads are in memory. It must write nothing before its last read. */

@@ -15,7 +15,7 @@ import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget'
 import type { EvictionParts } from './eviction-parts.ts';
 import { evictsAnyKey } from './budget.ts';
 import { TOMBSTONE_BYTES } from './disk-guard.ts';
-import type { EvictionRing } from './eviction-scope.ts';
+import type { EvictionRing } from './eviction-ring.ts';
 import type { EvictionSettings } from './eviction-settings.ts';
 
 /** How far the horizon stays behind the current time. Hints that arrive within this delay are merged normally. */
@@ -25,7 +25,7 @@ const MIN_INTERVAL_MS = 2000;
 /** The horizon rises once this node's evictions have written tombstones of this fraction of the live bytes. */
 const TOMBSTONE_SHARE = 1 / 32;
 
-type Deps = Pick<EvictionParts, 'ports' | 'clock' | 'engine' | 'recordStore' | 'sweep' | 'buckets'>;
+type Deps = Pick<EvictionParts, 'ports' | 'clock' | 'engine' | 'recordStore' | 'backgroundWriter' | 'buckets'>;
 
 export class EvictionHorizons {
   readonly #deps: Deps;
@@ -85,8 +85,8 @@ export class EvictionHorizons {
 
   /** Another member's clock must confirm the time, because a horizon in the future would discard every hint. */
   async #raise(databases: readonly number[], ring: EvictionRing): Promise<void> {
-    const { clock, ports, sweep } = this.#deps;
-    const confirmedMs = await sweep.confirmTime(clock.wallMs());
+    const { backgroundWriter, clock, ports } = this.#deps;
+    const confirmedMs = await backgroundWriter.scope.confirmTime(clock.wallMs());
     if (confirmedMs === 0) return;
     ports.probe.reached('eviction: horizon raised');
     for (const db of databases.filter((one) => this.#mayRise(one))) {

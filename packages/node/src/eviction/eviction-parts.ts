@@ -5,6 +5,7 @@ import type { Random } from '@torc/base/ports/random';
 import type { Engine } from '@torc/storage/engine';
 import type { Bucket } from '../bucket.ts';
 import type { BackgroundWorkPacer } from '../pacing/background-work-pacer.ts';
+import type { BackgroundWriter } from '../store/background-writer.ts';
 import type { ExpiredValueTombstoneWriter } from '../store/expired-value-tombstone-writer.ts';
 import type { RecordStore } from '../store/record-store.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
@@ -19,7 +20,6 @@ export interface EvictionParts {
   readonly pacer: BackgroundWorkPacer;
   readonly recordStore: RecordStore;
   readonly expirer: ExpiredValueTombstoneWriter;
+  readonly backgroundWriter: BackgroundWriter;
   readonly collector: { readonly isIdle: boolean };
-  /** See `ExpirySweepScope.confirmTime`. */
-  readonly sweep: { confirmTime(ownMs: number): Promise<number> };
 }

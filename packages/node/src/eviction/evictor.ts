@@ -16,13 +16,14 @@ import type { EngineKey } from '@torc/storage/key';
 import { SHARED_POOL } from '@torc/wire/peer/eviction-messages';
 import type { EvictionParts } from './eviction-parts.ts';
 import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
+import type { WriteScope } from '../store/background-writer.ts';
 import { sleep } from '../time/sleep.ts';
 import { AccessSketch } from './access-sketch.ts';
 import { type BudgetStatus, type EvictionStatus, evicts, evictsAnyKey, OVER_BUDGET, ranksByReads } from './budget.ts';
 import { type BudgetReport, EvictionTotals, ledSizeOf } from './budget-report.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { EvictionHorizons } from './eviction-horizons.ts';
-import { type EvictionScope, type SizeReport, standaloneEvictionScope } from './eviction-scope.ts';
+import type { EvictionRing, SizeReport } from './eviction-ring.ts';
 import type { EvictionSettings, SettingsChange } from './eviction-settings.ts';
 import { PoolEvictor, type PoolEvictorDeps } from './pool-evictor.ts';
 import { SizeCensus } from './size-census.ts';
@@ -75,8 +76,9 @@ export class Evictor {
   readonly #ignoresExemptions: boolean;
   /** The last size report of each peer. Its shard sizes are kept in the ledger instead. */
   readonly #reports = new Map<number, Omit<SizeReport, 'shards'>>();
-  #scope: EvictionScope;
-  /** The value of `EvictionScope.placement` when the ledger's pools were last rebuilt. */
+  /** Undefined on a standalone node. */
+  #ring: EvictionRing | undefined;
+  /** The value of `WriteScope.partitions` when the ledger's pools were last rebuilt. */
   #placement: object | undefined;
   #evictors: readonly PoolEvictor[] = [];
   #sketch: AccessSketch | undefined;
@@ -96,10 +98,9 @@ export class Evictor {
   constructor(deps: EvictionParts, settings: EvictionSettings) {
     this.#deps = deps;
     this.settings = settings;
-    this.horizons = new EvictionHorizons(deps, settings, () => this.#scope.ring);
-    this.#scope = standaloneEvictionScope(deps.actor);
+    this.horizons = new EvictionHorizons(deps, settings, () => this.#ring);
     this.#census = new SizeCensus(deps, this.#ledger, () => this.#state === 'closed');
-    this.#disk = new DiskGuard(deps, () => this.#scope.ring?.expediteDrops());
+    this.#disk = new DiskGuard(deps, () => this.#ring?.expediteDrops());
     this.#ignoresExemptions = deps.ports.probe.planted('database-without-policy-evicted');
     this.#ledger.onAttention = () => this.#reviewSoon();
     settings.onChange = () => this.#rearrange();
@@ -111,9 +112,9 @@ export class Evictor {
     this.#rearrange();
   }
 
-  /** Replaces the scope when the node becomes a member of a ring. */
-  use(scope: EvictionScope): void {
-    this.#scope = scope;
+  /** Call after `BackgroundWriter.enterRing`. */
+  enterRing(ring: EvictionRing): void {
+    this.#ring = ring;
     this.#rearrange();
   }
 
@@ -137,7 +138,7 @@ export class Evictor {
 
   /** Merges the settings of a majority of the members into this node's. Resolves to false if too few have replied. */
   async readSettings(): Promise<boolean> {
-    return (await this.#scope.ring?.readSettings()) ?? true;
+    return (await this.#ring?.readSettings()) ?? true;
   }
 
   budgetReport(): BudgetReport {
@@ -159,7 +160,7 @@ export class Evictor {
 
   /** Changes the settings of the whole ring. Resolves to an error message, or to `undefined` on success. */
   async change(change: SettingsChange): Promise<string | undefined> {
-    const { ring } = this.#scope;
+    const ring = this.#ring;
     const { clock } = this.#deps.ports;
     const hasMajority = await this.readSettings();
     const outdated = ring?.outdatedMember();
@@ -235,7 +236,7 @@ export class Evictor {
   onRound(): void {
     if (!this.isActive) return;
     const nowMs = this.#deps.ports.clock.monotonicMs();
-    if (this.#placement !== this.#scope.placement) this.#changedMs = nowMs;
+    if (this.#placement !== this.#scope.partitions) this.#changedMs = nowMs;
     const isIdle = nowMs - this.#changedMs > FULL_REPORT.activeMs;
     if (!isIdle || nowMs - this.#fullReportMs >= FULL_REPORT.idleIntervalMs) this.#tick();
   }
@@ -266,6 +267,10 @@ export class Evictor {
     await Promise.all([this.#counting, this.#evicting]);
   }
 
+  get #scope(): WriteScope {
+    return this.#deps.backgroundWriter.scope;
+  }
+
   #canEvictFrom(pool: Pool): boolean {
     const evictor = this.#evictors.find((one) => one.pool === pool);
     return evictor !== undefined && (evictor.peerColdness > 0 || !evictor.isExhausted);
@@ -275,8 +280,8 @@ export class Evictor {
   #tick(): void {
     if (!this.isActive || this.#state !== 'open') return;
     const { actor, collector, engine, ports } = this.#deps;
-    const [ledger, { ring }] = [this.#ledger, this.#scope];
-    if (this.#placement === this.#scope.placement) ledger.followTerms(this.#scope);
+    const [ledger, ring] = [this.#ledger, this.#ring];
+    if (this.#placement === this.#scope.partitions) ledger.followTerms(this.#scope);
     else this.#arrange();
     // While the disk is full, compaction drops expired values without a write, so the ledger misses them.
     if (this.#wasFull && !engine.isFull) ledger.recountAll();
@@ -314,7 +319,7 @@ export class Evictor {
       this.#ignoresExemptions ? { maxmemory, cacheOf: () => undefined } : this.settings,
       this.#scope,
     );
-    this.#placement = this.#scope.placement;
+    this.#placement = this.#scope.partitions;
     this.isActive = ledger.pools.length > 0;
     engine.onResize = this.isActive ? ledger.resized.bind(ledger) : undefined;
     engine.extraDelayMs = 0;
@@ -329,16 +334,17 @@ export class Evictor {
   }
 
   #poolEvictorDeps(): PoolEvictorDeps {
-    const { ports } = this.#deps;
+    const { backgroundWriter, ports } = this.#deps;
     return {
       ...this.#deps,
       ledger: this.#ledger,
       sketch: () => this.#sketch,
       write: (pool, { partition, term }, work) => {
         const scope = this.#scope;
-        const isCurrent = this.#placement === scope.placement && this.#ledger.pools.includes(pool);
-        const mayWrite = this.#state === 'open' && scope.hasSettings && term === scope.termOf(partition);
-        return isCurrent && mayWrite && scope.write(partition, work);
+        const isCurrent = this.#placement === scope.partitions && this.#ledger.pools.includes(pool);
+        const mayWrite =
+          this.#state === 'open' && this.#ring?.hasSettings !== false && term === scope.termOf(partition);
+        return isCurrent && mayWrite && backgroundWriter.write(partition, work);
       },
       onEvicted: (victim, sizeBytes) => {
         const { key, id } = victim;
@@ -398,7 +404,7 @@ export class Evictor {
   }
 
   #reportOf(actor: number): Omit<SizeReport, 'shards'> | undefined {
-    return this.#scope.ring?.isUp(actor) === true ? this.#reports.get(actor) : undefined;
+    return this.#ring?.isUp(actor) === true ? this.#reports.get(actor) : undefined;
   }
 
   /** Returns the highest coldness among the reachable peers whose evictions would reduce the pool's excess, or 0. */
@@ -433,7 +439,7 @@ export class Evictor {
 
   #report(isFull: boolean): void {
     const shards = this.#ledger.takeSizes(isFull);
-    const { ring } = this.#scope;
+    const ring = this.#ring;
     if (ring === undefined) return;
     if (isFull) this.#fullReportMs = this.#deps.ports.clock.monotonicMs();
     const pools = this.#evictors.map((evictor) => {

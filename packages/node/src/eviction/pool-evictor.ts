@@ -59,7 +59,7 @@ type EntryOutcome = 'done' | 'blocked' | 'needs-disk';
 
 export interface PoolEvictorDeps extends SamplerDeps, Pick<EvictionParts, 'actor' | 'expirer'> {
   readonly ledger: SizeLedger;
-  /** Like `EvictionScope.write`. It also returns false if the settings or the shard's term have changed. */
+  /** Like `BackgroundWriter.write`. It also returns false if the settings or the shard's term have changed. */
   write(pool: Pool, shard: Shard, work: () => void): boolean;
   onEvicted(victim: Victim, sizeBytes: number): void;
 }

@@ -11,7 +11,7 @@ import { partitionOf } from '@torc/base/position';
 import { databaseOfBucket } from '@torc/storage/key';
 import type { ShardSize } from '@torc/wire/peer/eviction-messages';
 import { type Budget, evicts, isVolatile } from './budget.ts';
-import type { EvictionScope } from './eviction-scope.ts';
+import type { WriteScope } from '../store/background-writer.ts';
 import type { EvictionSettings } from './eviction-settings.ts';
 
 export const POSITIONS: number = 2 ** 32;
@@ -127,7 +127,7 @@ export class SizeLedger {
   arrange(
     numbers: readonly number[],
     settings: Pick<EvictionSettings, 'maxmemory' | 'cacheOf'>,
-    scope: EvictionScope,
+    scope: WriteScope,
   ): void {
     const shared = new Pool(null, settings.maxmemory);
     const old = this.#byNumber;
@@ -136,7 +136,7 @@ export class SizeLedger {
       const own = settings.cacheOf(db);
       const pool = own === undefined ? shared : new Pool(db, own);
       if (pool.budget.maxBytes === 0 && !evicts(pool.budget)) return [];
-      const bits = scope.bitsOf(db);
+      const bits = scope.partitions.bitsOfDatabase(db);
       const kept = old[db]?.bits === bits ? old[db].shards : undefined;
       const shards = kept ?? Array.from({ length: 2 ** bits }, (_, index) => new Shard(db, bits, index));
       for (const shard of shards) place(shard, pool, scope);
@@ -148,7 +148,7 @@ export class SizeLedger {
   }
 
   /** Updates which shards this node leads. A shard whose term has changed must be counted again. */
-  followTerms(scope: EvictionScope): void {
+  followTerms(scope: WriteScope): void {
     let hasChanged = false;
     for (const { shards } of this.databases) {
       for (const shard of shards) {
@@ -298,9 +298,9 @@ export class SizeLedger {
   }
 }
 
-function place(shard: Shard, pool: Pool, scope: EvictionScope): void {
-  shard.partition = scope.partitionAt(shard.db, shard.from);
-  shard.usages = scope.replicasOf(shard.partition).map((actor) => pool.usageOf(actor));
+function place(shard: Shard, pool: Pool, { partitions }: WriteScope): void {
+  shard.partition = partitions.at(shard.db, shard.from) as number;
+  shard.usages = partitions.replicasOf(shard.partition).map((actor) => pool.usageOf(actor));
   for (const usage of shard.usages) usage.bytes += shard.bytes;
   // The policy may have changed, and with it the set of evictable keys.
   shard.isBarren = false;

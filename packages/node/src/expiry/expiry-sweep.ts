@@ -16,8 +16,9 @@ import { RecordView } from '@torc/storage/read/record-view';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
 import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
+import type { WriteScope } from '../store/background-writer.ts';
 import { sleep } from '../time/sleep.ts';
-import { type ExpirySweepScope, standaloneExpirySweepScope } from './expiry-sweep-scope.ts';
+import { SweptPartitions } from './swept-partitions.ts';
 
 /** Pause between two rounds of deleting expired keys. */
 const INTERVAL_MS = 500;
@@ -37,12 +38,12 @@ const PAGE_KEYS = 64;
  */
 const SLOW_COMMIT_MS = 250;
 
-type SweepDeps = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'pacer' | 'expirer'>;
+type SweepDeps = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'pacer' | 'backgroundWriter'>;
 
 export class ExpirySweep {
   readonly #deps: SweepDeps;
   readonly #view = new RecordView();
-  #scope: ExpirySweepScope;
+  readonly #swept = new SweptPartitions();
   #timer: Timer | undefined;
   #round: Promise<void> = Promise.resolve();
   #sliceBeganMs = 0;
@@ -56,7 +57,6 @@ export class ExpirySweep {
 
   constructor(deps: SweepDeps) {
     this.#deps = deps;
-    this.#scope = standaloneExpirySweepScope(deps.engine, deps.expirer);
     // Resume expiry before each batch of writes, because any batch may add a value with an expiry.
     deps.engine.beforeBatch(() => this.#wake());
   }
@@ -65,18 +65,9 @@ export class ExpirySweep {
     this.#schedule(INTERVAL_MS);
   }
 
-  /**
-   * Changes which keys this node expires and how, when a standalone node joins a ring. An expiry pass that is in
-   * progress ends without further writes.
-   */
-  use(scope: ExpirySweepScope): void {
-    this.#scope = scope;
+  /** Call when the node has become a ring member. A round that is in progress ends without further writes. */
+  enterRing(): void {
     this.#wake();
-  }
-
-  /** See `ExpirySweepScope.confirmTime`. */
-  confirmTime(ownMs: number): Promise<number> {
-    return this.#scope.confirmTime(ownMs);
   }
 
   /** Call when a batch was rolled back, because it may have contained the tombstones of expired keys. */
@@ -108,17 +99,19 @@ export class ExpirySweep {
 
   #scheduleNext(): void {
     if (this.#isIncomplete) return this.#schedule(RETRY_MS);
-    this.#isAsleep = !this.#scope.canGrow && !this.#deps.engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
+    const { backgroundWriter, engine } = this.#deps;
+    // A ring member keeps polling, because it can become a leader without any local write.
+    this.#isAsleep = !backgroundWriter.scope.isReplicated && !engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
     if (!this.#isAsleep) this.#schedule(INTERVAL_MS);
   }
 
   async #run(): Promise<void> {
-    const { clock, engine, ports } = this.#deps;
+    const { backgroundWriter, clock, engine, ports } = this.#deps;
     const { expiries } = engine.parts;
-    const scope = this.#scope;
+    const { scope } = backgroundWriter;
     if (this.#isIncomplete) expiries.rewind();
     this.#isIncomplete = false;
-    expiries.rewind(scope.refresh());
+    expiries.rewind(this.#swept.refresh(scope));
     if (!expiries.isDue(clock.wallMs())) return;
     const cutoffMs = await scope.confirmTime(clock.wallMs());
     if (!this.#isCurrent(scope)) return;
@@ -129,9 +122,9 @@ export class ExpirySweep {
     await (this.#round = runInBackground(ports.clock, sweep));
   }
 
-  async #sweep(scope: ExpirySweepScope, cutoffMs: number): Promise<void> {
+  async #sweep(scope: WriteScope, cutoffMs: number): Promise<void> {
     const { engine, pacer, ports } = this.#deps;
-    const owns = (first: number, last: number): boolean => scope.owns(first, last);
+    const owns = (first: number, last: number): boolean => this.#swept.owns(scope, first, last);
     let page: EngineKey[] = [];
     this.#sliceBeganMs = ports.clock.monotonicMs();
     for await (const keys of engine.parts.expiries.search({ cutoffMs, owns })) {
@@ -149,11 +142,15 @@ export class ExpirySweep {
     pacer.worked('expiry', this.#sliceBeganMs);
   }
 
-  async #expire(scope: ExpirySweepScope, keys: readonly EngineKey[], cutoffMs: number): Promise<void> {
-    const { engine, pacer, ports } = this.#deps;
+  async #expire(scope: WriteScope, keys: readonly EngineKey[], cutoffMs: number): Promise<void> {
+    const { backgroundWriter, engine, pacer, ports } = this.#deps;
     if (ports.clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) await sleep(ports.clock, SLOW_COMMIT_MS);
     const expire = (key: EngineKey): void => {
-      if (this.#isCurrent(scope) && !scope.expire(key, cutoffMs)) this.#isIncomplete = true;
+      const partition = scope.partitions.at(key.bucket, key.position);
+      if (partition === undefined || !this.#isCurrent(scope)) return;
+      const outcome = backgroundWriter.expire(partition, key, cutoffMs);
+      if (outcome === 'refused') this.#isIncomplete = true;
+      else if (outcome === 'not-leader') this.#swept.markMissed(partition);
     };
     // Neighbouring keys share blocks, so loading one usually brings the next ones into memory too.
     for (const key of keys) {
@@ -179,8 +176,8 @@ export class ExpirySweep {
     this.#sliceBeganMs = ports.clock.monotonicMs();
   }
 
-  #isCurrent(scope: ExpirySweepScope): boolean {
-    return !this.#isClosed && scope === this.#scope;
+  #isCurrent(scope: WriteScope): boolean {
+    return !this.#isClosed && scope === this.#deps.backgroundWriter.scope;
   }
 }
 

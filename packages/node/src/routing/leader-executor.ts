@@ -53,8 +53,6 @@ export interface LeaderExecutorDeps {
   wake(): void;
 }
 
-export type KeyExpiryOutcome = 'done' | 'not-leader' | 'refused';
-
 /** A command that has run, and whose reply waits. */
 interface ExecutedCommand {
   /** The append that must be committed first, or 0. */
@@ -185,17 +183,6 @@ export class LeaderExecutor {
       }
     }
     return nowMs;
-  }
-
-  /**
-   * Deletes the key's values that have expired at `cutoffMs`, for background expiry. Does not wait for the delete to be
-   * committed.
-   */
-  expire(partition: number, key: EngineKey, cutoffMs: number): KeyExpiryOutcome {
-    let isAccepted = false as boolean;
-    if (!this.writeAside(partition, () => (isAccepted = this.#deps.node.expirer.expire(key, cutoffMs))))
-      return 'not-leader';
-    return isAccepted ? 'done' : 'refused';
   }
 
   /**

@@ -29,7 +29,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
 import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-request.ts';
-import { LeaderExecutor, type KeyExpiryOutcome } from './leader-executor.ts';
+import { LeaderExecutor } from './leader-executor.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
 import { CommandCoordinator, PARTITIONS_SPLIT_ERROR_MESSAGE } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
@@ -238,11 +238,6 @@ export class Router implements RouterApi, ReplicationObserver {
 
   mayFollow(request: RoutedRequest): boolean {
     return this.#coordinator.mayFollow(request);
-  }
-
-  /** Deletes the key's values that have expired at `cutoffMs`. See `LeaderExecutor.expire`. */
-  expire(partition: number, key: EngineKey, cutoffMs: number): KeyExpiryOutcome {
-    return this.#executor.expire(partition, key, cutoffMs);
   }
 
   /** See `LeaderExecutor.writeAside`. */

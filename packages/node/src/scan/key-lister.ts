@@ -16,6 +16,7 @@ import type { ReplicationHost } from '../replication/replication-host.ts';
 import { RoutedRequestWithCallback } from '../request.ts';
 import type { Router } from '../routing/router.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
+import type { BackgroundWriter } from '../store/background-writer.ts';
 import type { KeyLocks } from '../store/key-locks.ts';
 import { keyRangeOfRingPositions } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
@@ -48,6 +49,7 @@ export type ListKeysRequest = Extract<RequestBody, { kind: 'list-keys' | 'list-t
 /** The members of `TorcNode` that are needed to list its keys. */
 interface ScannedNode {
   readonly engine: Engine;
+  readonly backgroundWriter: BackgroundWriter;
   readonly keyLocks: Pick<KeyLocks, 'barrierOf'>;
   isLive(walk: RecordWalk): boolean;
   wallMs(): number;
@@ -130,12 +132,13 @@ function partitionsOf({ leaders }: KeyScanDeps, { bucket, ranges }: ListKeysRequ
 }
 
 /** The confirmation of the page commits the deletion, so an omitted key cannot return under a slower clock. */
-function deleteIfExpired({ leaders, node, router }: KeyScanDeps, walk: RecordWalk): void {
+function deleteIfExpired({ leaders, node }: KeyScanDeps, walk: RecordWalk): void {
   if (winningSiblingIsTombstone(walk.recordBytes, walk.recordStart)) return;
   const { bucket, bytes, start, end, position } = walk.key;
   const key = new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start);
   const partition = leaders.partitions.at(bucket, position);
-  if (partition !== undefined) node.engine.withLoaded(() => router.expire(partition, key, node.wallMs()));
+  if (partition !== undefined)
+    node.engine.withLoaded(() => node.backgroundWriter.expire(partition, key, node.wallMs()));
 }
 
 async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError, Refusal } from '@torc/base/errors';
 import { DiskGuard } from '@torc/node/eviction/disk-guard';
-import { standaloneEvictionScope } from '@torc/node/eviction/eviction-scope';
 import { SizeCensus } from '@torc/node/eviction/size-census';
 import { type Shard, SizeLedger } from '@torc/node/eviction/size-ledger';
 import { BackgroundWorkPacer } from '@torc/node/pacing/background-work-pacer';
@@ -309,15 +308,19 @@ test('the tables of a replica that has moved away do not raise the estimate of t
   const { clock, node, probe, scheduler } = cache.world;
   await cache.grow('k', 24);
   const ledger = new SizeLedger();
+  const { scope } = node.backgroundWriter;
   const term = {};
   ledger.arrange(
     [0],
     { maxmemory: { maxBytes: 1, policy: 'noeviction' }, cacheOf: () => undefined },
     {
-      ...standaloneEvictionScope(1),
-      bitsOf: () => 1,
-      partitionAt: (_db, position) => position >>> 31,
-      replicasOf: (partition) => [1 + partition],
+      ...scope,
+      partitions: {
+        ...scope.partitions,
+        bitsOfDatabase: () => 1,
+        at: (_db, position) => position >>> 31,
+        replicasOf: (partition) => [1 + partition],
+      },
       termOf: (partition) => (partition === 0 ? term : undefined),
     },
   );

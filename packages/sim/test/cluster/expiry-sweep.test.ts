@@ -56,7 +56,7 @@ test('expired keys are deleted from every replica without a read, each by its ow
 test('a new leader deletes the expired keys that it skipped as a follower', async () => {
   const cluster = await filled(5000);
   // Disable background expiry on a1, which remains a leader.
-  cluster.node('a1').router.expire = () => 'done';
+  cluster.node('a1').node.backgroundWriter.expire = () => 'done';
   await cluster.world.pass(8000);
   const left = KEYS.filter((key) => cluster.leader(key) === 'a1').length;
   assert.ok(left > 0);

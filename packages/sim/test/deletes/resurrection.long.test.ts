@@ -57,7 +57,7 @@ test('an unreachable member prevents the purging of a tombstone, even if it is n
 test("compaction keeps an expired value that the leader has not deleted, so replicas' key counts stay equal", async () => {
   const cluster = await ringWithTombstone('expired', 3, 0);
   // Disable background expiry. The expired value then stays, as it does while the leader cannot confirm the time.
-  for (const { running } of cluster.world.members) running.router.expire = () => 'done';
+  for (const { running } of cluster.world.members) running.node.backgroundWriter.expire = () => 'done';
   await cluster.write('a1', 'brief', 'value', 'all', { expiresAtMs: cluster.sim('a1').clock.wallMs() + 100 });
   assert.equal(await recordsAfter(cluster, 4000, 'brief'), 3);
   await cluster.write('a1', 'brief', 'again', 'all');

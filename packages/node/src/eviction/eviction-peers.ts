@@ -1,0 +1,66 @@
+/** Exchanges the eviction settings and the sizes of partitions with the other members of a ring. */
+import { FEATURE_EVICTION } from '@torc/base/ports/transport';
+import { SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+import type { EvictionRing, SizeReport } from './eviction-ring.ts';
+
+interface Deps extends PickNodeDependencies<'node' | 'ring' | 'peers'> {
+  readonly leaders: ReplicationHost;
+}
+
+export class EvictionPeers implements EvictionRing {
+  readonly #deps: Deps;
+  readonly #exchange: SharedDocumentExchange;
+
+  constructor(deps: Deps) {
+    const { node, peers, ring } = deps;
+    const { evictor, ports } = node;
+    const others = (): readonly number[] => ring.others;
+    const replica = evictor.settings.document;
+    this.#deps = deps;
+    this.#exchange = new SharedDocumentExchange({ clock: ports.clock, peers, others, replica });
+    peers.handlers.onMessage('sizes', (from, report) => {
+      evictor.receive(from, report);
+      return true;
+    });
+    peers.handlers.onRound(() => evictor.onRound());
+    for (const event of ['reached', 'lost'] as const) peers.handlers.on(event, () => evictor.onRingChange());
+  }
+
+  get hasSettings(): boolean {
+    return !this.#exchange.isGreeting;
+  }
+
+  isUp(actor: number): boolean {
+    const { peers } = this.#deps;
+    return peers.isConnected(actor) && !peers.isDown(actor);
+  }
+
+  outdatedMember(): string | undefined {
+    const { peers, ring } = this.#deps;
+    return peers.knownFeatures.lacking(FEATURE_EVICTION).map((actor) => ring.nameOf(actor))[0];
+  }
+
+  expediteDrops(): void {
+    this.#deps.leaders.store.expediteDrops();
+  }
+
+  send(report: SizeReport): void {
+    const { node, peers, ring } = this.#deps;
+    const message = { kind: 'sizes', stamp: node.stamps.last, ...report } as const;
+    for (const actor of ring.others) if (peers.hasFeature(actor, FEATURE_EVICTION)) peers.send(actor, message);
+  }
+
+  readSettings(): Promise<boolean> {
+    return this.#exchange.readMajority();
+  }
+
+  writeSettings(): Promise<boolean> {
+    return this.#exchange.writeMajority();
+  }
+
+  close(): void {
+    this.#exchange.close();
+  }
+}

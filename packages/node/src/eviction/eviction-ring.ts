@@ -1,0 +1,20 @@
+/** The evictor's interface to the other members of a ring. `eviction-peers.ts` implements it. */
+import type { SizesMessage } from '@torc/wire/peer/eviction-messages';
+
+export type SizeReport = Omit<SizesMessage, 'kind' | 'stamp'>;
+
+export interface EvictionRing {
+  /** False during the first exchange of settings with a peer. The peer's settings may be newer, so eviction waits. */
+  readonly hasSettings: boolean;
+  isUp(actor: number): boolean;
+  /** Returns the name of a member whose release does not support eviction, if there is one. */
+  outdatedMember(): string | undefined;
+  /** Starts deleting the replicas that have moved away from this node, if that has been postponed. */
+  expediteDrops(): void;
+  /** Sends a report to all members. It may be lost. */
+  send(report: SizeReport): void;
+  /** See `SharedDocumentExchange.readMajority`. */
+  readSettings(): Promise<boolean>;
+  /** See `SharedDocumentExchange.writeMajority`. */
+  writeSettings(): Promise<boolean>;
+}
