@@ -192,7 +192,7 @@ export async function composeNodeParts(
   const boot = Math.max(engine.state(STATE_BOOT_COUNT) + 1, role.boot ?? 1);
   const { limits, buckets } = options;
   const recordStore = newRecordStore({ ports, engine, stamps, clock }, options, actor);
-  const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, engine, running: recordStore.running });
+  const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, recordStore });
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker, keyChanges }));
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore });
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks);

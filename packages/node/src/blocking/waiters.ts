@@ -224,7 +224,7 @@ export class Waiters {
     let queue = queues.find((one) => one.type === type && isSameKey(one.key, key));
     if (queue === undefined) queues.push((queue = { key, type, waiters: [], reserved: [] }));
     this.#queues.set(hash, queues);
-    recordStore.onWriteWhileWaiting = this.#onWrite;
+    recordStore.keyWrites.set('waiters', this.#onWrite);
     return queue;
   }
 
@@ -235,7 +235,7 @@ export class Waiters {
     if (others.length > 0) this.#queues.set(hash, others);
     else this.#queues.delete(hash);
     this.#changed.delete(queue);
-    if (this.#queues.size === 0) recordStore.onWriteWhileWaiting = undefined;
+    if (this.#queues.size === 0) recordStore.keyWrites.set('waiters', undefined);
   }
 }
 

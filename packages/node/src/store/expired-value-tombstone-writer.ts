@@ -111,6 +111,7 @@ export class ExpiredValueTombstoneWriter {
     const ref = engine.stage(key, view, winningSiblingValueOffset(view.bytes, view.start) - view.start, false);
     writeExpiredRecordAsTombstone(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
     engine.publish(ref, key, view, KEY_COUNT_DECREMENT);
+    this.#recordStore.keyWrites.signal(key, 'expiry');
     this.#report(key, cause);
   }
 

@@ -142,6 +142,6 @@ export class KeyLocks {
   #setAll(all: readonly KeyLock[]): void {
     this.all = all;
     this.any = all.length > 0;
-    this.#deps.recordStore.onWriteWhileLocked = this.any ? this.#onWrite : undefined;
+    this.#deps.recordStore.keyWrites.set('locks', this.any ? this.#onWrite : undefined);
   }
 }

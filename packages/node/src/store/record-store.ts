@@ -67,6 +67,7 @@ import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
 import { InPlaceRecordPatcher } from './collections/in-place-record-patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
 import { ExpiredKeyAccessReporter } from './expired-key-access-reporter.ts';
+import { KeyWriteSignal } from './key-write-signal.ts';
 import { RunningCommand } from './running-command.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
 import { requireWithinSiblingLimits } from './sibling-limits.ts';
@@ -130,15 +131,7 @@ export class RecordStore {
   readonly collections: StoredCollections;
   readonly writeSetBug: WriteSetBug | undefined;
   readonly mayBeStale = false;
-  /**
-   * If set, called with the key of every write. A database swap uses it to track the keys written while it lists the
-   * existing ones.
-   */
-  onWrite: ((key: EngineKey) => void) | undefined;
-  /** Like `onWrite`. It is set while a long script has locked keys (`key-locks.ts`). */
-  onWriteWhileLocked: ((key: EngineKey) => void) | undefined;
-  /** Like `onWrite`. It is set while clients wait for keys (`blocking/waiters.ts`). */
-  onWriteWhileWaiting: ((key: EngineKey) => void) | undefined;
+  readonly keyWrites: KeyWriteSignal = new KeyWriteSignal();
   /** Called with the size of work that is about to be done in one turn. A ring member then warns its peers. */
   warnOfStall: (bytes: number) => void = () => {};
   readonly #values = new ValueBytesCopier();
@@ -385,7 +378,7 @@ export class RecordStore {
       return false;
     this.#seen.scan(words, old.start, this.#identity);
     if (this.#seen.own < 0 || !this.#patcher.write(old.ref, draft, this.#aim(next, old.start))) return false;
-    this.#announce(key);
+    this.keyWrites.signal(key, 'write');
     return true;
   }
 
@@ -418,13 +411,7 @@ export class RecordStore {
     const { running } = this;
     if (running.isActive) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
     engine.publish(ref, key, old, change);
-    this.#announce(key);
-  }
-
-  #announce(key: EngineKey): void {
-    this.onWrite?.(key);
-    this.onWriteWhileLocked?.(key);
-    this.onWriteWhileWaiting?.(key);
+    this.keyWrites.signal(key, 'write');
   }
 
   /**

@@ -57,7 +57,7 @@ export async function swapBuckets(deps: SwapDeps, buckets: Pair<number>, require
   // Sync pending writes before listing the keys. If an unsynced delete were rolled back later, its key would exist
   // again but be missing from the list.
   engine.commitOrThrow();
-  recordStore.onWrite = (key) => keys.add(key);
+  recordStore.keyWrites.set('swap', (key) => keys.add(key));
   let batch: number;
   try {
     await listKeys(deps, buckets, keys, requireRunning);
@@ -65,7 +65,7 @@ export async function swapBuckets(deps: SwapDeps, buckets: Pair<number>, require
     requireRunning();
     batch = engine.withLoaded(() => exchange(deps, keys.all()));
   } finally {
-    recordStore.onWrite = undefined;
+    recordStore.keyWrites.set('swap', undefined);
   }
   if (!(await engine.whenDurable(batch))) throw new Refusal('disk-full', 'the disk is full: nothing was swapped');
 }

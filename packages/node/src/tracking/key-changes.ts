@@ -2,18 +2,18 @@
  * Reports the keys that change on this node, for client-side caching (`docs/internals/tracking.md`). The reports go to
  * the local listener and, on a ring, to the members that have subscribed.
  *
- * 1. Every record that a standalone node or a leader writes is reported, because the hook is in the storage engine.
+ * 1. Every key that a standalone node or a leader writes is reported (`store/key-write-signal.ts`). That covers
+ *    collections, because each change of one also writes its head.
  * 2. A change is reported when it is applied, before it is committed. That is safe, because a later read through the
  *    leader waits for the commit and returns the new value. After a rollback, the report was merely unnecessary.
  * 3. Changes that cannot be reported key by key are followed by a *reset*, which means that any key may have changed.
  * 4. Without a listener or a subscriber, the hook is not installed.
  */
 import type { RequestId } from '@torc/cluster/replication/messages';
-import { FIRST_COLLECTION_PAGE_BUCKET, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
+import type { EngineKey } from '@torc/storage/key';
 import type { StreamResetReason } from '@torc/wire/peer/tracking-messages';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Engine } from '@torc/storage/engine';
-import type { RunningCommand } from '../store/running-command.ts';
+import type { RecordStore } from '../store/record-store.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { FieldExpirySchedule } from './field-expiry-schedule.ts';
 
@@ -64,8 +64,7 @@ export interface KeyChangeRelay {
 interface KeyChangesDeps {
   readonly clock: Clock;
   readonly expiryClock: ExpiryClock;
-  readonly engine: Engine;
-  readonly running: RunningCommand;
+  readonly recordStore: Pick<RecordStore, 'keyWrites' | 'running'>;
 }
 
 export class KeyChanges {
@@ -78,7 +77,6 @@ export class KeyChanges {
   localWriter = 0;
   readonly fieldExpiries: FieldExpirySchedule;
   readonly #deps: KeyChangesDeps;
-  readonly #key: { bytes: Uint8Array; start: number; end: number } = { bytes: new Uint8Array(0), start: 0, end: 0 };
   #isMuted = false;
 
   constructor(deps: KeyChangesDeps) {
@@ -111,7 +109,7 @@ export class KeyChanges {
   /** Call when the relay has gained or lost a subscriber. */
   updateHook(): void {
     this.isActive = this.listener !== undefined || this.relay?.hasSubscribers === true;
-    this.#deps.engine.onWrite = this.isActive ? this.#onWrite : undefined;
+    this.#deps.recordStore.keyWrites.set('tracking', this.isActive ? this.#onWrite : undefined);
     if (!this.isActive) this.fieldExpiries.clear();
   }
 
@@ -139,18 +137,11 @@ export class KeyChanges {
     }
   }
 
-  readonly #onWrite = (bytes: Uint8Array, start: number, end: number): void => {
+  readonly #onWrite = (key: EngineKey): void => {
     const { relay } = this;
-    // A follower's writes repeat those of its leader, which has reported them.
-    if (this.#isMuted || (relay !== undefined && !this.#deps.running.isActive)) return;
-    const db = readBucketFromKeyPrefix(bytes, start);
-    // Pages need no report: every change of a collection also writes its head, which is stored under the user's key.
-    if (db >= FIRST_COLLECTION_PAGE_BUCKET) return;
-    const key = this.#key;
-    key.bytes = bytes;
-    key.start = start + KEY_PREFIX_BYTES;
-    key.end = end;
-    this.#report(db, key, relay?.runningRequest, this.localWriter);
+    // On a ring, only a write within a replicated entry can change what clients read.
+    if (this.#isMuted || (relay !== undefined && !this.#deps.recordStore.running.isActive)) return;
+    this.#report(key.bucket, key, relay?.runningRequest, this.localWriter);
   };
 
   #report(db: number, key: KeyBytes, request: RequestId | undefined, localWriter: number): void {

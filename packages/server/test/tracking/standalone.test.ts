@@ -55,16 +55,16 @@ async function track(world: RespWorld, options = ''): Promise<Client> {
 
 test('writes are hooked only while a client tracks, and for ten seconds after', async () => {
   const { world } = await setUp();
-  assert.equal(world.node.engine.onWrite, undefined);
+  assert.equal(world.node.keyWrites.has('tracking'), false);
   const client = await track(world);
   await client.send('GET a');
   await world.scheduler.runFor(60_000);
-  assert.notEqual(world.node.engine.onWrite, undefined);
+  assert.equal(world.node.keyWrites.has('tracking'), true);
   client.socket.destroy();
   await client.send();
   assert.equal(world.server.info.tracker.keys.keyCount, 0);
   await world.scheduler.runFor(10_000);
-  assert.equal(world.node.engine.onWrite, undefined);
+  assert.equal(world.node.keyWrites.has('tracking'), false);
 });
 
 test('INFO and CLIENT LIST show the tracking clients, their keys and their prefixes', async () => {

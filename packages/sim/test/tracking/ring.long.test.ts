@@ -62,7 +62,8 @@ test('a cache survives on an idle ring, and a write through any node invalidates
 
 test('leaders stop streaming soon after the last tracking client has gone', async () => {
   const { ring, client } = await setUp();
-  const hooked = (): number => ring.world.members.filter(({ running }) => running.node.engine.onWrite).length;
+  const hooked = (): number =>
+    ring.world.members.filter(({ running }) => running.node.keyWrites.has('tracking')).length;
   assert.equal(hooked(), 3);
   await client.send(['CLIENT TRACKING OFF'], 21_000);
   assert.equal(hooked(), 0);

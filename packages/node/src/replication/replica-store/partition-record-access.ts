@@ -272,8 +272,10 @@ export class PartitionRecordAccess {
 
   mergeBytes(key: EngineKey, bytes: Uint8Array, start: number, end: number, recordStore: RecordStore): void {
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
-    if (isNone) this.#putter.put(key, bytes, start, end);
-    else recordStore.mergeBytes(key, bytes.subarray(start, end));
+    if (isNone) {
+      this.#putter.put(key, bytes, start, end);
+      recordStore.keyWrites.signal(key, 'copy');
+    } else recordStore.mergeBytes(key, bytes.subarray(start, end));
   }
 
   /** Reads one page of the partition's records from `ranges`, which must be in key order. */
