@@ -175,7 +175,7 @@ export async function composeNodeParts(
       listener.durable(batch);
     },
     refused: (batch) => {
-      if (!keepFloor) recordStore.raiseLineageFloor();
+      if (!keepFloor) recordStore.writer.raiseLineageFloor();
       keyLocks.closeAll('outdated');
       for (const part of [sweep, collector, evictor]) part.onRefused();
       broker.abandoned(batch - 1);

@@ -364,7 +364,7 @@ function clockAdvancerAfterLoss(stamps: HybridTimestampSource, recordStore: Reco
   return () => {
     if (!hasLeapt) stamps.skipAhead(MAX_CLOCK_SKEW_MS);
     hasLeapt = true;
-    recordStore.raiseLineageFloor();
+    recordStore.writer.raiseLineageFloor();
     if (!stamps.secure()) return false;
     hasLeapt = false;
     return true;
@@ -390,7 +390,7 @@ function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, f
   ring.onChange(() => {
     if (ring.heldReplicas === held) return;
     held = ring.heldReplicas;
-    recordStore.raiseLineageFloor();
+    recordStore.writer.raiseLineageFloor();
   });
   return ring;
 }

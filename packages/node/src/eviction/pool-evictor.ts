@@ -229,7 +229,7 @@ export class PoolEvictor {
     const { key, shard, stamp, pageBytes = 0 } = victim;
     const view = this.#view;
     // Reserving a stamp can roll writes back, so it comes before the check.
-    recordStore.reserveStamps({ logBytes: 0, highest: stamp }, 1);
+    recordStore.writer.reserveStamps({ logBytes: 0, highest: stamp }, 1);
     const isUnchanged = engine.readForWrite(key, view) && winningSiblingStamp(view.bytes, view.start) === stamp;
     if (!isUnchanged || !winningSiblingIsLive(view.bytes, view.start, clock.wallMs())) return true;
     if (siblingCount(view.bytes, view.start) !== victim.siblings || this.#sampler.wasRead(victim)) return true;

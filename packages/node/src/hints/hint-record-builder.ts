@@ -117,7 +117,7 @@ export class HintRecordBuilder {
     // If this node has a replica, extend version vector intervals by the same rule as for ordinary writes. This is safe
     // because the record that was read includes all of this node's earlier hinted writes of the key. Each of them is
     // either still stored here as a hint, or has reached the local replica.
-    if (hasCompleteReplica) return this.#node.recordStore.lineageFloor;
+    if (hasCompleteReplica) return this.#node.recordStore.writer.lineageFloor;
     if (this.#lastStamps.size >= REMEMBERED_KEYS) this.#lastStamps.clear();
     this.#lastStamps.set(text, stamp);
     return last;

@@ -65,7 +65,7 @@ export class ExpiredValueTombstoneWriter {
   /**
    * Deletes all values of a live key. Returns false, without deleting, if a long command or a flush has locked the key.
    * The tombstone is ordered just after the value. It therefore wins against a repetition of that write, but loses
-   * against a later write that is still an undelivered hint. Throws like `RecordStore.write`.
+   * against a later write that is still an undelivered hint. Throws like `RecordWriter.write`.
    */
   evict(key: EngineKey): boolean {
     const [keyLocks, recordStore] = [this.#keyLocks, this.#recordStore];
@@ -127,7 +127,7 @@ export class ExpiredValueTombstoneWriter {
     const { vector, siblings } = decodeRecord(bytes, start, end);
     const hasExpired = (one: Sibling): boolean => one.tombstone !== true && !isLive(one, cutoffMs);
     if (!siblings.some(hasExpired)) return;
-    this.#recordStore.merge(key, {
+    this.#recordStore.merger.merge(key, {
       vector,
       siblings: siblings.map((one) => (hasExpired(one) ? tombstoneOf(one) : one)),
     });

@@ -98,7 +98,7 @@ export class KeyLock {
     this.#writes = new KeyLockWriteSet(deps.recordStore);
     this.keyspace = new Keyspace(this.#writes);
     this.wallMs = deps.expiryClock.wallMs();
-    this.#lineageFloor = deps.recordStore.lineageFloor;
+    this.#lineageFloor = deps.recordStore.writer.lineageFloor;
     this.waited = new Promise((resolve) => (this.#wake = resolve));
   }
 
@@ -110,7 +110,7 @@ export class KeyLock {
   get isValid(): boolean {
     if (this.#writes.hasAccessedExpired) return false;
     if (this.#writes.hasAccessedExpiredField && this.#prolongedFieldMs <= this.#expiredFieldMs) return false;
-    return this.end === undefined && this.#deps.recordStore.lineageFloor === this.#lineageFloor;
+    return this.end === undefined && this.#deps.recordStore.writer.lineageFloor === this.#lineageFloor;
   }
 
   /** Rarely, this is also true for another key with the same hash values. */

@@ -11,7 +11,7 @@ import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
 import { ABSENT_RECORD, isAbsent } from './absent-record.ts';
-import { keyCountDeltaOfWrite } from './record-store.ts';
+import { keyCountDeltaOfWrite } from './record-publisher.ts';
 
 export class LocalRecordOverwriter {
   readonly #engine: Engine;

@@ -41,9 +41,9 @@ import {
 } from './collections/collection-store.ts';
 import { isCollectionValueType } from './collections/garbage-queue.ts';
 import { PendingPageWrites } from './collections/pending-page-writes.ts';
-import type { KeyOrHashFieldsTtlKind } from './expired-key-access-reporter.ts';
 import { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { RecordStore } from './record-store.ts';
+import type { WriteSetTotals } from './write-admission.ts';
 import type { ScratchBuffer } from './scratch-buffer.ts';
 import { ValueVersionToWrite, type KeyReadResultView, type ValueBytesCopier } from './views.ts';
 
@@ -86,15 +86,6 @@ type Addition = Pick<PendingWrite, 'hash' | 'collision' | 'previous' | 'record' 
   readonly before: WriteSetTotals;
   readonly totals: WriteSetTotals;
 };
-
-export interface WriteSetTotals {
-  /** An upper bound on the number of bytes that the writes add to the commit log. */
-  readonly logBytes: number;
-  /** The highest timestamp in the existing records that a transaction's writes will overwrite. */
-  readonly highest: number;
-  /** Set if the last of the writes replaces a stored value that has expired. */
-  readonly expired?: KeyOrHashFieldsTtlKind | undefined;
-}
 
 const NO_WRITES: WriteSetTotals = { logBytes: 0, highest: 0 };
 
@@ -140,7 +131,7 @@ export class WriteSet implements PageReader, PageEditor {
     this.#journal = scratch.journal;
     this.#journal.clear();
     this.#store = store;
-    this.#lineageFloor = store.lineageFloor;
+    this.#lineageFloor = store.writer.lineageFloor;
     this.#releaseCountAtStart = store.pages.releases.count;
   }
 
@@ -263,7 +254,7 @@ export class WriteSet implements PageReader, PageEditor {
     } else this.#editsOldHead = true;
     const draft = new UncommittedPageDraft(this.#journal, content);
     const before = this.#totalsWithout(previous);
-    const totals = store.measure(key, draft.sizeBytes, before);
+    const totals = store.admission.measure(key, draft.sizeBytes, before);
     const next = this.#next.value(content.bytes, 0, 0, expiresAtMs).typed(type);
     this.#add(key, next, { hash, collision, previous, record: undefined, draft, before, totals });
     return draft;
@@ -318,10 +309,10 @@ export class WriteSet implements PageReader, PageEditor {
     // An edit that also changes its head's expiry has been admitted already. It may be a removal on a full disk.
     let totals =
       previous?.draft !== undefined && previous.type === next.type
-        ? this.#store.measure(key, next.valueEnd - next.valueStart, before)
-        : this.#store.admit(key, next, before);
-    const record = needsRecord ? this.#store.draft(this.record(key), next, context) : undefined;
-    if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
+        ? this.#store.admission.measure(key, next.valueEnd - next.valueStart, before)
+        : this.#store.admission.admit(key, next, before);
+    const record = needsRecord ? this.#store.writer.draft(this.record(key), next, context) : undefined;
+    if (record !== undefined) totals = this.#store.admission.admitRecord(record, next, totals);
     this.#add(key, next, { hash, collision, previous, record, draft: undefined, before, totals });
   }
 
@@ -428,18 +419,18 @@ export class WriteSet implements PageReader, PageEditor {
     if (this.#journal.end > 0) store.running.requireRoom(this.#logBytes());
     store.warnOfStall(this.#logBytes());
     // A head whose patch is given up uses two timestamps.
-    store.reserveStamps(totals, 2 * this.#writes.length + 1);
+    store.writer.reserveStamps(totals, 2 * this.#writes.length + 1);
     this.#requireNoRollback();
     this.#assertNotReleased();
-    store.withRoom(() => {
+    store.admission.withRoom(() => {
       // The heads get later timestamps than their pages, so the next change of a page gets a later one, too.
-      const pageStamp = pages === undefined ? 0 : store.nextStamp(totals);
+      const pageStamp = pages === undefined ? 0 : store.writer.nextStamp(totals);
       for (const page of pages ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, pageStamp);
       if (store.writeSetBug !== undefined && pages !== undefined) this.#mishandleHeads();
       for (const write of this.#writes) {
         if (write.expired !== undefined) store.expiries.onReplaced(this.#keyOf(write), write.expired);
         if (write.isReplaced) this.#queueIfHead(write);
-        else if (write.record !== undefined) store.put(this.#keyOf(write), write.record);
+        else if (write.record !== undefined) store.writer.put(this.#keyOf(write), write.record);
         else if (!this.#patch(write)) store.write(this.#keyOf(write), this.#versionOf(write));
       }
     });
@@ -479,13 +470,13 @@ export class WriteSet implements PageReader, PageEditor {
    */
   storePages(withHeads: boolean): void {
     const store = this.#store;
-    store.reserveStamps(NO_WRITES, 1);
+    store.writer.reserveStamps(NO_WRITES, 1);
     this.#requireNoRollback();
-    const stamp = store.nextStamp(NO_WRITES);
+    const stamp = store.writer.nextStamp(NO_WRITES);
     for (const page of this.#pages?.all ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, stamp);
     for (const write of this.#writes) {
       write.draft?.rebase();
-      if (withHeads) store.withRoom(() => store.write(this.#keyOf(write), this.#versionOf(write)));
+      if (withHeads) store.admission.withRoom(() => store.write(this.#keyOf(write), this.#versionOf(write)));
     }
     this.#pages = undefined;
     this.#journal.clear();
@@ -503,7 +494,7 @@ export class WriteSet implements PageReader, PageEditor {
     const { draft, expiresAtMs, type } = write;
     if (draft === undefined) return false;
     const next = this.#next.value(draft.base.bytes, 0, 0, expiresAtMs).typed(type);
-    return this.#store.patch(this.#keyOf(write), next, draft);
+    return this.#store.writer.patch(this.#keyOf(write), next, draft);
   }
 
   /**
@@ -511,7 +502,7 @@ export class WriteSet implements PageReader, PageEditor {
    * this transaction may have read. `lineageFloor` changes with every rollback.
    */
   #requireNoRollback(): void {
-    if (this.#store.lineageFloor !== this.#lineageFloor) {
+    if (this.#store.writer.lineageFloor !== this.#lineageFloor) {
       throw new Refusal('disk-full', 'the disk is full: nothing was written');
     }
   }
@@ -537,7 +528,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   #recordOf(write: PendingWrite): TorcRecord {
     if (write.record !== undefined) return write.record;
-    const record = this.#store.draft(this.#store.record(this.#keyOf(write)), this.#versionOf(write));
+    const record = this.#store.writer.draft(this.#store.record(this.#keyOf(write)), this.#versionOf(write));
     // A head can still change, so its record is not kept.
     if (write.draft === undefined) write.record = record;
     return record;

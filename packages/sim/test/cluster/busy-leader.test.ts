@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { FEATURE_EVENT_LOOP_STALL_WARNINGS } from '@torc/base/ports/transport';
 import { MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
-import { RecordStore } from '@torc/node/store/record-store';
+import { WriteAdmission } from '@torc/node/store/write-admission';
 import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
@@ -64,8 +64,8 @@ async function startRing(lacks: readonly string[] = []): Promise<Ring> {
 
 /** Calls `effect` when the leader begins to store the writes of `LARGE_WRITE` for the first time. */
 function whenApplying({ mock }: TestContext, effect: () => void): void {
-  const withRoom = Reflect.get(RecordStore.prototype, 'withRoom');
-  const mocked = mock.method(RecordStore.prototype, 'withRoom', function (this: RecordStore, work: () => void) {
+  const withRoom = Reflect.get(WriteAdmission.prototype, 'withRoom');
+  const mocked = mock.method(WriteAdmission.prototype, 'withRoom', function (this: WriteAdmission, work: () => void) {
     mocked.mock.restore();
     effect();
     withRoom.call(this, work);

@@ -93,7 +93,7 @@ export class DamagedBlockRepair {
         store.rewriteState();
       this.#deps.placing.switches.markDamaged();
       if (!store.commit()) return;
-      recordStore.raiseLineageFloor();
+      recordStore.writer.raiseLineageFloor();
       await discardDamagedRanges(engine, (range) => ranges.includes(range));
       ports.probe.reached('damage-given-up');
     } finally {

@@ -275,7 +275,7 @@ export class PartitionRecordAccess {
     if (isNone) {
       this.#putter.put(key, bytes, start, end);
       recordStore.keyWrites.signal(key, 'copy');
-    } else recordStore.mergeBytes(key, bytes.subarray(start, end));
+    } else recordStore.merger.mergeBytes(key, bytes.subarray(start, end));
   }
 
   /** Reads one page of the partition's records from `ranges`, which must be in key order. */
