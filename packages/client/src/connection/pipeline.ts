@@ -10,9 +10,9 @@
  * 4. The setup requests (AUTH and SELECT) are sent first, and nothing else is sent until they have succeeded.
  */
 import { CodecError } from '@torc/base/errors';
-import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
-import { ErrorReply, PushReply, type Reply } from '@torc/wire/resp/reply';
-import type { ClientSocket, ClientSocketEvents, ClientPlatform } from './platform.ts';
+import { ClientConnection, type ConnectionEnd } from '@torc/wire/resp/client-connection';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import type { ClientPlatform } from './platform.ts';
 import type { ConnectionSetup } from './setup.ts';
 
 export interface PipelineLimits {
@@ -69,17 +69,12 @@ interface PendingRequest {
 }
 
 export class Pipeline {
-  readonly #link: ClientSocket;
+  readonly #connection: ClientConnection;
   readonly #limits: PipelineLimits;
-  readonly #decoder = new ReplyDecoder(DEFAULT_REPLY_LIMITS);
   #waiting: PendingRequest[] = [];
   /** The number of requests at the front of `#waiting` that have been sent. */
   #sentCount = 0;
   #bytes = 0;
-  /** Whether the connection is established and its setup has succeeded. */
-  #isOpen = false;
-  /** The number of setup requests that have not been answered yet. */
-  #pendingSetupCount: number;
   #isFlushing = false;
   #ended: { readonly why: string; readonly isRefusal: boolean } | undefined;
   readonly #onEnd: (why: string) => void;
@@ -95,16 +90,12 @@ export class Pipeline {
   ) {
     this.#limits = limits;
     this.#onEnd = onEnd;
-    this.#pendingSetupCount = requests.length;
-    const events: ClientSocketEvents = {
-      opened: () => {
-        if (requests.length === 0) this.#open();
-        else this.#link.write(Buffer.concat(requests));
-      },
-      data: (bytes) => this.#take(bytes),
-      closed: (why) => this.#end(why),
-    };
-    this.#link = platform.dial(address, events, tls);
+    this.#connection = new ClientConnection((events) => platform.dial(address, events, tls), requests, {
+      ready: () => this.#flush(),
+      received: () => (this.#receivedChunks += 1),
+      reply: (reply) => this.#answer(reply),
+      ended: (end) => this.#end(end),
+    });
   }
 
   get hasEnded(): boolean {
@@ -140,20 +131,15 @@ export class Pipeline {
   retire(): void {
     this.#isRetired = true;
     const isMissed = this.#waiting.some(({ requester }) => !requester.isOver && requester.isInternal !== true);
-    if (!isMissed) this.#link.destroy();
+    if (!isMissed) this.#connection.destroy();
   }
 
   close(): void {
-    this.#link.destroy();
-  }
-
-  #open(): void {
-    this.#isOpen = true;
-    this.#flush();
+    this.#connection.destroy();
   }
 
   #flushSoon(): void {
-    if (this.#isFlushing || !this.#isOpen) return;
+    if (this.#isFlushing || !this.#connection.wasReady) return;
     this.#isFlushing = true;
     queueMicrotask(() => {
       this.#isFlushing = false;
@@ -174,7 +160,7 @@ export class Pipeline {
     }
     this.#sentCount = this.#waiting.length;
     const parts = leaving.map(({ bytes }) => bytes);
-    this.#link.write(parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts));
+    this.#connection.write(parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts));
   }
 
   #rejectCancelled({ bytes, reject }: PendingRequest): void {
@@ -182,26 +168,11 @@ export class Pipeline {
     reject(new ConnectionLost('the request was cancelled before it was sent', false));
   }
 
-  #take(bytes: Uint8Array): void {
-    this.#receivedChunks += 1;
-    try {
-      this.#decoder.push(bytes);
-      for (let reply = this.#decoder.next(); reply !== undefined; reply = this.#decoder.next()) this.#answer(reply);
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      this.#end(`the reply is not valid RESP: ${error.message}`);
-      this.#link.destroy();
-    }
-  }
-
   #answer(reply: Reply): void {
-    if (reply instanceof PushReply || this.#ended !== undefined) return;
     if (reply instanceof ErrorReply && reply.text.startsWith(MAX_CLIENTS_ERROR)) {
       for (const waiting of this.#waiting) waiting.isSent = false;
-      this.#end(reply.text);
-      return this.#link.destroy();
+      return this.#connection.close(reply.text);
     }
-    if (!this.#isOpen) return this.#onSetupReply(reply);
     const first = this.#sentCount > 0 ? this.#waiting.shift() : undefined;
     if (first === undefined) throw new CodecError('received a reply without a pending request');
     this.#sentCount -= 1;
@@ -210,17 +181,9 @@ export class Pipeline {
     if (this.#isRetired) this.retire();
   }
 
-  /** Handles the reply to a setup request. */
-  #onSetupReply(reply: Reply): void {
-    this.#pendingSetupCount -= 1;
-    if (reply instanceof ErrorReply) {
-      this.#end(reply.text, true);
-      this.#link.destroy();
-    } else if (this.#pendingSetupCount === 0) this.#open();
-  }
-
-  #end(why: string, isRefusal = false): void {
-    if (this.#ended !== undefined) return;
+  #end(end: ConnectionEnd): void {
+    const why = end.kind === 'malformed' ? `the reply is not valid RESP: ${end.why}` : end.why;
+    const isRefusal = end.kind === 'refused' && !why.startsWith(MAX_CLIENTS_ERROR);
     this.#ended = { why, isRefusal };
     const waiting = this.#waiting;
     this.#waiting = [];

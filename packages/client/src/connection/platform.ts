@@ -1,21 +1,7 @@
 /** The client's interface to the network, the clock and randomness. `../socket.ts` has the real implementation. */
 import type { Clock } from '@torc/base/ports/clock';
+import type { ClientSocket, ClientSocketEvents } from '@torc/wire/resp/client-connection';
 import type { TlsOptions } from './setup.ts';
-
-export interface ClientSocketEvents {
-  opened(): void;
-  /** `bytes` is valid only during the call. */
-  data(bytes: Uint8Array): void;
-  /** Called exactly once, as the last event, even if the connection never opened. */
-  closed(why: string): void;
-}
-
-export interface ClientSocket {
-  /** Sends the bytes. The caller must not modify `bytes` afterwards. */
-  write(bytes: Uint8Array): void;
-  /** Closes the connection. A `closed` event follows. */
-  destroy(): void;
-}
 
 /**
  * The client's access to the network, the clock and randomness. Implementations never invoke a callback synchronously.

@@ -8,14 +8,14 @@
  */
 import { CodecError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
+import { ClientConnection, type ConnectionEnd } from '@torc/wire/resp/client-connection';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { bufferOf } from '../api/bytes.ts';
 import type { PendingCall } from '../api/call.ts';
 import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
-import type { ClientSocket, ClientPlatform } from '../connection/platform.ts';
+import type { ClientPlatform } from '../connection/platform.ts';
 import type { ConnectionSetup } from '../connection/setup.ts';
 import { errorOfReply } from '../driver/reply-parsers.ts';
 
@@ -41,7 +41,7 @@ export class SubscriberLink {
   readonly #platform: ClientPlatform;
   readonly #options: SubscriberLinkOptions;
   #first: { resolve(): void; reject(error: TorcError): void } | undefined;
-  #link: ClientSocket | undefined;
+  #link: ClientConnection | undefined;
   #timer: Timer | undefined;
   /** Selects the node. It starts at a random value, so that subscriptions spread over the ring. */
   #turn: number;
@@ -65,22 +65,24 @@ export class SubscriberLink {
     const { setup, topics } = this.#options;
     const addresses = this.#options.addresses().toSorted();
     const subscribe = encodeRespCommand([topics.arePatterns ? 'PSUBSCRIBE' : 'SUBSCRIBE', ...topics.names]);
-    const decoder = new ReplyDecoder();
-    const link = this.#platform.dial(
-      addresses[this.#turn % addresses.length] as string,
+    const address = addresses[this.#turn % addresses.length] as string;
+    // Channels belong to no database, so the subscription need not wait for the replies to the setup requests.
+    const link: ClientConnection = new ClientConnection(
+      (events) => this.#platform.dial(address, events, setup.tls),
+      [],
       {
-        opened: () => link.write(Buffer.concat([...setup.requests, subscribe])),
-        data: (bytes) => this.#take(link, decoder, bytes),
-        closed: (why) => this.#fail(link, new TorcError('unavailable', `no node can be reached: ${why}`)),
+        ready: () => link.write(Buffer.concat([...setup.requests, subscribe])),
+        received: () => (this.#hasReceived = true),
+        reply: (reply) => this.#onReply(link, reply),
+        ended: (end) => this.#fail(link, errorOfEnd(end)),
       },
-      setup.tls,
     );
     this.#link = link;
     this.#unconfirmed = topics.names.length;
     this.#watch(link);
   }
 
-  #watch(link: ClientSocket): void {
+  #watch(link: ClientConnection): void {
     this.#hasReceived = false;
     this.#timer = this.#platform.clock.setTimer(PING_MS, () => {
       if (!this.#hasReceived) return this.#fail(link, new TorcError('unavailable', 'the node did not respond'));
@@ -89,20 +91,7 @@ export class SubscriberLink {
     });
   }
 
-  #take(link: ClientSocket, decoder: ReplyDecoder, bytes: Uint8Array): void {
-    try {
-      decoder.push(bytes);
-      for (let reply = decoder.next(); reply !== undefined && link === this.#link; reply = decoder.next()) {
-        this.#onReply(link, reply);
-      }
-      if (link === this.#link) this.#hasReceived = true;
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      this.#fail(link, new TorcError('protocol', `a node sent a malformed reply: ${error.message}`, { cause: error }));
-    }
-  }
-
-  #onReply(link: ClientSocket, reply: Reply): void {
+  #onReply(link: ClientConnection, reply: Reply): void {
     const { call, sink } = this.#options;
     // A later error can only be the reply to PING, from a user who may not run it. It still shows that the node lives.
     if (reply instanceof ErrorReply && this.#unconfirmed > 0)
@@ -125,7 +114,7 @@ export class SubscriberLink {
     this.#first = undefined;
   }
 
-  #fail(link: ClientSocket, error: TorcError): void {
+  #fail(link: ClientConnection, error: TorcError): void {
     if (link !== this.#link) return;
     this.#disconnect();
     this.#failures += 1;
@@ -141,7 +130,14 @@ export class SubscriberLink {
 
   #disconnect(): void {
     this.#timer?.cancel();
-    this.#link?.destroy();
+    const link = this.#link;
     this.#link = undefined;
+    link?.close('the subscription left this node');
   }
+}
+
+function errorOfEnd(end: ConnectionEnd): TorcError {
+  return end.kind === 'malformed'
+    ? new TorcError('protocol', `a node sent a malformed reply: ${end.why}`, { cause: end.cause })
+    : new TorcError('unavailable', `no node can be reached: ${end.why}`);
 }

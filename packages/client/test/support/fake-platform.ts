@@ -3,9 +3,10 @@
  * waits.
  */
 import assert from 'node:assert/strict';
+import type { ClientSocket, ClientSocketEvents } from '@torc/wire/resp/client-connection';
 import { PROTOCOL_ERROR, COMMAND_READY, RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import type { ClientSocket, ClientSocketEvents, ClientPlatform } from '../../src/connection/platform.ts';
+import type { ClientPlatform } from '../../src/connection/platform.ts';
 
 /** A scripted response: a RESP reply, `BREAK` to close the connection, or `SILENCE`. */
 export type ReplyScript = (args: readonly string[], address: string) => string;

@@ -2,9 +2,9 @@
 import { connect } from 'node:net';
 import { inspect } from 'node:util';
 import { type Endpoint, endpointText } from '@torc/base/address';
+import { ClientConnection } from '@torc/wire/resp/client-connection';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { lookupHost } from './host-resolver.ts';
 
 /** Maximum reply size. The status of a ring with 16,384 partitions takes 0.5 MiB. */
@@ -49,34 +49,39 @@ function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: nu
   return new Promise((resolve, reject) => {
     const where = endpointText({ host, port });
     const socket = connect({ host, port, lookup: lookupHost });
-    const decoder = new ReplyDecoder();
+    const fail = (error: AskError): void => {
+      reject(error);
+      connection.close(error.message);
+    };
+    const lost = (message: string): AskError =>
+      Object.assign(new AskError(message), { wasReached: connection.wasReady });
     // A total timeout instead of an idle timeout, so that a server that trickles bytes also fails.
     const timer = setTimeout(() => {
-      socket.destroy(new AskError(`${where} did not answer within ${waitMs / 1000} s: is it stopped, or overloaded?`));
+      fail(new AskError(`${where} did not answer within ${waitMs / 1000} s: is it stopped, or overloaded?`));
     }, waitMs);
-    const lost = (message: string): AskError =>
-      Object.assign(new AskError(message), { wasReached: socket.bytesWritten > 0 });
-    socket.on('connect', () => socket.write(encodeRespCommand(words)));
-    socket.on('data', (chunk: Buffer) => {
-      try {
-        if (socket.bytesRead > MAX_BYTES) throw new AskError(`the reply from ${where} is too large`);
-        decoder.push(chunk);
-        const reply = decoder.next();
-        if (reply === undefined) return;
-        socket.destroy();
-        resolve(reply);
-      } catch (error) {
-        socket.destroy(error as Error);
-      }
-    });
-    socket.on('error', (error: NodeJS.ErrnoException) => {
-      if (error instanceof AskError) reject(error);
-      else if (error.code === 'ECONNREFUSED') reject(new AskError(`nothing is listening on ${where}`, remedy));
-      else reject(lost(`request to ${where} failed: ${error.message}`));
-    });
-    socket.on('close', () => {
-      clearTimeout(timer);
-      reject(lost(`${where} closed the connection before it answered`));
+    const connection: ClientConnection = new ClientConnection(
+      (events) =>
+        socket
+          .on('connect', () => events.opened())
+          .on('data', (chunk: Buffer) => events.data(chunk))
+          .on('close', () => events.closed(`${where} closed the connection before it answered`)),
+      [],
+      {
+        ready: () => connection.write(encodeRespCommand(words)),
+        received: () => socket.bytesRead > MAX_BYTES && fail(new AskError(`the reply from ${where} is too large`)),
+        reply(reply) {
+          resolve(reply);
+          connection.close('the reply has arrived');
+        },
+        ended({ kind, why }) {
+          clearTimeout(timer);
+          reject(lost(kind === 'malformed' ? `request to ${where} failed: ${why}` : why));
+        },
+      },
+    );
+    socket.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+      if (code === 'ECONNREFUSED') fail(new AskError(`nothing is listening on ${where}`, remedy));
+      else fail(lost(`request to ${where} failed: ${message}`));
     });
   });
 }

@@ -20,6 +20,8 @@ import { ErrorReply, MapReply, PushReply, type Reply } from './reply.ts';
 export interface ReplyLimits {
   /** Maximum size of one bulk string. */
   readonly bulkBytes: number;
+  /** If set, a larger bulk string is no error: it is skipped without being buffered, and decoded as this value. */
+  readonly oversizedBulk?: Uint8Array;
   /** Maximum length of one line, excluding its CRLF. */
   readonly lineBytes: number;
   /** Maximum total number of items in all lists and maps of one reply. */
@@ -66,6 +68,8 @@ export class ReplyDecoder {
   #end = 0;
   /** Offset up to which the current line has been searched for its CRLF. */
   #searched = 0;
+  /** The bytes of an oversized bulk string that remain to be skipped. */
+  #skipBytes = 0;
   #stack: Unfinished[] = [];
   #items = 0;
   #replyBytes = 0;
@@ -96,6 +100,32 @@ export class ReplyDecoder {
       if (error instanceof CodecError) this.#broken = error;
       throw error;
     }
+  }
+
+  /**
+   * Replaces `push` and `next` for a stream in which raw bytes may follow a reply. Returns the first reply that ends in
+   * `chunk`, and the rest of `chunk`, which the decoder does not keep. Only the start of an incomplete value is copied.
+   */
+  readFrom(chunk: Uint8Array): { readonly reply: Reply; readonly rest: Uint8Array } | undefined {
+    if (this.#broken !== undefined) throw this.#broken;
+    const isInPlace = this.#at === this.#end;
+    const buffer = this.#bytes;
+    if (isInPlace) this.#replaceInput(chunk, chunk.length);
+    else this.push(chunk);
+    const reply = this.next();
+    if (reply === undefined && !isInPlace) return undefined;
+    const rest = chunk.subarray(chunk.length - (this.#end - this.#at));
+    this.#replaceInput(isInPlace ? buffer : this.#bytes, 0);
+    if (reply !== undefined) return { reply, rest };
+    this.push(rest);
+    return undefined;
+  }
+
+  #replaceInput(bytes: Uint8Array, end: number): void {
+    this.#bytes = bytes;
+    this.#at = 0;
+    this.#searched = 0;
+    this.#end = end;
   }
 
   #next(): Reply | undefined {
@@ -139,6 +169,7 @@ export class ReplyDecoder {
   }
 
   #value(): Reply | typeof INCOMPLETE | typeof BEGUN {
+    if (this.#skipBytes > 0) return this.#skip();
     const end = this.#lineEnd();
     if (end < 0) return INCOMPLETE;
     const kind = String.fromCharCode(this.#bytes[this.#at] as number);
@@ -177,8 +208,14 @@ export class ReplyDecoder {
       this.#at = lineEnd + 2;
       return null;
     }
-    if (length > this.#limits.bulkBytes) throw new CodecError(`a reply of ${length} bytes exceeds the size limit`);
     const from = lineEnd + 2;
+    if (length > this.#limits.bulkBytes) {
+      if (this.#limits.oversizedBulk === undefined)
+        throw new CodecError(`a reply of ${length} bytes exceeds the size limit`);
+      this.#at = from;
+      this.#skipBytes = length + 2;
+      return this.#skip();
+    }
     const to = from + length;
     if (this.#end < to + 2) {
       // The bulk string is incomplete, so its length line will be parsed again when more data arrives. Remember where
@@ -195,6 +232,13 @@ export class ReplyDecoder {
     if (length < 4 || this.#bytes[from + 3] !== 0x3a)
       throw new CodecError('not RESP: a verbatim string has no format prefix');
     return this.#bytes.slice(from + 4, to);
+  }
+
+  #skip(): Reply | typeof INCOMPLETE {
+    const count = Math.min(this.#skipBytes, this.#end - this.#at);
+    this.#at += count;
+    this.#skipBytes -= count;
+    return this.#skipBytes > 0 ? INCOMPLETE : (this.#limits.oversizedBulk as Uint8Array);
   }
 
   #begin(kind: string, start: number, lineEnd: number): Reply | typeof BEGUN {

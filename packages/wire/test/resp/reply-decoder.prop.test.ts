@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { CodecError } from '@torc/base/errors';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.ts';
 import { ErrorReply, type Reply } from '../../src/resp/reply.ts';
-import { ReplyDecoder } from '../../src/resp/reply-decoder.ts';
+import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '../../src/resp/reply-decoder.ts';
 
 const word = fc.stringMatching(/^[A-Z]{1,8}( [a-z0-9]{0,8})?$/);
 const leaf: fc.Arbitrary<Reply> = fc.oneof(
@@ -56,6 +56,27 @@ it('replies from ReplyBuffer are decoded unchanged in RESP2 and RESP3, however t
       },
     ),
     { numRuns: 300 },
+  );
+});
+
+it('readFrom returns the raw bytes after each reply, and skips oversized strings, however the input is split', () => {
+  const oversizedBulk = Uint8Array.of(0xff);
+  const limited = (reply: Reply): Reply =>
+    Array.isArray(reply) ? reply.map(limited) : reply instanceof Uint8Array && reply.length > 4 ? oversizedBulk : reply;
+  const message = fc.tuple(tree, fc.uint8Array(), fc.integer({ min: 1, max: 200 }));
+  fc.assert(
+    fc.property(fc.array(message, { maxLength: 4 }), (messages) => {
+      const decoder = new ReplyDecoder({ ...DEFAULT_REPLY_LIMITS, bulkBytes: 4, oversizedBulk });
+      for (const [reply, raw, step] of messages) {
+        const buffer = new ReplyBuffer();
+        write(buffer, reply);
+        const input = Uint8Array.of(...buffer.bytes.subarray(0, buffer.end), ...raw);
+        let [at, read] = [step, decoder.readFrom(input.slice(0, step))];
+        for (; read === undefined && at < input.length; at += step) read = decoder.readFrom(input.slice(at, at + step));
+        assert.deepEqual(read?.reply, limited(reply));
+        assert.deepEqual(Uint8Array.of(...read.rest, ...input.subarray(at)), raw);
+      }
+    }),
   );
 });
 

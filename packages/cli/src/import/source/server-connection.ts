@@ -1,11 +1,13 @@
 /**
  * A connection to a Redis or Valkey server. It reads only on demand, so a slow target slows the server's sending down,
- * and a snapshot or a long reply can be consumed in chunks.
+ * and a snapshot or a long reply can be consumed in chunks. That is why it is not a `ClientConnection`, which decodes
+ * everything as it arrives.
  */
 import { connect, type Socket } from 'node:net';
 import process from 'node:process';
 import { addAbortSignal } from 'node:stream';
 import { latin1Text } from '@torc/base/bytes';
+import { CodecError } from '@torc/base/errors';
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { type Credentials, isAuthError, connectionSetupOf } from '@torc/client/connection/setup';
 import { socketErrorText, openTlsSocket } from '@torc/client/socket';
@@ -13,6 +15,7 @@ import { OVERSIZED_STRING_SENTINEL } from '@torc/rdb/read/input';
 import { lookupHost } from '@torc/server/net/host-resolver';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ReplyDecoder, type ReplyLimits } from '@torc/wire/resp/reply-decoder';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
 import type { CommandArgument } from '../target/command-buffer.ts';
 
@@ -34,8 +37,15 @@ const CONNECT_MS = 10_000;
 /** A master pings its replicas every ten seconds by default. */
 const SILENCE_MS = 60_000;
 const MAX_LINE_BYTES = 64 * 1024;
-const MAX_BULK_BYTES = 16 * 1024 * 1024;
-const MAX_DEPTH = 16;
+/** A reply is as large as the key that was asked for. */
+const REPLY_LIMITS: ReplyLimits = {
+  bulkBytes: 16 * 1024 * 1024,
+  oversizedBulk: OVERSIZED_STRING_SENTINEL,
+  lineBytes: MAX_LINE_BYTES,
+  items: Number.POSITIVE_INFINITY,
+  depth: 16,
+  replyBytes: Number.POSITIVE_INFINITY,
+};
 const LF = 0x0a;
 const WRONG_NAME = 'does not match';
 
@@ -44,6 +54,7 @@ export class ServerConnection {
   receivedBytes = 0;
   readonly #socket: Socket;
   readonly #chunks: AsyncIterator<Buffer>;
+  readonly #decoder = new ReplyDecoder(REPLY_LIMITS);
   #unread: Uint8Array = new Uint8Array(0);
   #silenceMs = CONNECT_MS;
   /** The database that `attemptSelect` has chosen. */
@@ -138,26 +149,20 @@ export class ServerConnection {
     throw isBusy(reply) ? new SourceBusy(message) : new ImportError(message);
   }
 
-  /** Reads a RESP2 reply. A string above `MAX_BULK_BYTES` is skipped, and returned as `OVERSIZED_STRING_SENTINEL`. */
-  async reply(depth = 0): Promise<Reply> {
-    const line = await this.line();
-    const [type, rest] = [line[0], line.slice(1)];
-    const count = Number(rest);
-    if (type === '+') return rest;
-    if (type === '-') return new ErrorReply(rest);
-    if (type === ':') return Number.isSafeInteger(count) || !/^-?\d+$/.test(rest) ? count : BigInt(rest);
-    if (count === -1) return null;
-    if (type === '$' && count >= 0 && count <= MAX_BULK_BYTES) return (await this.bytes(count + 2)).subarray(0, count);
-    if (type === '$' && count > MAX_BULK_BYTES) {
-      for (const chunks = this.chunks(count + 2); (await chunks.next()).done !== true; );
-      return OVERSIZED_STRING_SENTINEL;
-    }
-    if (type !== '*' || !(count >= 0) || depth === MAX_DEPTH) {
+  /** Reads a reply. A string above the size limit is skipped, and returned as `OVERSIZED_STRING_SENTINEL`. */
+  async reply(): Promise<Reply> {
+    let chunk = await this.chunk();
+    // A server sends empty lines while it prepares its reply to PSYNC.
+    while (chunk[0] === LF) chunk = chunk.length > 1 ? chunk.subarray(1) : await this.chunk();
+    try {
+      let read = this.#decoder.readFrom(chunk);
+      while (read === undefined) read = this.#decoder.readFrom(await this.chunk());
+      this.unread(read.rest);
+      return read.reply;
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
       throw new ImportError(`${this.address} does not answer like Redis: check the port, and use rediss:// for TLS`);
     }
-    const items: Reply[] = [];
-    while (items.length < count) items.push(await this.reply(depth + 1));
-    return items;
   }
 
   /** Reads only the header of a bulk string or an array, and returns its length, or -1 for null. */

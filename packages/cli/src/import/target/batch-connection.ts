@@ -2,11 +2,9 @@
  * A connection to one node and database that sends commands in batches, with one promise for each batch. Nothing is
  * sent before the setup commands have succeeded, so a failed SELECT cannot put keys into another database.
  */
-import { CodecError } from '@torc/base/errors';
-import type { ClientSocket } from '@torc/client/connection/platform';
 import type { ConnectionSetup } from '@torc/client/connection/setup';
-import { ErrorReply, PushReply, type Reply } from '@torc/wire/resp/reply';
-import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
+import { ClientConnection } from '@torc/wire/resp/client-connection';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { NODEJS_CLIENT_PLATFORM } from '../../client-platform.ts';
 
 /** Longer than any command may take; FLUSHDB on a ring has 60 s. */
@@ -20,72 +18,54 @@ interface Batch {
 }
 
 export class BatchConnection {
-  /** Why the connection ended, if it has. */
-  failure: string | undefined;
-  /** Whether the setup succeeded. If not, no batch was sent. */
-  wasOpen = false;
-  readonly #link: ClientSocket;
-  readonly #decoder = new ReplyDecoder();
+  readonly #connection: ClientConnection;
   readonly #batches: Batch[] = [];
   readonly #silence: NodeJS.Timeout;
-  #setupReplies: number;
 
-  /** `requests` must not be empty. */
   constructor(address: string, { requests, tls }: ConnectionSetup) {
-    this.#setupReplies = requests.length;
     this.#silence = setTimeout(() => {
       if (this.#batches.length > 0) this.close(`no reply within ${SILENCE_MS / 1000} s`);
     }, SILENCE_MS).unref();
-    const events = {
-      opened: () => this.#link.write(Buffer.concat(requests)),
-      data: (bytes: Uint8Array) => this.#receive(bytes),
-      closed: (why: string) => this.close(why),
-    };
-    this.#link = NODEJS_CLIENT_PLATFORM.dial(address, events, tls);
+    this.#connection = new ClientConnection((events) => NODEJS_CLIENT_PLATFORM.dial(address, events, tls), requests, {
+      ready: () => {
+        for (const { bytes } of this.#batches) this.#connection.write(bytes);
+      },
+      received: () => this.#silence.refresh(),
+      reply: (reply) => this.#answer(reply),
+      ended: () => {
+        clearTimeout(this.#silence);
+        for (const { replies, resolve } of this.#batches.splice(0)) resolve(replies);
+      },
+    });
+  }
+
+  /** Why the connection ended, if it has. */
+  get failure(): string | undefined {
+    return this.#connection.end?.why;
+  }
+
+  /** Whether the setup succeeded. If not, no batch was sent. */
+  get wasOpen(): boolean {
+    return this.#connection.wasReady;
   }
 
   /** Never rejects. If the connection ends, the batch resolves to the replies that have arrived. */
   send(bytes: Uint8Array, commandCount: number): Promise<readonly Reply[]> {
     if (this.failure !== undefined) return Promise.resolve([]);
     if (this.#batches.length === 0) this.#silence.refresh();
-    if (this.wasOpen) this.#link.write(bytes);
+    if (this.wasOpen) this.#connection.write(bytes);
     return new Promise((resolve) => this.#batches.push({ bytes, commandCount, replies: [], resolve }));
   }
 
   close(why: string): void {
-    if (this.failure !== undefined) return;
-    this.failure = why;
-    clearTimeout(this.#silence);
-    this.#link.destroy();
-    for (const { replies, resolve } of this.#batches.splice(0)) resolve(replies);
-  }
-
-  #receive(bytes: Uint8Array): void {
-    this.#silence.refresh();
-    try {
-      this.#decoder.push(bytes);
-      for (let reply = this.#decoder.next(); reply !== undefined; reply = this.#decoder.next()) this.#answer(reply);
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      this.close(error.message);
-    }
+    this.#connection.close(why);
   }
 
   #answer(reply: Reply): void {
-    if (this.failure !== undefined || reply instanceof PushReply) return;
-    if (!this.wasOpen) return this.#answerSetup(reply);
     const batch = this.#batches[0];
     if (batch === undefined) return this.close(reply instanceof ErrorReply ? reply.text : 'an unexpected reply');
     if (batch.replies.push(reply) < batch.commandCount) return;
     this.#batches.shift();
     batch.resolve(batch.replies);
-  }
-
-  #answerSetup(reply: Reply): void {
-    if (reply instanceof ErrorReply) return this.close(reply.text);
-    this.#setupReplies -= 1;
-    if (this.#setupReplies > 0) return;
-    this.wasOpen = true;
-    for (const { bytes } of this.#batches) this.#link.write(bytes);
   }
 }
