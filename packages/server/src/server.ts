@@ -214,7 +214,7 @@ export class TorcServer {
       const onRing = ring && { ringHost: ring.host };
       const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
       applyRuntimeConfig(resp.info, options);
-      access.onAuthenticated = (address) => resp.ports.authenticated(address);
+      access.onAuthenticated = (address) => resp.admission.ports.authenticated(address);
       runtime.server = resp;
       node.member?.begin(resp.runner);
       await Promise.all([users.join(node.member?.users), libraries.join(node.member?.functions)]);
@@ -391,7 +391,7 @@ async function requireFreePorts(bind: readonly string[], port: number, options: 
 
 async function openSentinelPort(resp: RespServer, { sentinelPort }: ServeOptions): Promise<void> {
   if (sentinelPort === undefined) return;
-  await resp.listenAsSentinel(sentinelPort).catch((error: unknown) => {
+  await resp.admission.listenAsSentinel(sentinelPort).catch((error: unknown) => {
     throw new SentinelPortError(sentinelPort, error as Error);
   });
 }

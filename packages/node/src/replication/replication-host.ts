@@ -25,7 +25,7 @@ import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluste
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
-import { REPLICATION_SEND_BUFFER } from '../peers/peers.ts';
+import { REPLICATION_SEND_BUFFER } from '../peers/message-io.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';

@@ -11,7 +11,7 @@ import type { NodeLog } from '../log/node-log.ts';
 import type { MetricSources } from '../metrics/metrics-snapshot.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import { errorCodeOf } from '../process/error-code.ts';
-import type { ClientProtocol } from '../resp/client-protocol.ts';
+import type { ClientProtocol } from '../resp/client-admission.ts';
 import type { Connection } from '../resp/connection.ts';
 import { lingeringClose } from '../resp/connection/lingering-close.ts';
 import type { RespServer } from '../resp/resp-server.ts';
@@ -82,7 +82,7 @@ export class HttpServer implements ClientProtocol {
     options: HttpOptions,
   ): Promise<HttpServer> {
     const server = new HttpServer(resp, observed, log, options.hosts);
-    server.#port = await resp.listenFor(server, options.port).catch((error: unknown) => {
+    server.#port = await resp.admission.listenFor(server, options.port).catch((error: unknown) => {
       server.close();
       throw new HttpPortError(options.port, error as Error);
     });

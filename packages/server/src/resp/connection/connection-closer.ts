@@ -135,7 +135,7 @@ export class ConnectionCloser {
     call.session.closing = true;
     if (blocked.isActive) blocked.end(error);
     else this.#replies.error(error);
-    host.sendLater(connection);
+    host.scheduler.sendLater(connection);
     this.#flow.stopCommands();
   }
 

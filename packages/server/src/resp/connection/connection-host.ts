@@ -9,22 +9,17 @@ import type { ServerInfo } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
 import type { LargeCommandLimiter } from '../ring/large-command-limiter.ts';
+import type { ConnectionScheduler, ScheduledConnection } from './connection-scheduler.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
 import type { EvictableBufferOwner, BufferMemoryLimit } from './buffer-memory-limit.ts';
 import type { LatencyBudget } from './load-shedder.ts';
 import type { ReplyOutput } from './reply-output.ts';
 
-export interface ConnectionAsSeenByServer extends EvictableBufferOwner {
+export interface ConnectionAsSeenByServer extends EvictableBufferOwner, ScheduledConnection {
   readonly session: Session;
   readonly socket: ClientSocket;
   readonly output: ReplyOutput;
   readonly inputBytes: number;
-  /** Whether the server will flush this connection at the end of the event-loop turn. */
-  dirty: boolean;
-  /** Ends a pause if possible. This runs commands, so it must not be called from a commit log callback. */
-  resume(): void;
-  /** Sends the replies that no longer wait for a commit. A closing connection is closed once no replies remain. */
-  flush(): void;
 }
 
 export interface ConnectionHostServer {
@@ -46,25 +41,11 @@ export interface ConnectionHostServer {
   readonly budget: LatencyBudget | undefined;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
+  readonly scheduler: ConnectionScheduler;
   /** Reports that a connection is being closed because of its memory use. */
   onEvicted(connection: ConnectionAsSeenByServer, why: ClientEviction['why'], heldBytes: number): void;
   /** Closes a connection whose input buffer is full and whose client has read nothing for a while. */
   stalled(connection: ConnectionAsSeenByServer): void;
-  /**
-   * Schedules the connection's `flush` for the end of the event-loop turn. The replies of a turn are then sent
-   * together, and a client is woken once for all of its replies.
-   */
-  sendLater(connection: ConnectionAsSeenByServer): void;
-  /** Registers an output whose replies wait for a write batch, to be notified when a batch commits or fails. */
-  waitForCommit(output: ReplyOutput): void;
-  /** Schedules the connection to resume in a later event-loop turn, after a write batch commits or fails. */
-  resumeAfterCommit(connection: ConnectionAsSeenByServer): void;
-  /**
-   * Schedules the connection to resume in the next event-loop turn, because this turn has reached its work limit.
-   * `hadShare` is true if the connection has already run commands in this turn. It then resumes after the connections
-   * that have not.
-   */
-  resumeNextTurn(connection: ConnectionAsSeenByServer, hadShare: boolean): void;
   onClosed(connection: ConnectionAsSeenByServer): void;
   /**
    * Adjusts the server's count of commands that are waiting for other nodes or the disk. `more` is negative when

@@ -50,20 +50,20 @@ export class FlowControl {
   /** Only `awaiting-commit` needs the server. The other pauses end with an event of the connection itself. */
   pause(reason: Obstacle): void {
     this.#enterPause(reason);
-    if (reason === 'awaiting-commit') this.#parts.host.resumeAfterCommit(this.#parts.connection);
+    if (reason === 'awaiting-commit') this.#parts.host.scheduler.resumeAfterCommit(this.#parts.connection);
   }
 
   /** Pauses until the next event-loop turn. `hadShare` says whether the connection has run commands in this one. */
   yieldTurn(hadShare: boolean): void {
     this.#enterPause('awaiting-turn');
-    this.#parts.host.resumeNextTurn(this.#parts.connection, hadShare);
+    this.#parts.host.scheduler.resumeNextTurn(this.#parts.connection, hadShare);
   }
 
   /** Called when a blocking command has its reply. The connection is still running if the command never waited. */
   unblock(): void {
     if (this.#state !== 'blocked') return;
     this.#enter('awaiting-turn');
-    this.#parts.host.resumeNextTurn(this.#parts.connection, false);
+    this.#parts.host.scheduler.resumeNextTurn(this.#parts.connection, false);
   }
 
   /** Ends a pause unless there is still an obstacle. If it returns true, the caller must run the buffered commands. */

@@ -113,7 +113,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, this.#call.replyBegin, replies, isRead);
     // If any reply is waiting for a write batch, ask the server to notify this connection of the commit. This cannot
     // wait until the end of the event-loop turn, because the batch may commit before then.
-    if (this.held.any) this.#host.waitForCommit(this);
+    if (this.held.any) this.#host.scheduler.waitForCommit(this);
   }
 
   /** Takes the messages from the session's outbox, and publishes them when the replies so far are released. */

@@ -55,7 +55,7 @@ export class ReplySequencer implements DeferredFlushConnection {
     call.replyBegin = call.reply.end;
     call.reply.raw(bytes);
     if (ring.any) ring.line(call.replyBegin, 0, false, 0);
-    host.sendLater(connection);
+    host.scheduler.sendLater(connection);
   }
 
   /**
@@ -68,7 +68,7 @@ export class ReplySequencer implements DeferredFlushConnection {
     if (notice === undefined) return;
     call.replyBegin = call.reply.end;
     notice(call.reply);
-    host.sendLater(connection);
+    host.scheduler.sendLater(connection);
   }
 
   /** Outputs the queued replies that are next in order. Returns false if the rest must wait for a commit. */
@@ -84,7 +84,7 @@ export class ReplySequencer implements DeferredFlushConnection {
     // If the reply buffer is full, flush it now instead of waiting for the next commit. A full buffer stops this
     // connection's commands, so there may be no further write, and therefore no commit to trigger the flush.
     if (output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES) connection.flush();
-    host.sendLater(connection);
+    host.scheduler.sendLater(connection);
     output.reportUsage(false);
     return true;
   }
@@ -104,6 +104,6 @@ export class ReplySequencer implements DeferredFlushConnection {
     const { connection, host, output } = this.#parts;
     this.isDeferred = false;
     this.#isFlushDue = output.reply.end > 0;
-    if (this.#isFlushDue) host.sendLater(connection);
+    if (this.#isFlushDue) host.scheduler.sendLater(connection);
   }
 }
