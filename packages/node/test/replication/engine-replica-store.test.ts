@@ -117,8 +117,10 @@ test('a key that the leader lacks is removed from the follower, also across a fl
     'it is absent for the next one, too',
   );
   // Any later write wins over an absent key, however old the write's timestamp is.
+  let signals = 0;
+  follower.parts.recordStore.keyWrites.set('tracking', () => (signals += 1));
   assert.notEqual(follower.store.merge(partition, leader.write('k', 'again')), 'had');
-  assert.equal(follower.value('k'), 'again');
+  assert.deepEqual([follower.value('k'), signals], ['again', 1]);
 });
 
 test("a paged copy of selected key ranges replaces the follower's records only inside those ranges", async () => {
