@@ -11,6 +11,7 @@ import { assetsFromEsbuildResult, bundleOptions } from '@torc/dashboard/bundle';
 import { build, type Plugin } from 'esbuild';
 import { root } from '../root.ts';
 import { bundleAwsSdk } from './aws-bundle.ts';
+import { topLevelVariables, withConstants, withOriginalClassNames, withoutMemberComments } from './chunk-edits.ts';
 
 /**
  * The entry points of each kind of thread. Threads share no module instances, so they are bundled separately, which
@@ -40,7 +41,7 @@ export async function bundle(folder: string): Promise<void> {
 }
 
 async function bundleThread(entries: readonly string[], folder: string): Promise<void> {
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     entryPoints: entries.map((file) => join(root, 'packages', file)),
     entryNames: '[name]',
     absWorkingDir: root,
@@ -55,11 +56,16 @@ async function bundleThread(entries: readonly string[], folder: string): Promise
     sourcemap: true,
     sourcesContent: false,
     write: false,
+    metafile: true,
     plugins: [externals, mergedCommands],
   });
+  const sources = Object.keys(metafile.inputs).filter((path) => path.endsWith('.ts'));
+  const variables = new Set(sources.flatMap((path) => topLevelVariables(readFileSync(join(root, path), 'utf8'))));
   for (const { path, text } of outputFiles) {
     const mode = text.startsWith('#!') ? 0o755 : 0o644;
-    writeFileSync(join(folder, basename(path)), withOriginalClassNames(text), { mode });
+    const isCode = path.endsWith('.js');
+    const edited = isCode ? withOriginalClassNames(withConstants(withoutMemberComments(text), variables)) : text;
+    writeFileSync(join(folder, basename(path)), edited, { mode });
   }
 }
 
@@ -88,12 +94,3 @@ const mergedCommands: Plugin = {
     }));
   },
 };
-
-/**
- * esbuild renames a class that refers to itself, from `Torc` to `_Torc`, which programs would see. Its option
- * `keepNames` would slow the creation of closures. A space replaces the underscore, so that source maps stay right.
- */
-function withOriginalClassNames(code: string): string {
-  const renamed = new Set(code.match(/(?<== class )_[A-Z]\w*/g));
-  return code.replaceAll(/\b_[A-Z]\w*/g, (name) => (renamed.has(name) ? ` ${name.slice(1)}` : name));
-}

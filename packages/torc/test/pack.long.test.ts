@@ -187,6 +187,6 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await git('commit', '--quiet', '--message', 'All of it');
     const directory = await project('git');
     await runOutsideCheckout(directory, 'npm', 'install', '--prefer-offline', `git+file://${repository}`);
-    await works(directory, newer);
+    for (const node of [oldest, process.execPath]) await works(directory, node);
   });
 });
