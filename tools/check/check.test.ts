@@ -7,11 +7,13 @@ import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
 import { loadFailures, saveFailures, stepsToRepeat } from './failures.ts';
 import { needsOwnProcess } from './own-process.ts';
-import reporter from './reporter.ts';
+import { reporter } from './reporter.ts';
 import { schedule } from './schedule.ts';
 import { selectSteps, type Step, stepsUpToTier } from './step.ts';
+import { allSteps } from './steps.ts';
 import { emptyTestCounts, addTestCounts, summaryLine } from './tally.ts';
 import { readTestLines, type TestLine } from './test-lines.ts';
+import { longestFirst } from './times.ts';
 
 function step(name: string, needs: readonly string[] = [], ok = true, log: string[] = []): Step {
   const run = async (): Promise<{ ok: boolean; output: string }> => {
@@ -20,11 +22,11 @@ function step(name: string, needs: readonly string[] = [], ok = true, log: strin
     log.push(`-${name}`);
     return { ok, output: '' };
   };
-  return { name, about: '', needs, run };
+  return { name, about: '', kind: 'background', tier: 'short', needs, run };
 }
 
 const names = (steps: readonly Step[]): readonly string[] => steps.map(({ name }) => name);
-const options = { lanes: 2, nowMs: () => 0, onFinished: () => undefined };
+const options = { cores: 2, nowMs: () => 0, onFinished: () => undefined };
 
 describe('selecting steps', () => {
   const all = [step('build'), step('lint'), step('tests:pure'), step('tests:shell', ['build'])];
@@ -37,6 +39,19 @@ describe('selecting steps', () => {
     const tiered: Step[] = [step('a'), { ...step('b'), tier: 'long' }, { ...step('c'), tier: 'deep' }];
     const chosen = (['short', 'long', 'deep'] as const).map((tier) => names(stepsUpToTier(tiered, tier)).join(''));
     assert.deepEqual(chosen, ['a', 'ab', 'abc']);
+  });
+
+  it('a folder selects the steps of its files, but not those of a longer name', () => {
+    const files = ['long:cli/backup/ring', 'long:cli/backups', 'long:cli/backup'].map((name) => step(name));
+    assert.deepEqual(names(selectSteps(files, ['long:cli/backup'])), ['long:cli/backup/ring', 'long:cli/backup']);
+  });
+
+  it('the gate has the same steps for every seed, each with a name of its own', () => {
+    const gate = (seed: string): readonly Step[] => stepsUpToTier(allSteps({ seed, compatibilityChecks: [] }), 'long');
+    const described = (seed: string): readonly string[] => gate(seed).map(({ name, about }) => `${name} ${about}`);
+    assert.deepEqual(described('7'), described('8'));
+    const all = names(allSteps({ seed: '1', compatibilityChecks: [] }));
+    assert.equal(new Set(all).size, all.length);
   });
 
   it('rejects a name that matches no step', () => {
@@ -57,11 +72,16 @@ describe('scheduling steps', () => {
     assert.equal(maxActive, 2);
   });
 
-  it('runs no other step at the same time as an exclusive step', async () => {
+  it('runs only background steps at the same time as an exclusive step', async () => {
     const log: string[] = [];
-    const exclusive = (name: string): Step => ({ ...step(name, [], true, log), isExclusive: true });
-    await schedule([exclusive('a'), step('b', [], true, log), exclusive('c')], options);
-    assert.deepEqual(log, ['+a', '-a', '+b', '-b', '+c', '-c']);
+    const of = (kind: Step['kind'], name: string): Step => ({ ...step(name, [], true, log), kind });
+    await schedule([of('exclusive', 'a'), of('processes', 'b'), of('exclusive', 'c'), of('background', 'd')], options);
+    assert.deepEqual(log, ['+a', '+d', '-a', '-d', '+b', '-b', '+c', '-c']);
+  });
+
+  it('orders exclusive steps first, and the others by their recorded times', () => {
+    const steps: Step[] = [step('unknown'), step('quick'), step('slow'), { ...step('alone'), kind: 'exclusive' }];
+    assert.deepEqual(names(longestFirst(steps, { quick: 20, slow: 90 })), ['alone', 'slow', 'quick', 'unknown']);
   });
 
   it('starts a step only after its prerequisites have finished', async () => {
@@ -77,10 +97,10 @@ describe('scheduling steps', () => {
     assert.match(done[1]?.result.output ?? '', /not run: a failed/);
   });
 
-  it('runs the preliminary steps first, and no others if one of them fails', async () => {
+  it('runs the static steps first, and no others if one of them fails', async () => {
     for (const ok of [true, false]) {
       const log: string[] = [];
-      await schedule([step('tests', [], true, log), { ...step('lint', [], ok, log), isPreliminary: true }], options);
+      await schedule([step('tests', [], true, log), { ...step('lint', [], ok, log), kind: 'static' }], options);
       assert.deepEqual(log, ok ? ['+lint', '-lint', '+tests', '-tests'] : ['+lint', '-lint']);
     }
   });
@@ -90,12 +110,24 @@ describe('scheduling steps', () => {
     t.after(() => rmSync(path));
     const run = t.mock.fn<Step['run']>(() => Promise.resolve({ ok: false, output: '', failedFiles: ['x.test.ts'] }));
     const all = [step('build'), step('lint'), { ...step('tests', ['build']), run }];
-    saveFailures(path, ['--long'], await schedule(all, options));
+    saveFailures(path, ['--long'], all, await schedule(all, options));
 
     const repeated = stepsToRepeat(all, loadFailures(path));
     await schedule(repeated, options);
     assert.deepEqual(names(repeated), ['build', 'tests']);
     assert.deepEqual(run.mock.calls[1]?.arguments, [['x.test.ts']]);
+  });
+
+  it('repeats the steps that a failed static step kept from running', async (t) => {
+    const path = join(tmpdir(), `torc-failures-${process.pid}.json`);
+    t.after(() => rmSync(path));
+    const all: Step[] = [
+      { ...step('types'), kind: 'static' },
+      { ...step('lint', [], false), kind: 'static' },
+      step('tests'),
+    ];
+    saveFailures(path, [], all, await schedule(all, options));
+    assert.deepEqual(names(stepsToRepeat(all, loadFailures(path))), ['lint', 'tests']);
   });
 
   it('a step that throws is a failed step', async () => {
@@ -135,20 +167,16 @@ describe("the reporter's JSON lines", () => {
     assert.deepEqual(report.failedFiles, ['x.test.ts']);
   });
 
-  it('list the slowest file first, with the time of its hooks if that is known', () => {
+  it('list the slowest file first, or the slowest test if there is only one file', () => {
     const slowest = (lines: readonly TestLine[]): readonly string[] =>
       readTestLines(lines.map((line) => JSON.stringify(line)).join('\n')).slowest.map((line) => line.trim());
     const tests = [
       { kind: 'pass', name: 'a', file: 'x', ms: 1500 },
       { kind: 'pass', name: 'b', file: 'y', ms: 1000 },
-      { kind: 'pass', name: 'c', file: 'y', ms: 1000 },
+      { kind: 'pass', name: 'c', file: 'y', ms: 1100 },
     ] as const;
-    const files = [
-      { kind: 'file', file: 'x', ms: 9000 },
-      { kind: 'file', file: 'y', ms: 2100 },
-    ] as const;
-    assert.deepEqual(slowest(tests), ['2.0 s  y', '1.5 s  x']);
-    assert.deepEqual(slowest([...tests, ...files]), ['9.0 s  x', '2.1 s  y']);
+    assert.deepEqual(slowest(tests), ['2.1 s  y', '1.5 s  x']);
+    assert.deepEqual(slowest(tests.slice(1)), ['1.1 s  c', '1.0 s  b']);
   });
 });
 

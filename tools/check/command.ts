@@ -6,7 +6,6 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { setPriority } from 'node:os';
 import { binFolder, root } from '../root.ts';
 import { delimiter, join } from 'node:path';
 
@@ -14,6 +13,8 @@ export interface CommandResult {
   readonly code: number;
   /** stdout and stderr, in order of arrival. */
   readonly output: string;
+  /** The CPU time of the command and of the descendants that it waited for. */
+  readonly cpuSeconds: number;
 }
 
 export interface CommandOptions {
@@ -23,30 +24,39 @@ export interface CommandOptions {
    * timeouts.
    */
   readonly yields?: boolean;
-  readonly env?: Readonly<Record<string, string>>;
 }
 
-const NICE = 7;
+const NICE = '19';
+
+/** Runs its arguments, and writes their CPU time to file descriptor 3. Node.js does not report that for a child. */
+const TIMING_SCRIPT = '"$@" 3>&-; code=$?; times >&3; exit $code';
 
 const running = new Set<ChildProcess>();
 
 export function runCommand(file: string, args: readonly string[], options: CommandOptions): Promise<CommandResult> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
-    const child = spawn(file, args, { cwd: root, detached: true, env: environment(options.env) });
+    let times = '';
+    const nice = options.yields === true ? ['nice', '-n', NICE] : [];
+    const child = spawn('sh', ['-c', TIMING_SCRIPT, 'sh', ...nice, file, ...args], {
+      cwd: root,
+      detached: true,
+      env: environment(),
+      stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+    });
     running.add(child);
-    if (options.yields === true && child.pid !== undefined) lowerPriority(child.pid);
+    if (options.yields === true && child.pid !== undefined) lowerSessionPriority(child.pid);
     const timer = setTimeout(() => {
       chunks.push(Buffer.from(`\nkilled: the step exceeded its timeout of ${options.timeoutMs} ms\n`));
       killGroup(child);
     }, options.timeoutMs);
-    child.stdin.end();
-    child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
-    child.stderr.on('data', (chunk: Buffer) => chunks.push(chunk));
+    child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk));
+    child.stderr?.on('data', (chunk: Buffer) => chunks.push(chunk));
+    child.stdio[3]?.on('data', (chunk: Buffer) => (times += chunk.toString()));
     const finish = (code: number): void => {
       clearTimeout(timer);
       running.delete(child);
-      resolve({ code, output: Buffer.concat(chunks).toString('utf8') });
+      resolve({ code, output: Buffer.concat(chunks).toString('utf8'), cpuSeconds: sumOfTimes(times) });
     };
     child.on('error', (error) => {
       chunks.push(Buffer.from(`cannot run ${file}: ${error.message}\n`));
@@ -61,13 +71,16 @@ export function stopAll(): void {
   for (const child of running) killGroup(child);
 }
 
-function lowerPriority(pid: number): void {
+/** Adds up the output of the shell's `times`, whose entries look like `1m2.5s`. */
+function sumOfTimes(text: string): number {
+  const entries = [...text.matchAll(/(\d+)m([\d.]+)s/g)];
+  return entries.reduce((sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds), 0);
+}
+
+/** Linux divides CPU time between sessions ("autogroups") first, and each command has a session of its own. */
+function lowerSessionPriority(pid: number): void {
   try {
-    setPriority(pid, NICE);
-    // Setting the process's nice value is not enough. Linux puts the processes of each session (see `setsid`) in an
-    // "autogroup", and divides CPU time between autogroups first. Each command has its own autogroup, so lower the
-    // priority of that too.
-    writeFileSync(`/proc/${pid}/autogroup`, String(NICE));
+    writeFileSync(`/proc/${pid}/autogroup`, NICE);
   } catch (error) {
     // If the system does not support this, the command keeps its priority.
     if (!(error instanceof Error && 'code' in error)) throw error;
@@ -84,8 +97,8 @@ function killGroup(child: ChildProcess): void {
   }
 }
 
-function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
-  const env: NodeJS.ProcessEnv = { ...process.env, ...extra };
+function environment(): NodeJS.ProcessEnv {
+  const env: NodeJS.ProcessEnv = { ...process.env };
   // The dependencies' executables start with `#!/usr/bin/env node`, so the pinned Node must come first in PATH.
   env['PATH'] = binFolder + delimiter + (process.env['PATH'] ?? '');
   // Node sets this variable in processes that run under `node --test`. A child test run that inherited it would report

@@ -5,18 +5,24 @@ import type { FinishedStep } from './schedule.ts';
 import { selectSteps, type Step } from './step.ts';
 
 export interface Failures {
-  /** The command line of the run, which determines the tier and so the size of the tests. */
+  /** The command line of the run, which determines the seed and the size of the tests. */
   readonly args: readonly string[];
-  readonly seed?: string | undefined;
   /** Without `files`, the whole step has to run again. */
   readonly steps: readonly { readonly name: string; readonly files?: readonly string[] | undefined }[];
 }
 
-export function saveFailures(path: string, args: readonly string[], finished: readonly FinishedStep[]): void {
-  const failed = finished.filter(({ result }) => !result.ok);
-  const steps = failed.map(({ step, result }) => ({ name: step.name, files: result.failedFiles }));
+/** Steps that were chosen but never ran count as failed. */
+export function saveFailures(
+  path: string,
+  args: readonly string[],
+  chosen: readonly Step[],
+  finished: readonly FinishedStep[],
+): void {
+  const results = new Map(finished.map(({ step, result }) => [step.name, result]));
+  const failed = chosen.filter(({ name }) => results.get(name)?.ok !== true);
+  const steps = failed.map(({ name }) => ({ name, files: results.get(name)?.failedFiles }));
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, JSON.stringify({ args, seed: process.env['TORC_SEED'], steps } satisfies Failures));
+  writeFileSync(path, JSON.stringify({ args, steps } satisfies Failures));
 }
 
 export function loadFailures(path: string): Failures {

@@ -9,13 +9,12 @@
  * The hook is disabled only when the first test starts. While the files are loading, the runner needs it to assign
  * tests to suites.
  */
-import { createWriteStream } from 'node:fs';
+import { createWriteStream, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import asyncHooks, { type AsyncHook } from 'node:async_hooks';
 import process from 'node:process';
-import fc from 'fast-check';
-import reporter from './reporter.ts';
+import { reporter } from './reporter.ts';
 
 const { createHook } = asyncHooks;
 let following: AsyncHook | undefined;
@@ -29,10 +28,12 @@ asyncHooks.createHook = (callbacks) => {
 const { run } = await import('node:test');
 asyncHooks.createHook = createHook;
 
-const seed = Number(process.env['TORC_SEED']);
-if (Number.isInteger(seed)) fc.configureGlobal({ seed });
-
 const [lines = '', ...files] = process.argv.slice(2);
+const seed = Number(process.env['TORC_SEED']);
+if (Number.isInteger(seed) && files.some((file) => readFileSync(file, 'utf8').includes('fast-check'))) {
+  (await import('fast-check')).configureGlobal({ seed });
+}
+
 const here = { files: files.map((file) => resolve(file)), isolation: 'none' };
 const events = run(here);
 // Disable the test runner's async hook, which slows down promises. It is needed only while test files are loading, and

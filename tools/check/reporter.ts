@@ -1,5 +1,5 @@
 /**
- * A reporter for `node --test` that writes one JSON object per line for each finished test, with its name and error.
+ * A reporter for Node's test runner that writes one JSON object per line for each finished test, with its name and error.
  * `test-run.ts` reads them. The built-in reporters are either not machine-readable (spec) or lose the error's cause
  * (tap, junit).
  */
@@ -17,7 +17,6 @@ interface TestData {
   readonly skip?: string | boolean;
   readonly todo?: string | boolean;
   readonly message?: string;
-  readonly duration_ms?: number;
   readonly details?: {
     readonly type?: string;
     readonly duration_ms?: number;
@@ -30,8 +29,7 @@ interface TestEvent {
   readonly data: TestData;
 }
 
-/** @public Node's test runner loads this reporter by its file path, so no module imports it. */
-export default async function* reporter(source: AsyncIterable<TestEvent>): AsyncGenerator<string> {
+export async function* reporter(source: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   const parents: string[] = [];
   for await (const { type, data } of source) {
     if (type === 'test:start') {
@@ -49,7 +47,6 @@ function lineFor(type: string, data: TestData, parents: readonly string[]): Test
   if (type === 'test:diagnostic' && data.message?.includes('asynchronous activity after the test ended')) {
     return { kind: 'fail', name: 'activity after the end of a test', file, error: data.message };
   }
-  if (type === 'test:summary' && file !== '') return { kind: 'file', file, ms: Math.round(data.duration_ms ?? 0) };
   if (type !== 'test:pass' && type !== 'test:fail') return undefined;
   // Do not report a suite whose tests ran, because each of its tests is reported individually. A suite is reported only
   // if it was skipped or one of its hooks failed.

@@ -1,16 +1,8 @@
 /**
- * Runs the steps of `npm test` in parallel, with a fixed number of slots ("lanes"). A step starts as soon as a slot is
- * free and its prerequisites have passed. A step with `isExclusive` occupies all slots. If a prerequisite fails, the
- * step is not run and counts as failed.
+ * Runs steps in parallel, in the given order. A step starts once its prerequisites have passed and its kind has a free
+ * lane. If a prerequisite fails, the step is not run and counts as failed.
  */
-import { availableParallelism } from 'node:os';
-import type { Step, StepResult } from './step.ts';
-
-/**
- * How many steps run at a time, and how many files of a step that starts processes. Such a file uses several cores, but
- * also spends much of its time waiting.
- */
-export const LANES: number = Math.max(2, Math.floor(availableParallelism() / 2));
+import type { Step, StepKind, StepResult } from './step.ts';
 
 export interface FinishedStep {
   readonly step: Step;
@@ -19,63 +11,65 @@ export interface FinishedStep {
 }
 
 export interface ScheduleOptions {
-  readonly lanes: number;
+  readonly cores: number;
   /** Returns the time of a monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
   readonly onFinished: (finished: FinishedStep) => void;
 }
 
+/** A step with processes waits for about half of its time. */
+const PROCESS_LANES_PER_CORE = 1.5;
+
+/** Returns the results in order of completion. After a failed static step, steps of the other kinds have none. */
 export async function schedule(steps: readonly Step[], options: ScheduleOptions): Promise<readonly FinishedStep[]> {
-  const waiting = [...steps];
   const finished: FinishedStep[] = [];
-  const verdicts = new Map<string, boolean>();
-  const present = new Set(steps.map((step) => step.name));
-
-  const finish = (step: Step, result: StepResult, seconds: number): void => {
-    const entry = { step, result, seconds };
-    verdicts.set(step.name, result.ok);
-    finished.push(entry);
-    options.onFinished(entry);
-  };
-  const active = new Map<Promise<void>, Step>();
-  const preliminary = steps.filter((step) => step.isPreliminary === true).map((step) => step.name);
-  const needsOf = ({ isPreliminary, needs }: Step): readonly string[] =>
-    isPreliminary === true ? needs : [...new Set([...preliminary, ...needs])];
-  const mayStart = (step: Step): boolean =>
-    needsOf(step).every((need) => !present.has(need) || verdicts.has(need)) &&
-    [...active.values()].every((other) => other.isExclusive !== true && step.isExclusive !== true);
-  const takeReady = (): Step | undefined => {
-    const at = waiting.findIndex(mayStart);
-    return at < 0 ? undefined : waiting.splice(at, 1)[0];
-  };
-
-  while (waiting.length > 0 || active.size > 0) {
-    const step = active.size < options.lanes ? takeReady() : undefined;
-    if (step === undefined) {
-      if (active.size === 0) throw new Error(`circular dependency between steps: ${waiting.map((s) => s.name).join()}`);
-      await Promise.race(active.keys());
-      continue;
-    }
-    const broken = needsOf(step).filter((need) => verdicts.get(need) === false);
-    if (broken.length > 0) {
-      finish(step, { ok: false, output: `not run: ${broken.join(', ')} failed\n` }, 0);
-      continue;
-    }
-    const job: Promise<void> = runStep(step, options).then(([result, seconds]) => {
-      active.delete(job);
-      finish(step, result, seconds);
-    });
-    active.set(job, step);
-  }
+  const staticSteps = steps.filter(({ kind }) => kind === 'static');
+  const otherSteps = steps.filter(({ kind }) => kind !== 'static');
+  await runAll(staticSteps, finished, options);
+  if (finished.every(({ result }) => result.ok)) await runAll(otherSteps, finished, options);
   return finished;
 }
 
-async function runStep(step: Step, options: ScheduleOptions): Promise<[StepResult, number]> {
-  const startMs = options.nowMs();
+async function runAll(steps: readonly Step[], finished: FinishedStep[], options: ScheduleOptions): Promise<void> {
+  const waiting = new Set(steps);
+  const active = new Map<Step, Promise<void>>();
+  const mayStart = ({ kind, needs }: Step): boolean =>
+    hasFreeLane(kind, [...active.keys()], options.cores) &&
+    ![...waiting, ...active.keys()].some(({ name }) => needs.includes(name));
+
+  while (waiting.size > 0 || active.size > 0) {
+    const step = [...waiting].find(mayStart);
+    if (step === undefined) {
+      if (active.size === 0) throw new Error(`circular prerequisites: ${[...waiting].map(({ name }) => name).join()}`);
+      await Promise.race(active.values());
+      continue;
+    }
+    waiting.delete(step);
+    const startMs = options.nowMs();
+    const job = runStep(step, finished).then((result) => {
+      const entry = { step, result, seconds: (options.nowMs() - startMs) / 1000 };
+      active.delete(step);
+      finished.push(entry);
+      options.onFinished(entry);
+    });
+    active.set(step, job);
+  }
+}
+
+function hasFreeLane(kind: StepKind, active: readonly Step[], cores: number): boolean {
+  const count = (wanted: StepKind): number => active.filter((step) => step.kind === wanted).length;
+  if (kind === 'static' || kind === 'background') return count(kind) < cores;
+  const lanes = kind === 'exclusive' ? 1 : cores * PROCESS_LANES_PER_CORE;
+  return count('exclusive') === 0 && count('processes') < lanes;
+}
+
+async function runStep(step: Step, finished: readonly FinishedStep[]): Promise<StepResult> {
+  const failed = finished.find((other) => !other.result.ok && step.needs.includes(other.step.name));
+  if (failed !== undefined) return { ok: false, output: `not run: ${failed.step.name} failed\n` };
   try {
-    return [await step.run(), (options.nowMs() - startMs) / 1000];
+    return await step.run();
   } catch (error) {
     const output = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    return [{ ok: false, output: `the step threw an exception: ${output}\n` }, (options.nowMs() - startMs) / 1000];
+    return { ok: false, output: `the step threw an exception: ${output}\n` };
   }
 }

@@ -5,44 +5,44 @@ export interface StepResult {
   readonly ok: boolean;
   /** The step's output. It is printed if the step failed, or with `--verbose`. */
   readonly output: string;
+  readonly cpuSeconds?: number;
   /** The test counts. Present only for steps that run tests. */
   readonly tally?: TestCounts;
-  /** The slowest test files with their times, one line each, slowest first. */
+  /** The slowest tests with their times, one line each, slowest first. */
   readonly slowest?: readonly string[];
   /** The files with failed tests or without a result. Absent if a failure cannot be attributed to a file. */
   readonly failedFiles?: readonly string[] | undefined;
 }
 
-/**
- * The step tiers. `npm test` runs `short`, CI also runs `long` and a part of `deep`, and `npm run test:deep` runs all
- * three.
- */
+/** `npm test` runs `short`, the gate also runs `long`, and the nightly run all three. */
 const TIERS = ['short', 'long', 'deep'] as const;
 export type Tier = (typeof TIERS)[number];
 
+/**
+ * How a step shares the machine:
+ * - `static`: runs before all other kinds, which are not run if it fails.
+ * - `background`: uses virtual time, so it can run at low priority on the CPU time that the others leave.
+ * - `processes`: has real timeouts, and spends part of its time waiting.
+ * - `exclusive`: has real timeouts and needs all cores, so only background steps run beside it.
+ */
+export type StepKind = 'static' | 'background' | 'processes' | 'exclusive';
+
 export interface Step {
-  /**
-   * The name by which the step is selected on the command line. The part before a colon selects all steps with that
-   * prefix: for example, `tests` also selects `tests:pure`.
-   */
+  /** The name for `--only`. A prefix that ends before a colon or slash also selects the step. */
   readonly name: string;
   /** A short description, for `--list`. */
   readonly about: string;
+  readonly kind: StepKind;
+  readonly tier: Tier;
   /** Names of prerequisite steps. They run first, even if only this step was selected. */
   readonly needs: readonly string[];
-  /** The duration tier, which determines the test runs that include this step. Default: `short`. */
-  readonly tier?: Tier;
-  /** If true, no other step runs at the same time. */
-  readonly isExclusive?: boolean;
-  /** If true, the step runs before all other kinds, which are not run if it fails. */
-  readonly isPreliminary?: boolean;
   /** `files` limits a step that runs tests to these files. */
   run(files?: readonly string[]): Promise<StepResult>;
 }
 
 /** The steps of this tier and of the quicker ones. */
 export function stepsUpToTier(all: readonly Step[], last: Tier): readonly Step[] {
-  return all.filter(({ tier = 'short' }) => TIERS.indexOf(tier) <= TIERS.indexOf(last));
+  return all.filter(({ tier }) => TIERS.indexOf(tier) <= TIERS.indexOf(last));
 }
 
 /** Returns the named steps and their prerequisites, in the order of `all`. Throws if a name matches no step. */
@@ -51,10 +51,10 @@ export function selectSteps(all: readonly Step[], names: readonly string[]): rea
   const add = (step: Step): void => {
     if (chosen.has(step.name)) return;
     chosen.add(step.name);
-    for (const step2 of all) if (step.needs.includes(step2.name)) add(step2);
+    for (const other of all) if (step.needs.includes(other.name)) add(other);
   };
   for (const name of names) {
-    const matches = all.filter((step) => step.name === name || step.name.startsWith(`${name}:`));
+    const matches = all.filter((step) => step.name.startsWith(name) && /^($|[:/])/.test(step.name.slice(name.length)));
     if (matches.length === 0) throw new UnknownStep(name);
     for (const match of matches) add(match);
   }

@@ -1,182 +1,170 @@
 /**
- * The steps of `npm test`, in scheduling order. Several run at a time, and slow ones come as early as their
- * prerequisites allow, so that no slow step is left running alone at the end.
+ * The steps of `npm test`. A test file that starts processes is a step of its own. Other test files share a process for
+ * each package or folder, which saves loading and optimizing the same code for each file.
  */
-import { join } from 'node:path';
-import { binFolder } from '../root.ts';
+import { readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { basename, dirname, join } from 'node:path';
 import { layers } from '../layers/table.ts';
-import { runCommand } from './command.ts';
-import { needsOwnProcess } from './own-process.ts';
-import type { DeepTests, SeedRange } from './rotation.ts';
-import { runTests, type TestGroup } from './test-run.ts';
+import { binFolder, root } from '../root.ts';
 import { SIMULATION_FLAGS } from '../sim/node-flags.ts';
 import { runSmoke } from '../smoke/step.ts';
-import { filesUnder, packageNames } from '../source/files.ts';
-import type { Step, StepResult, Tier } from './step.ts';
+import { filesUnder } from '../source/files.ts';
+import { runCommand } from './command.ts';
+import { needsOwnProcess } from './own-process.ts';
+import type { Step, StepKind, StepResult, Tier } from './step.ts';
+import { emptyTestCounts } from './tally.ts';
+import { runTests } from './test-run.ts';
 
-/** Timeout for a hung step. It is generous, because a busy machine is several times slower than an idle one. */
-const stepLimitMs = 3_600_000;
+/** Timeouts for a hung step. They are generous, because a busy machine is several times slower than an idle one. */
+const TIMEOUT_MS: Readonly<Record<Tier, number>> = { short: 1_800_000, long: 3_600_000, deep: 5 * 3_600_000 };
 
-/**
- * The test file that must not run in parallel with others. It runs five nodes under load, and their requests would time
- * out if they had to share the CPUs.
- */
-const EXCLUSIVE_TEST_FILE = 'packages/cli/test/autoscale/demo.long.test.ts';
+/** Runs five nodes under load, whose requests would time out on shared cores. */
+const AUTOSCALING_DEMO = 'packages/cli/test/autoscale/demo.long.test.ts';
 
-/** The server's tests on virtual time. They can run at low priority, and need not take a slot of `long:shell`. */
-const SIMULATED_SERVER_FOLDER = 'packages/server/test/simulated-server/';
+const SIMULATED_SERVER = 'packages/server/test/simulated-server/';
 
-const DEEP_SEEDS: SeedRange = { first: 16, count: 55 };
-
-const STATIC_CHECKS: readonly Step[] = [
-  command('build', 'tsc -b: types of the sources, and their declarations', 'tsc', ['-b', '--pretty', 'false']),
-  command('lint', 'oxlint with type-aware rules', 'oxlint', ['--type-aware', '--deny-warnings']),
-  command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
-  script('tidy', 'style rules and layering', 'tools/tidy/main.ts'),
-  command('knip', 'unused files, exports, dependencies', 'knip', [
-    '--include-entry-exports',
-    '--no-progress',
-    '--no-config-hints',
-  ]),
-  command('format', 'biome format', 'biome', ['format', '--colors=off', '.']),
-  command('bundle', 'the shipped code, which tests with processes run', 'node', ['tools/with-install.mjs', 'bundle']),
+const STATIC_STEPS: readonly Step[] = [
+  check('build', 'tsc -b: types of the sources, and their declarations', 'tsc -b --pretty false'),
+  check('lint', 'oxlint with type-aware rules', 'oxlint --type-aware --deny-warnings'),
+  check('types', 'types of tests, tools and examples', 'tsc -p tsconfig.test.json --pretty false'),
+  check('tidy', 'style rules, layering, and links in the docs', 'node --conditions=torc-src tools/tidy/main.ts'),
+  check('knip', 'unused files, exports, dependencies', 'knip --include-entry-exports --no-progress --no-config-hints'),
+  check('format', 'biome format', 'biome format --colors=off .'),
+  check('bundle', 'the shipped code, which tests with processes run', 'node tools/with-install.mjs bundle'),
 ];
 
-const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
-  ...STATIC_CHECKS.map((step) => ({ ...step, isPreliminary: true })),
-  tests('tests:pure', 'packages without I/O, and the tools', [], () => pureTests('short')),
-  tests('tests:shell', 'server, cli, package: tests that start processes', ['build'], shortShellTests),
-  tests('tests:inner', 'server, cli, package: all other tests', ['build'], innerTests),
-  long(tests('long:pure', 'long tests without I/O', [], () => pureTests('long'))),
-  // This step is listed after `long:pure` so that it starts later, and is less likely to overlap with the step
-  // `tests:shell`. The two steps both run rings of real processes, and would compete for CPU.
-  long(tests('long:shell', 'long tests with I/O', ['build', 'bundle'], longShellTests)),
-  long(tests('long:inner', 'long tests of the simulated server', [], simulatedServerTests)),
-  long(simulation('corpus', 'replay of every simulated run that ever failed', 'tools/sim/corpus.ts')),
-  long(simulation('crash', 'crash enumeration and bit flips', 'tools/sim/crash.ts')),
-  seeds('sim', { first: 1, count: 1 }),
-  long(seeds('long:sim', { first: 2, count: 14 })),
-  long(simulation('bugs', 'planted bugs are caught', 'tools/sim/bugs.ts', ['--known'])),
-  { name: 'smoke', about: "the bundle on the machine's own Node", needs: ['bundle'], run: runSmoke },
-  exclusive(
-    long(
-      tests('long:alone', 'the demonstration of autoscaling', ['build'], () => inOwnProcesses([EXCLUSIVE_TEST_FILE])),
-    ),
-  ),
-];
-
-export function deepTier(): DeepTests {
-  return { files: [...shellFiles('deep'), ...pureFiles('deep')], seeds: DEEP_SEEDS };
+export interface StepOptions {
+  /** The first seed of the deep tier's simulations. Those of the other tiers are fixed. */
+  readonly seed: string;
+  /** Paths of programs that check the checkout against an earlier release. */
+  readonly compatibilityChecks: readonly string[];
 }
 
-/** Returns all steps. Those of the deep tier run the given files and seeds. */
-export function allSteps({ files, seeds: range }: DeepTests): readonly Step[] {
+export function allSteps({ seed, compatibilityChecks }: StepOptions): readonly Step[] {
   return [
-    ...STEPS_OF_EVERY_CI_RUN,
-    deep(seeds('deep:sim', range)),
-    exclusive(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], () => inOwnProcesses(files)))),
+    ...STATIC_STEPS,
+    ...testSteps([...filesUnder('packages', '.test.ts'), ...filesUnder('tools', '.test.ts')]),
+    ...compatibilityChecks.map((file) => compatibilityStep(file)),
+    {
+      name: 'smoke',
+      about: "the bundle on the machine's own Node",
+      kind: 'processes',
+      tier: 'short',
+      needs: ['bundle'],
+      run: runSmoke,
+    },
+    simulation('short', 'sim', 'whole clusters under faults, seed 1', 'main.ts --seed 1'),
+    simulation('long', 'seeds', 'whole clusters under faults, seeds 2 to 15', 'main.ts --seed 2 --seeds 14'),
+    simulation('long', 'corpus', 'replay of every simulated run that ever failed', 'corpus.ts'),
+    simulation('long', 'crash', 'crash enumeration and bit flips', 'crash.ts'),
+    simulation('long', 'bugs', 'planted bugs are caught', 'bugs.ts --known'),
+    ...deepSteps(seed),
   ];
 }
 
-function long(step: Step): Step {
-  return { ...step, tier: 'long' };
+function deepSteps(seed: string): readonly Step[] {
+  const seeds = (name: string, first: string, count: number): Step => {
+    const command = `main.ts --seed ${first} --seeds ${count} --jobs ${availableParallelism()}`;
+    return simulation('deep', name, `whole clusters under faults, ${count} seeds from ${first}`, command);
+  };
+  const alone = (name: string, about: string, command: string): Step =>
+    program(
+      { name, about, kind: 'exclusive', tier: 'deep', needs: ['bundle'] },
+      `node --conditions=torc-src ${command}`,
+    );
+  return [
+    seeds('deep:fresh-seeds', seed, 300),
+    seeds('deep:seeds', '16', 55),
+    simulation('deep', 'deep:crash', 'crash enumeration, 40 scripts', `crash.ts --scripts 40 --seed ${seed}`),
+    simulation('deep', 'deep:bugs', 'planted bugs are found without their stored seeds', 'bugs.ts --most 1000'),
+    simulation('deep', 'deep:nodes', 'one node, and one engine', `node-runs.ts --seed ${seed} --runs 1500`),
+    simulation('deep', 'deep:dc-loss', 'a data centre lost and back', 'main.ts --scenario dc-loss'),
+    alone(
+      'deep:clients',
+      'cluster clients in every state, beside a Redis Cluster',
+      'packages/server/test/clients/cluster-matrix.deep.test.ts --whole',
+    ),
+    alone(
+      'deep:small-disks',
+      '2 GB of expiring values on disks of 400 MB',
+      'packages/server/test/nemesis/small-disks.long.test.ts --whole',
+    ),
+    alone('deep:kubernetes', 'the manifest and the chart, under a real control plane', 'tools/kubernetes/main.ts'),
+  ];
 }
 
-function deep(step: Step): Step {
-  return { ...step, tier: 'deep' };
+type StepTraits = Omit<Step, 'run'>;
+
+function testSteps(files: readonly string[]): readonly Step[] {
+  const groups = new Map<string, { readonly traits: StepTraits; readonly files: string[] }>();
+  for (const file of files) {
+    const traits = traitsOf(file);
+    const group = groups.get(traits.name) ?? { traits, files: [] };
+    groups.set(traits.name, group);
+    group.files.push(file);
+  }
+  return [...groups.values()].map(({ traits, files: all }) => {
+    const yields = traits.kind === 'background';
+    const options = { nodeFlags: yields ? SIMULATION_FLAGS : [], timeoutMs: TIMEOUT_MS[traits.tier], yields };
+    return { ...traits, run: (chosen = all) => runTests({ ...options, files: chosen }) };
+  });
 }
 
-function exclusive(step: Step): Step {
-  return { ...step, isExclusive: true };
+/** Returns the traits of the step that runs a test file. Files with the same step name share a process. */
+function traitsOf(file: string): StepTraits {
+  const tier = /\.(long|deep)\.test\.ts$/.exec(file)?.[1] as Tier | undefined;
+  const path = file.replace(/^packages\/(\w+)\/test/, '$1').replace(/(\.long|\.deep)?\.test\.ts$/, '');
+  const [owner = '', folder = ''] = path.split('/');
+  const step = (kind: StepKind, name: string, about: string, needs: readonly string[] = []): StepTraits => {
+    return { name: `${tier ?? 'tests'}:${name}`, about, kind, tier: tier ?? 'short', needs };
+  };
+  if (tier === undefined && checksGeneratedPage(file)) {
+    return { ...step('static', '', 'the generated pages are up to date', ['build']), name: 'docs' };
+  }
+  const isPure = owner === 'sim' || owner === 'tools' || layers.some(({ name, pure }) => name === owner && pure);
+  if (tier === undefined && isPure) return step('background', 'pure', 'packages without I/O, and the tools');
+  if (tier === undefined && !needsOwnProcess(file))
+    return step('processes', 'inner', 'other tests without processes', ['build']);
+  if (isPure || (tier !== undefined && file.startsWith(SIMULATED_SERVER))) {
+    return step('background', owner === 'sim' || !isPure ? `${owner}/${folder}` : owner, 'tests on virtual time');
+  }
+  const kind = tier === 'deep' || file === AUTOSCALING_DEMO ? 'exclusive' : 'processes';
+  return step(kind, path, file, ['build', 'bundle']);
 }
 
-function command(name: string, about: string, file: string, args: readonly string[]): Step {
-  return { name, about, needs: [], run: () => execute(file, args) };
-}
-
-function tests(name: string, about: string, needs: readonly string[], group: () => TestGroup): Step {
-  return { name, about, needs, run: (files) => runTests({ ...group(), ...(files && { files }) }) };
-}
-
-function script(name: string, about: string, file: string, args: readonly string[] = []): Step {
-  return command(name, about, 'node', ['--conditions=torc-src', file, ...args]);
-}
-
-function simulation(name: string, about: string, file: string, args: readonly string[] = []): Step {
-  return command(name, about, 'node', ['--conditions=torc-src', ...SIMULATION_FLAGS, file, ...args]);
-}
-
-/**
- * Returns a step that simulates clusters with `count` consecutive seeds. The seeds are fixed, so that a new failure can
- * only come from a code change. `test:deep` and `sim:soak` use fresh seeds instead.
- */
-function seeds(name: string, { first, count }: SeedRange): Step {
-  const args = ['--seed', String(first), '--seeds', String(count), '--jobs', '2'];
-  return script(name, `whole clusters under faults, seeds ${first} to ${first + count - 1}`, 'tools/sim/main.ts', args);
-}
-
-async function execute(file: string, args: readonly string[]): Promise<StepResult> {
-  const { code, output } = await runCommand(join(binFolder, file), args, { timeoutMs: stepLimitMs, yields: true });
-  return { ok: code === 0, output };
-}
-
-function pureTests(tier: Tier): TestGroup {
-  const files = pureFiles(tier);
-  return tier === 'short' ? { isolation: 'none', files, timeoutMs: stepLimitMs } : onVirtualTime(files);
-}
-
-function simulatedServerTests(): TestGroup {
-  return onVirtualTime(shellFiles('long').filter((file) => file.startsWith(SIMULATED_SERVER_FOLDER)));
-}
-
-function onVirtualTime(files: readonly string[]): TestGroup {
-  return { isolation: 'none', files, nodeFlags: SIMULATION_FLAGS, timeoutMs: stepLimitMs, yields: true };
-}
-
-function shortShellTests(): TestGroup {
-  return inOwnProcesses(shellFiles('short').filter((file) => needsOwnProcess(file)));
-}
-
-/** Every long file with I/O gets its own process, because startup is a small part of a long test's time. */
-function longShellTests(): TestGroup {
-  const files = shellFiles('long').filter(
-    (file) => file !== EXCLUSIVE_TEST_FILE && !file.startsWith(SIMULATED_SERVER_FOLDER),
+function checksGeneratedPage(file: string): boolean {
+  return /TORC_WRITE_PAGES|generated-page\.ts|api\/pages\.ts|benchmark-chart\.ts/.test(
+    readFileSync(join(root, file), 'utf8'),
   );
-  return inOwnProcesses(files);
 }
 
-function innerTests(): TestGroup {
-  const files = shellFiles('short').filter((file) => !needsOwnProcess(file));
-  return { isolation: 'none', files, timeoutMs: stepLimitMs };
+function compatibilityStep(file: string): Step {
+  const [name, about] = [`compat:${basename(dirname(file))}`, 'the interface and stored data of an earlier release'];
+  const args = [file, '--checkout', root];
+  const traits: StepTraits = { name, about, kind: 'processes', tier: 'short', needs: ['build', 'bundle'] };
+  return { ...traits, run: () => execute(traits, 'node', args) };
 }
 
-function inOwnProcesses(files: readonly string[]): TestGroup {
-  return { isolation: 'process', files, timeoutMs: stepLimitMs };
+function check(name: string, about: string, command: string): Step {
+  return program({ name, about, kind: 'static', tier: 'short', needs: [] }, command);
 }
 
-function pureFiles(tier: Tier): readonly string[] {
-  const files = [...testFilesOf((name) => inOneProcess(name)), ...filesUnder('tools', '.test.ts')];
-  return files.filter((file) => tierOf(file) === tier);
+function simulation(tier: Tier, name: string, about: string, command: string): Step {
+  const node = ['node', '--conditions=torc-src', ...SIMULATION_FLAGS].join(' ');
+  return program({ name, about, kind: 'background', tier, needs: [] }, `${node} tools/sim/${command}`);
 }
 
-function shellFiles(tier: Tier): readonly string[] {
-  return testFilesOf((name) => !inOneProcess(name)).filter((file) => tierOf(file) === tier);
+/** `command` is a program in `node_modules/.bin` and its arguments, separated by spaces. */
+function program(traits: StepTraits, command: string): Step {
+  const [file = '', ...args] = command.split(' ');
+  return { ...traits, run: () => execute(traits, file, args) };
 }
 
-function tierOf(file: string): Tier {
-  if (file.endsWith('.deep.test.ts')) return 'deep';
-  return file.endsWith('.long.test.ts') ? 'long' : 'short';
-}
-
-/**
- * Whether a package's tests can share one process. This holds for pure (I/O-free) packages, and for the simulator,
- * whose tests do no I/O either.
- */
-function inOneProcess(name: string): boolean {
-  return name === 'sim' || layers.some((layer) => layer.name === name && layer.pure);
-}
-
-function testFilesOf(wanted: (name: string) => boolean): readonly string[] {
-  const names = packageNames().filter((name) => wanted(name));
-  return names.flatMap((name) => filesUnder(`packages/${name}/test`, '.test.ts'));
+async function execute({ name, kind, tier }: StepTraits, file: string, args: readonly string[]): Promise<StepResult> {
+  const options = { timeoutMs: TIMEOUT_MS[tier], yields: kind === 'background' };
+  const { code, output, cpuSeconds } = await runCommand(join(binFolder, file), args, options);
+  const skipped = /^skipped: (.*)/.exec(output)?.[1];
+  if (code !== 0 || skipped === undefined) return { ok: code === 0, output, cpuSeconds };
+  return { ok: true, output, cpuSeconds, tally: { ...emptyTestCounts, skipped: [`${name} (${skipped})`] } };
 }

@@ -4,9 +4,7 @@ import { emptyTestCounts, addTestCounts, type TestCounts } from './tally.ts';
 export type TestLine =
   | { readonly kind: 'pass'; readonly name: string; readonly file: string; readonly ms?: number }
   | { readonly kind: 'skip'; readonly name: string; readonly file: string; readonly reason: string }
-  | { readonly kind: 'fail'; readonly name: string; readonly file: string; readonly error: string }
-  /** The whole time of a file that ran in its own process, which includes its hooks. */
-  | { readonly kind: 'file'; readonly file: string; readonly ms: number };
+  | { readonly kind: 'fail'; readonly name: string; readonly file: string; readonly error: string };
 
 export interface TestReport {
   readonly tally: TestCounts;
@@ -14,7 +12,7 @@ export interface TestReport {
   readonly failures: string;
   readonly failedFiles: readonly string[];
   readonly reportedFiles: ReadonlySet<string>;
-  /** A line with the time of each file, slowest first. */
+  /** A line with the time of each file, slowest first. For a single file, a line for each test. */
   readonly slowest: readonly string[];
 }
 
@@ -30,21 +28,21 @@ export function readTestLines(text: string): TestReport {
     const line = JSON.parse(row) as TestLine;
     reportedFiles.add(line.file);
     tally = addTestCounts(tally, tallyOf(line));
-    if (line.kind === 'pass') testsMs.set(line.file, (testsMs.get(line.file) ?? 0) + (line.ms ?? 0));
-    if (line.kind === 'file') filesMs.set(line.file, line.ms);
+    if (line.kind === 'pass') {
+      testsMs.set(line.name, line.ms ?? 0);
+      filesMs.set(line.file, (filesMs.get(line.file) ?? 0) + (line.ms ?? 0));
+    }
     if (line.kind !== 'fail') continue;
     failedFiles.add(line.file);
     failures.push(`FAIL ${line.file}: ${line.name}\n${indent(line.error)}`);
   }
-  const slowest = [...(filesMs.size > 0 ? filesMs : testsMs)].sort(([, a], [, b]) => b - a);
-  const times = slowest.map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
+  const slowest = [...(filesMs.size > 1 ? filesMs : testsMs)].sort(([, a], [, b]) => b - a);
+  const times = slowest.map(([name, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${name}`);
   return { tally, failures: failures.join('\n'), failedFiles: [...failedFiles], reportedFiles, slowest: times };
 }
 
 function tallyOf(line: TestLine): TestCounts {
   switch (line.kind) {
-    case 'file':
-      return emptyTestCounts;
     case 'pass':
       return { passed: 1, failed: 0, skipped: [] };
     case 'fail':

@@ -1,0 +1,48 @@
+# Runs `.ci/run` for the other workflows. The tests compare Torc with Debian 12's Redis 7.0 and client libraries, so
+# they run in that distribution. They create network namespaces and mount file systems, so the container is privileged.
+name: CI
+
+on:
+  workflow_call:
+    inputs:
+      arguments:
+        description: Arguments of .ci/run
+        type: string
+        default: ""
+      timeout-minutes:
+        type: number
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ inputs.timeout-minutes }}
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: packages/server/test/clients/go-cluster/go.mod
+          cache: false
+      - name: Run the tests
+        env:
+          ARGUMENTS: ${{ inputs.arguments }}
+        run: |
+          git config --global --add safe.directory "$PWD"
+          read -ra arguments <<<"$ARGUMENTS"
+          .ci/run "${arguments[@]}"

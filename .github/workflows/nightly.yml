@@ -1,0 +1,16 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    uses: ./.github/workflows/ci.yml
+    with:
+      arguments: --deep
+      timeout-minutes: 360
