@@ -65,7 +65,7 @@ export class ExpirySweep {
     this.#schedule(INTERVAL_MS);
   }
 
-  /** Call when the node has become a ring member. A round that is in progress ends without further writes. */
+  /** Call when the node has become a ring member. It wakes the sweep, because a member must keep polling. */
   enterRing(): void {
     this.#wake();
   }
@@ -150,7 +150,7 @@ export class ExpirySweep {
       if (partition === undefined || !this.#isCurrent(scope)) return;
       const outcome = backgroundWriter.expire(partition, key, cutoffMs);
       if (outcome === 'refused') this.#isIncomplete = true;
-      else if (outcome === 'not-leader') this.#swept.markMissed(partition);
+      else if (outcome === 'cannot-write') this.#swept.markMissed(partition);
     };
     // Neighbouring keys share blocks, so loading one usually brings the next ones into memory too.
     for (const key of keys) {

@@ -5,7 +5,7 @@
  * A standalone node has one partition, which it always leads. A ring member passes three stages in each partition:
  *
  * 1. It *leads* (`termOf`), and is therefore responsible for the partition's background work.
- * 2. It *runs commands* (`runsCommands`). A leader does not while it takes over or hands over.
+ * 2. It *runs commands* (`runsCommands`). A leader runs no commands during a takeover or handover.
  * 3. It *can write* (`canWrite`), because it also reaches a majority.
  *
  * The answers are valid only in the synchronous step that asked. Work that reads, waits and then writes must compare
@@ -81,9 +81,9 @@ export class BackgroundWriter {
   }
 
   /** See `ExpiredValueTombstoneWriter.expire`. This does not wait for the commit. */
-  expire(partition: number, key: EngineKey, cutoffMs: number): 'done' | 'not-leader' | 'refused' {
+  expire(partition: number, key: EngineKey, cutoffMs: number): 'done' | 'cannot-write' | 'refused' {
     let isAccepted = false as boolean;
-    if (!this.write(partition, () => (isAccepted = this.#expirer.expire(key, cutoffMs)))) return 'not-leader';
+    if (!this.write(partition, () => (isAccepted = this.#expirer.expire(key, cutoffMs)))) return 'cannot-write';
     return isAccepted ? 'done' : 'refused';
   }
 }

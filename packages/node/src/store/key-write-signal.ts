@@ -8,18 +8,17 @@
 import type { EngineKey } from '@torc/storage/key';
 
 /**
- * - `write`: a record went through the `RecordStore`.
+ * - `write`: a command, a hint or a merge stored a record.
  * - `expiry`: a key's only value had expired, and became a tombstone.
- * - `copy`: a hint or another replica's record replaced the absent record (`absent-record.ts`).
  */
-export type KeyWriteCause = 'write' | 'expiry' | 'copy';
+export type KeyWriteCause = 'write' | 'expiry';
 
 /** The key is valid only during the call. A listener must not write. */
 export type KeyWriteListener = (key: EngineKey) => void;
 
 /** The listeners in the order in which they are called, and the causes that each receives. */
 const LISTENERS = [
-  { name: 'tracking', causes: ['write', 'expiry', 'copy'] },
+  { name: 'tracking', causes: ['write', 'expiry'] },
   { name: 'swap', causes: ['write'] },
   { name: 'locks', causes: ['write'] },
   { name: 'waiters', causes: ['write'] },

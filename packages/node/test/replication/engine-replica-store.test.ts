@@ -119,8 +119,11 @@ test('a key that the leader lacks is removed from the follower, also across a fl
   // Any later write wins over an absent key, however old the write's timestamp is.
   let signals = 0;
   follower.parts.recordStore.keyWrites.set('tracking', () => (signals += 1));
+  const lock = follower.parts.keyLocks.open({ partition });
+  lock.include(new EngineKey().pointAt(0, asciiBytes('k'), 0, 1));
   assert.notEqual(follower.store.merge(partition, leader.write('k', 'again')), 'had');
   assert.deepEqual([follower.value('k'), signals], ['again', 1]);
+  assert.equal(lock.end, 'outdated', 'a long run that has read the key as missing must run again');
 });
 
 test("a paged copy of selected key ranges replaces the follower's records only inside those ranges", async () => {

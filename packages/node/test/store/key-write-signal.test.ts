@@ -17,10 +17,10 @@ function setUp(): { writes: KeyWriteSignal; calledFor(cause: KeyWriteCause): str
   };
 }
 
-test('listeners are called in a fixed order, and only tracking receives expiries and copies', () => {
+test('listeners are called in a fixed order, and only tracking receives expiries', () => {
   const signals = setUp();
   assert.deepEqual(signals.calledFor('write'), ['tracking', 'swap', 'locks', 'waiters']);
-  assert.deepEqual([signals.calledFor('expiry'), signals.calledFor('copy')], [['tracking'], ['tracking']]);
+  assert.deepEqual(signals.calledFor('expiry'), ['tracking']);
 });
 
 test('a listener that removes itself does not hide the write from later listeners', () => {

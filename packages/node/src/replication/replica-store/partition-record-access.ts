@@ -274,7 +274,7 @@ export class PartitionRecordAccess {
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
     if (isNone) {
       this.#putter.put(key, bytes, start, end);
-      recordStore.keyWrites.signal(key, 'copy');
+      recordStore.keyWrites.signal(key, 'write');
     } else recordStore.merger.mergeBytes(key, bytes.subarray(start, end));
   }
 
