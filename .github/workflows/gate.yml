@@ -16,4 +16,4 @@ jobs:
   gate:
     uses: ./.github/workflows/ci.yml
     with:
-      timeout-minutes: 60
+      timeout-minutes: 90

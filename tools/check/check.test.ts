@@ -1,6 +1,6 @@
 /** Tests the test runner itself: step selection, dependencies between steps, counting, and the summary line. */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -13,6 +13,7 @@ import { selectSteps, type Step, stepsUpToTier } from './step.ts';
 import { allSteps } from './steps.ts';
 import { emptyTestCounts, addTestCounts, summaryLine } from './tally.ts';
 import { readTestLines, type TestLine } from './test-lines.ts';
+import { runTests } from './test-run.ts';
 import { longestFirst } from './times.ts';
 
 function step(name: string, needs: readonly string[] = [], ok = true, log: string[] = []): Step {
@@ -189,6 +190,15 @@ it('a skipped suite is listed with its reason, and a passed suite is not counted
   let text = '';
   for await (const line of reporter(Readable.from(events))) text += line;
   assert.deepEqual(readTestLines(text).tally, { passed: 0, failed: 0, skipped: [': a (no redis)'] });
+});
+
+it('a test file fails if it throws while loading, after it has registered a test', async (t) => {
+  const file = join(tmpdir(), `torc-throws-${process.pid}.test.mjs`);
+  t.after(() => rmSync(file));
+  writeFileSync(file, "import test from 'node:test'; test('passes', () => {}); throw new Error('half loaded');");
+  const { ok, output } = await runTests({ files: [file], timeoutMs: 300_000, yields: false });
+  assert.equal(ok, false);
+  assert.match(output, /half loaded/);
 });
 
 describe('process isolation', () => {

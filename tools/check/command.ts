@@ -23,7 +23,7 @@ export interface CommandOptions {
    * Run at low CPU priority. Set for simulations, which use virtual time, so that they do not delay tests with real
    * timeouts.
    */
-  readonly yields?: boolean;
+  readonly yields: boolean;
 }
 
 const NICE = '19';
@@ -37,7 +37,7 @@ export function runCommand(file: string, args: readonly string[], options: Comma
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     let times = '';
-    const nice = options.yields === true ? ['nice', '-n', NICE] : [];
+    const nice = options.yields ? ['nice', '-n', NICE] : [];
     const child = spawn('sh', ['-c', TIMING_SCRIPT, 'sh', ...nice, file, ...args], {
       cwd: root,
       detached: true,
@@ -45,7 +45,7 @@ export function runCommand(file: string, args: readonly string[], options: Comma
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     });
     running.add(child);
-    if (options.yields === true && child.pid !== undefined) lowerSessionPriority(child.pid);
+    if (options.yields && child.pid !== undefined) lowerSessionPriority(child.pid);
     const timer = setTimeout(() => {
       chunks.push(Buffer.from(`\nkilled: the step exceeded its timeout of ${options.timeoutMs} ms\n`));
       killGroup(child);

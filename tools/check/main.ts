@@ -70,7 +70,7 @@ async function main(): Promise<number> {
     onFinished: (step) => show(step, values.verbose === true),
   });
   saveFailures(FAILURES_FILE, [...args, '--seed', seed], chosen, finished);
-  if (values['record-times']) saveTimes(finished);
+  if (values['record-times']) saveTimes(steps, finished);
   return summarize(finished, chosen.length - finished.length);
 }
 

@@ -1,16 +1,18 @@
 /**
- * `one-process.ts LINES FILE…`: runs test files in this process, and writes the reporter's output to the file LINES.
+ * `one-process.ts real-time|virtual-time LINES FILE…`: runs test files in this process, and writes the reporter's output
+ * to the file LINES.
  *
- * It works like `node --test --test-isolation=none`, except that it disables the test runner's async hook, for speed.
- * That hook tracks every promise, in order to attribute uncaught errors to tests. Simulations create millions of
- * promises, and would spend two fifths of their time in the hook. With the hook disabled, an uncaught error still fails
- * the run, but is not attributed to a test.
+ * It works like `node --test --test-isolation=none`, except that it disables the test runner's async hook for tests on
+ * virtual time. That hook tracks every promise, in order to attribute uncaught errors to tests. Simulations create
+ * millions of promises, and would spend two fifths of their time in the hook. With the hook disabled, an uncaught error
+ * still fails the run, but is not attributed to a test.
  *
  * The hook is disabled only when the first test starts. While the files are loading, the runner needs it to assign
  * tests to suites.
  */
 import { createWriteStream, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { pipeline } from 'node:stream/promises';
 import asyncHooks, { type AsyncHook } from 'node:async_hooks';
 import process from 'node:process';
@@ -28,7 +30,7 @@ asyncHooks.createHook = (callbacks) => {
 const { run } = await import('node:test');
 asyncHooks.createHook = createHook;
 
-const [lines = '', ...files] = process.argv.slice(2);
+const [mode, lines = '', ...files] = process.argv.slice(2);
 const seed = Number(process.env['TORC_SEED']);
 if (Number.isInteger(seed) && files.some((file) => readFileSync(file, 'utf8').includes('fast-check'))) {
   (await import('fast-check')).configureGlobal({ seed });
@@ -36,10 +38,10 @@ if (Number.isInteger(seed) && files.some((file) => readFileSync(file, 'utf8').in
 
 const here = { files: files.map((file) => resolve(file)), isolation: 'none' };
 const events = run(here);
-// Disable the test runner's async hook, which slows down promises. It is needed only while test files are loading, and
-// all are loaded when the first test starts.
-events.once('test:start', () => following?.disable());
+if (mode === 'virtual-time') events.once('test:start', () => following?.disable());
 events.once('test:fail', () => {
   process.exitCode = 1;
 });
 await pipeline(events, reporter, createWriteStream(lines));
+// The runner ignores an error that a file throws after its first test is registered. A second import rethrows it.
+for (const file of here.files) await import(pathToFileURL(file).href);

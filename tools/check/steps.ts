@@ -9,18 +9,22 @@ import { layers } from '../layers/table.ts';
 import { binFolder, root } from '../root.ts';
 import { SIMULATION_FLAGS } from '../sim/node-flags.ts';
 import { runSmoke } from '../smoke/step.ts';
+import { findSystemNodeJs } from '../smoke/system-nodejs.ts';
 import { filesUnder } from '../source/files.ts';
-import { runCommand } from './command.ts';
+import { type CommandOptions, runCommand } from './command.ts';
 import { needsOwnProcess } from './own-process.ts';
 import type { Step, StepKind, StepResult, Tier } from './step.ts';
 import { emptyTestCounts } from './tally.ts';
 import { runTests } from './test-run.ts';
 
-/** Timeouts for a hung step. They are generous, because a busy machine is several times slower than an idle one. */
-const TIMEOUT_MS: Readonly<Record<Tier, number>> = { short: 1_800_000, long: 3_600_000, deep: 5 * 3_600_000 };
+const MINUTE_MS = 60_000;
 
-/** Runs five nodes under load, whose requests would time out on shared cores. */
-const AUTOSCALING_DEMO = 'packages/cli/test/autoscale/demo.long.test.ts';
+/** The long files that allow no timeout, election or pause, any of which a busy machine can cause. */
+const EXCLUSIVE_FILES: ReadonlySet<string> = new Set([
+  'packages/cli/test/autoscale/demo.long.test.ts',
+  'packages/server/test/clients/sentinel.long.test.ts',
+  'packages/server/test/large-values/continuous-writes.long.test.ts',
+]);
 
 const SIMULATED_SERVER = 'packages/server/test/simulated-server/';
 
@@ -105,9 +109,7 @@ function testSteps(files: readonly string[]): readonly Step[] {
     group.files.push(file);
   }
   return [...groups.values()].map(({ traits, files: all }) => {
-    const yields = traits.kind === 'background';
-    const options = { nodeFlags: yields ? SIMULATION_FLAGS : [], timeoutMs: TIMEOUT_MS[traits.tier], yields };
-    return { ...traits, run: (chosen = all) => runTests({ ...options, files: chosen }) };
+    return { ...traits, run: (chosen = all) => runTests({ ...commandOptionsOf(traits), files: chosen }) };
   });
 }
 
@@ -129,7 +131,7 @@ function traitsOf(file: string): StepTraits {
   if (isPure || (tier !== undefined && file.startsWith(SIMULATED_SERVER))) {
     return step('background', owner === 'sim' || !isPure ? `${owner}/${folder}` : owner, 'tests on virtual time');
   }
-  const kind = tier === 'deep' || file === AUTOSCALING_DEMO ? 'exclusive' : 'processes';
+  const kind = tier === 'deep' || EXCLUSIVE_FILES.has(file) ? 'exclusive' : 'processes';
   return step(kind, path, file, ['build', 'bundle']);
 }
 
@@ -143,7 +145,7 @@ function compatibilityStep(file: string): Step {
   const [name, about] = [`compat:${basename(dirname(file))}`, 'the interface and stored data of an earlier release'];
   const args = [file, '--checkout', root];
   const traits: StepTraits = { name, about, kind: 'processes', tier: 'short', needs: ['build', 'bundle'] };
-  return { ...traits, run: () => execute(traits, 'node', args) };
+  return { ...traits, run: () => execute(traits, findSystemNodeJs()?.path ?? process.execPath, args) };
 }
 
 function check(name: string, about: string, command: string): Step {
@@ -158,13 +160,18 @@ function simulation(tier: Tier, name: string, about: string, command: string): S
 /** `command` is a program in `node_modules/.bin` and its arguments, separated by spaces. */
 function program(traits: StepTraits, command: string): Step {
   const [file = '', ...args] = command.split(' ');
-  return { ...traits, run: () => execute(traits, file, args) };
+  return { ...traits, run: () => execute(traits, join(binFolder, file), args) };
 }
 
-async function execute({ name, kind, tier }: StepTraits, file: string, args: readonly string[]): Promise<StepResult> {
-  const options = { timeoutMs: TIMEOUT_MS[tier], yields: kind === 'background' };
-  const { code, output, cpuSeconds } = await runCommand(join(binFolder, file), args, options);
+async function execute(traits: StepTraits, file: string, args: readonly string[]): Promise<StepResult> {
+  const { code, output, cpuSeconds } = await runCommand(file, args, commandOptionsOf(traits));
   const skipped = /^skipped: (.*)/.exec(output)?.[1];
   if (code !== 0 || skipped === undefined) return { ok: code === 0, output, cpuSeconds };
-  return { ok: true, output, cpuSeconds, tally: { ...emptyTestCounts, skipped: [`${name} (${skipped})`] } };
+  return { ok: true, output, cpuSeconds, tally: { ...emptyTestCounts, skipped: [`${traits.name} (${skipped})`] } };
+}
+
+/** The timeouts only end a hung step. A background step gets little CPU time until the other steps have finished. */
+function commandOptionsOf({ kind, tier }: StepTraits): CommandOptions {
+  const yields = kind === 'background';
+  return { yields, timeoutMs: (tier === 'deep' ? 300 : yields ? 60 : 20) * MINUTE_MS };
 }

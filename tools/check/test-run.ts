@@ -8,20 +8,21 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tmpdir } from 'node:os';
 import { binFolder } from '../root.ts';
+import { SIMULATION_FLAGS } from '../sim/node-flags.ts';
 import { type CommandOptions, type CommandResult, runCommand } from './command.ts';
 import { readTestLines, type TestReport } from './test-lines.ts';
 import type { StepResult } from './step.ts';
 
 export interface TestGroup extends CommandOptions {
   readonly files: readonly string[];
-  readonly nodeFlags: readonly string[];
 }
 
 export async function runTests(group: TestGroup): Promise<StepResult> {
   const folder = await mkdtemp(join(tmpdir(), 'torc-tests-'));
   try {
     const lines = join(folder, 'lines');
-    const args = ['--conditions=torc-src', ...group.nodeFlags, 'tools/check/one-process.ts', lines, ...group.files];
+    const [flags, mode] = group.yields ? [SIMULATION_FLAGS, 'virtual-time'] : [[], 'real-time'];
+    const args = ['--conditions=torc-src', ...flags, 'tools/check/one-process.ts', mode, lines, ...group.files];
     const done = await runCommand(join(binFolder, 'node'), args, group);
     const report = readTestLines(await readFile(lines, 'utf8').catch(() => ''));
     return { ...verdictOf(report, done, group.files), cpuSeconds: done.cpuSeconds, slowest: report.slowest };

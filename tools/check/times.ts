@@ -17,9 +17,11 @@ export function loadTimes(): SecondsByStep {
   return JSON.parse(readFileSync(TIMES_FILE, 'utf8')) as SecondsByStep;
 }
 
-export function saveTimes(finished: readonly FinishedStep[]): void {
-  const slow = finished.filter(({ seconds }) => seconds >= MIN_RECORDED_SECONDS).sort((a, b) => b.seconds - a.seconds);
-  const times = Object.fromEntries(slow.map(({ step, seconds }) => [step.name, Math.round(seconds)]));
+/** Updates the times of the finished steps, and drops those of steps that are not in `all`. */
+export function saveTimes(all: readonly Step[], finished: readonly FinishedStep[]): void {
+  const known = { ...loadTimes(), ...Object.fromEntries(finished.map(({ step, seconds }) => [step.name, seconds])) };
+  const entries = all.map(({ name }) => [name, Math.round(known[name] ?? 0)] as const);
+  const times = Object.fromEntries(entries.filter(([, seconds]) => seconds >= MIN_RECORDED_SECONDS));
   writeFileSync(TIMES_FILE, `${JSON.stringify(times, undefined, 2)}\n`);
 }
 

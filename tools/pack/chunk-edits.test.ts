@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { topLevelVariables, withConstants, withoutMemberComments } from './chunk-edits.ts';
 
 test('top-level constants and classes become const, and variables stay assignable under any unique name', () => {
-  const source = 'const LIMIT = 1;\nlet count = 0;\nexport let cache: Cache | undefined;\nlet [low, high] = [0, 1];\n';
+  const source =
+    'const LIMIT = 1;\nlet first = LIMIT, count = 0;\nexport let cache: Cache | undefined;\nlet [low, high] = [0, 1];\n';
   const variables = ['var count2 = 0;', 'var cache;', 'var [low, high3] = [0, 1];', '  var inner = 1;'];
   const constants = ['LIMIT = 1;', '[A, B] = [1, 2];', 'Store = class {'];
   const code = [...variables, ...constants.map((text) => `var ${text}`)].join('\n');

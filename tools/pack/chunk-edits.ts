@@ -3,9 +3,13 @@ import { parseSync } from 'oxc-parser';
 
 const NAME = /[\w$]+/g;
 
-/** Returns the words of a module's top-level `let` declarations, which include all names that they declare. */
+/** Returns the words in the patterns of a TypeScript module's top-level `let` statements. */
 export function topLevelVariables(source: string): readonly string[] {
-  return [...source.matchAll(/^(?:export )?let ([^=;]+)/gm)].flatMap(([, names = '']) => names.match(NAME) ?? []);
+  if (!/^(export )?let /m.test(source)) return [];
+  return parseSync('module.ts', source)
+    .program.body.map((node) => (node.type === 'ExportNamedDeclaration' ? node.declaration : node))
+    .flatMap((node) => (node?.type === 'VariableDeclaration' && node.kind === 'let' ? node.declarations : []))
+    .flatMap(({ id }) => source.slice(id.start, id.end).match(NAME) ?? []);
 }
 
 /**

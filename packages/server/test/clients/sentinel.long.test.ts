@@ -17,8 +17,6 @@ const LIMIT_MS = 120_000;
 const PAUSE_MS = 3000;
 /** With `MasterReplica`, Lettuce waits this long after an event of Sentinel before it looks for the new master. */
 const LIBRARY_DELAYS_MS: Readonly<Record<string, number>> = { 'Lettuce with replicas': 5000 };
-/** A busy machine can prolong any pause, so each library gets this many attempts to stay within `PAUSE_MS`. */
-const MAX_KILLS = 5;
 
 const [node, python, go, java] = [
   installPrograms('node'),
@@ -59,27 +57,20 @@ class Probe extends LineProgram {
 const skip = skipUnlessTorc || node.missing || python.missing || go.missing || java.missing;
 
 test('Sentinel clients resume within 3 s after the master is killed', { skip, timeout: 600_000 }, async (context) => {
-  await using ring = await TorcRing.start({ flags: ['--unsharded', '0-15'] });
-  let slow = PROGRAMS;
-  for (let kills = 0; kills < MAX_KILLS && slow.length > 0; kills += 1) {
-    await ring.waitUntilBalanced();
-    const master = await agreedMaster(ring);
-    // The master comes first, so that the clients also lose the Sentinel that they use.
-    const ports = [master.port, ...ring.ports.filter((port) => port !== master.port)];
-    using stack = new DisposableStack();
-    const probes = slow.map((program) => stack.use(new Probe(program, ports)));
-    await Promise.all(probes.map((probe) => probe.increment()));
-    const killedMs = performance.now();
-    await master.kill();
-    const pausesMs = await Promise.all(
-      probes.map((probe) => probe.increment().then(() => performance.now() - killedMs)),
-    );
-    context.diagnostic(probes.map(({ name }, at) => `${name}: ${pausesMs[at]?.toFixed(0)} ms`).join(', '));
-    slow = slow.filter(([name], at) => (pausesMs[at] as number) >= PAUSE_MS + (LIBRARY_DELAYS_MS[name] ?? 0));
-    if (slow.length > 0) await master.restart();
-  }
-  assert.deepEqual(
-    slow.map(([name]) => name),
-    [],
-  );
+  await using ring = await TorcRing.start();
+  await ring.waitUntilBalanced();
+  const master = await agreedMaster(ring);
+  // The master comes first, so that the clients also lose the Sentinel that they use.
+  const ports = [master.port, ...ring.ports.filter((port) => port !== master.port)];
+  using stack = new DisposableStack();
+  const probes = PROGRAMS.map((program) => stack.use(new Probe(program, ports)));
+  await Promise.all(probes.map((probe) => probe.increment()));
+  const killedMs = performance.now();
+  await master.kill();
+  const pausesMs = await Promise.all(probes.map((probe) => probe.increment().then(() => performance.now() - killedMs)));
+  const summary = probes.map(({ name }, at) => `${name}: ${pausesMs[at]?.toFixed(0)} ms`).join(', ');
+  context.diagnostic(summary);
+  const isInTime = ({ name }: Probe, at: number): boolean =>
+    (pausesMs[at] as number) < PAUSE_MS + (LIBRARY_DELAYS_MS[name] ?? 0);
+  assert.ok(probes.every(isInTime), summary);
 });

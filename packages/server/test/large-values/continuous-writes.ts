@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import { sendCommandOrFail } from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
@@ -25,9 +24,6 @@ export interface ContinuousWrites {
   readonly usesTls?: boolean;
 }
 
-/** The ring reacted to a slow node. On a busy machine that also happens without large values. */
-export class RingDisturbedError extends Error {}
-
 /** Returns a summary of the measurements. */
 export async function writeContinuously({ memoryMib, valueCount, usesTls = false }: ContinuousWrites): Promise<string> {
   using authority = usesTls ? await TestCertificateAuthority.make() : undefined;
@@ -49,13 +45,10 @@ export async function writeContinuously({ memoryMib, valueCount, usesTls = false
   const eachMs = (performance.now() - beganMs) / (valueCount * DATABASES.length * ring.ports.length);
 
   for (const [n, { output }] of ring.nodes.entries()) {
-    const event = /^.*"event":"(peer-lost|member-down)".*$/m.exec(output.slice(logged[n]));
-    if (event !== null) throw new RingDisturbedError(event[0]);
+    assert.doesNotMatch(output.slice(logged[n]), /"event":"(peer-lost|member-down)"/);
     assert.doesNotMatch(output, /"event":"client-cut"/);
   }
-  if (!isDeepStrictEqual(await leadershipOf(ring), leadership)) {
-    throw new RingDisturbedError('there was an election, or a command without a leader');
-  }
+  assert.deepEqual(await leadershipOf(ring), leadership, 'there was an election, or a command without a leader');
   const [waitsMs] = await Promise.all([bystanders, written]);
   const grownMib = Math.ceil(Math.max(...meters.map(({ peakGrownBytes }) => peakGrownBytes)) / MIB);
   assert.ok(grownMib <= memoryMib + LARGE_VALUE_MIB, `resident memory grew by ${grownMib} MiB`);
