@@ -8,7 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { RING_LAYOUTS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until, pollNumberUntil } from '@torc/testkit/until';
 import { installPrograms, type InstalledPrograms } from './installed.ts';
 import { TESTED_PROGRAMS } from './tested-programs.ts';
@@ -28,25 +28,29 @@ async function empty(ring: TorcRing): Promise<void> {
 
 describe('programs with client libraries on a ring of three', { skip: skipUnlessTorc }, () => {
   const [node, python, go] = [installPrograms('node'), installPrograms('python'), installPrograms('go')];
-  let ring: TorcRing;
-  before(async () => {
-    ring = await TorcRing.start();
-    await empty(ring);
-  });
-  after(() => ring[Symbol.asyncDispose]());
+  for (const layout of RING_LAYOUTS) {
+    describe(`in the ${layout} layout`, () => {
+      let ring: TorcRing;
+      before(async () => {
+        ring = await TorcRing.start({ layout });
+        await empty(ring);
+      });
+      after(() => ring[Symbol.asyncDispose]());
 
-  for (const { name, covers, environment, script } of TESTED_PROGRAMS) {
-    if (script === undefined) continue;
-    const [language, file] = environment === 'python' ? [python, 'venv/bin/python'] : [node, process.execPath];
-    test(`${name} works: ${covers}`, { skip: language.missing }, async () => {
-      assert.equal(await outputOf(language, file, script, ring), 'done');
+      for (const { name, covers, environment, script } of TESTED_PROGRAMS) {
+        if (script === undefined) continue;
+        const [language, file] = environment === 'python' ? [python, 'venv/bin/python'] : [node, process.execPath];
+        test(`${name} works: ${covers}`, { skip: language.missing }, async () => {
+          assert.equal(await outputOf(language, file, script, ring), 'done');
+        });
+      }
+
+      test('go-redis: DBSize of a plain client counts the whole ring', { skip: go.missing }, async () => {
+        await empty(ring);
+        assert.equal(await outputOf(go, './dbsize', 'single', ring), '200');
+      });
     });
   }
-
-  test('go-redis: DBSize of a plain client counts the whole ring', { skip: go.missing }, async () => {
-    await empty(ring);
-    assert.equal(await outputOf(go, './dbsize', 'single', ring), '200');
-  });
 
   test('go-redis: DBSize of a cluster client is right with --key-scope node', { skip: go.missing }, async () => {
     await using scoped = await TorcRing.start({ layout: 'sharded', flags: ['--key-scope', 'node'] });
