@@ -1,7 +1,7 @@
 /**
- * A ring of Torc processes on free local ports. Its nodes can be killed and restarted, and its membership can be changed
- * with the operator's commands. The nodes get their names, their addresses and the flags in the options, and otherwise
- * run with the defaults that users get.
+ * A ring of Torc processes on free local ports. Its nodes can be killed and restarted, and its membership can be
+ * changed with the operator's commands. The nodes get their names, their addresses and the flags in the options, and
+ * otherwise run with the defaults that users get.
  */
 import assert from 'node:assert/strict';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
