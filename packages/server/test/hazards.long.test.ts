@@ -6,7 +6,6 @@
  * TORC_SEED=N repeats the generated input. A failure prints the seed.
  */
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
@@ -16,10 +15,10 @@ import { isTestingRedis, skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { SEED } from '@torc/testkit/seed';
 import { until, pollNumberUntil } from '@torc/testkit/until';
 
 const MiB = 1024 * 1024;
-const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
 describe('misbehaving clients', () => {
   let torc: TorcProcess;
@@ -244,7 +243,7 @@ describe('misbehaving clients', () => {
   });
 
   test('10,000 mutated frames get complete replies or a disconnect, and do not affect other clients', async () => {
-    const random = new SimRandom(seed).fork('garbage');
+    const random = new SimRandom(SEED).fork('garbage');
     const frames = 10_000;
     let sent = 0;
     const talk = async (): Promise<void> => {
@@ -253,7 +252,7 @@ describe('misbehaving clients', () => {
         sent += count;
         const bytes = Buffer.concat(Array.from({ length: count }, () => randomMutatedRespFrame(random)));
         const { answer, ended } = await exchangeRawBytes(torc.port, bytes, { halfClose: true });
-        const where = `TORC_SEED=${seed}, sent ${JSON.stringify(bytes.toString('latin1'))}`;
+        const where = `TORC_SEED=${SEED}, sent ${JSON.stringify(bytes.toString('latin1'))}`;
         assert.notEqual(ended, 'open', `${where}: not closed`);
         assertWholeReplies(answer, where);
       }

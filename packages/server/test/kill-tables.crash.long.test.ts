@@ -5,7 +5,6 @@
  * TORC_SEED=N repeats a run's random choices. The timing of each kill still depends on the machine.
  */
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { after, before, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { infoNumber } from '@torc/testkit/clients/info';
@@ -15,6 +14,7 @@ import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { assertWritesSurvived } from '@torc/testkit/load/assert-writes-survived';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { AcknowledgedWriteLedger } from '@torc/testkit/load/write-ledger';
+import { SEED } from '@torc/testkit/seed';
 
 const rounds = 5;
 const keyCount = 1500;
@@ -36,8 +36,7 @@ const flags = [
   '--log-bytes',
   '1mb',
 ];
-const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
-const random = new SimRandom(seed);
+const random = new SimRandom(SEED);
 
 let torc: TorcProcess;
 before(async () => {
@@ -54,7 +53,7 @@ test(`${rounds} rounds of kill -9 during flushes and compactions lose nothing th
   let steps = 0;
   for (let round = 0; round < rounds; round += 1) {
     const draw = random.fork(`round ${round}`);
-    const where = `TORC_SEED=${seed}, round ${round}`;
+    const where = `TORC_SEED=${SEED}, round ${round}`;
     const seen = await writeAndKill(ledger, draw, round);
     tables = Math.max(tables, seen.tables);
     steps += seen.steps;
@@ -63,7 +62,7 @@ test(`${rounds} rounds of kill -9 during flushes and compactions lose nothing th
     await assertWritesSurvived(ledger, torc.port, where);
   }
   t.diagnostic(
-    `seed ${seed}: ${ledger.acknowledged} writes acknowledged, up to ${tables} tables, ${steps} compactions seen`,
+    `seed ${SEED}: ${ledger.acknowledged} writes acknowledged, up to ${tables} tables, ${steps} compactions seen`,
   );
   // The number of compactions depends on the machine, so it is not asserted. `npm run crash` covers each kind of job.
   assert.ok(tables > 2, `${tables} tables: the kills met no flush`);
@@ -97,7 +96,7 @@ async function writeAndKill(
         return void setTimeout(send, PAUSE_MS);
       }
       const expected = value !== null ? 'OK' : ledger.before(key, attempt) === null ? 0 : 1;
-      assert.equal(reply, expected, `TORC_SEED=${seed}, round ${round}, ${key}`);
+      assert.equal(reply, expected, `TORC_SEED=${SEED}, round ${round}, ${key}`);
       ledger.acknowledge(key, attempt);
       acknowledged += 1;
       if (acknowledged === enough >>> 1) info = figures(watcher);
@@ -108,7 +107,7 @@ async function writeAndKill(
   for (let n = 0; n < depth; n += 1) send();
   await client.closed;
   await torc.kill();
-  assert.ok(acknowledged >= enough, `TORC_SEED=${seed}, round ${round}: ${acknowledged} of ${enough}; ${torc.output}`);
+  assert.ok(acknowledged >= enough, `TORC_SEED=${SEED}, round ${round}: ${acknowledged} of ${enough}; ${torc.output}`);
   const [tables, steps] = (await info) ?? [0, 0];
   return { tables, steps };
 }

@@ -10,7 +10,6 @@
  * prints the seed.
  */
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { after, before, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { assertWritesSurvived } from '@torc/testkit/load/assert-writes-survived';
@@ -18,14 +17,14 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 import { AcknowledgedWriteLedger } from '@torc/testkit/load/write-ledger';
 import { WriteLoad } from '@torc/testkit/load/write-load';
+import { SEED } from '@torc/testkit/seed';
 
 const rounds = 20;
 const maxAcknowledged = 4000;
 const longestLoadMs = 500;
 const testLimitMs = 600_000;
 
-const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
-const random = new SimRandom(seed);
+const random = new SimRandom(SEED);
 
 let torc: TorcProcess;
 before(async () => (torc = await TorcProcess.start()));
@@ -39,7 +38,7 @@ test(`${rounds} rounds of kill -9 under load lose nothing that was acknowledged`
   let interrupted = 0;
   for (let round = 0; round < rounds; round++) {
     const draw = random.fork(`round ${round}`);
-    const where = `TORC_SEED=${seed}, round ${round}`;
+    const where = `TORC_SEED=${SEED}, round ${round}`;
     const load = await WriteLoad.start(torc.port, ledger, draw, round);
     const pending = await killDuring(load, draw);
     if (pending > 0) killedAtWork += 1;
@@ -54,8 +53,8 @@ test(`${rounds} rounds of kill -9 under load lose nothing that was acknowledged`
   }
   assert.equal(await torc.stop(), 0, torc.output);
   await torc.restart();
-  await assertWritesSurvived(ledger, torc.port, `TORC_SEED=${seed}, after a clean stop`);
-  t.diagnostic(`seed ${seed}: ${ledger.acknowledged} writes acknowledged, ${ledger.keys.length} keys`);
+  await assertWritesSurvived(ledger, torc.port, `TORC_SEED=${SEED}, after a clean stop`);
+  t.diagnostic(`seed ${SEED}: ${ledger.acknowledged} writes acknowledged, ${ledger.keys.length} keys`);
   t.diagnostic(`killed with commands in flight ${killedAtWork} times, and in recovery ${interrupted} times`);
   assert.ok(ledger.acknowledged > rounds * 20, `only ${ledger.acknowledged} writes were acknowledged: no load`);
   assert.ok(killedAtWork > rounds / 2, `only ${killedAtWork} kills met commands in flight`);

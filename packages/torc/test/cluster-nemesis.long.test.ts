@@ -3,7 +3,6 @@
  * and so must the `quorum` reads whose result claims to be. TORC_SEED=N reproduces the faults.
  */
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
@@ -12,9 +11,9 @@ import { getSetDelCommandMix } from '@torc/testkit/nemesis/command-mixes';
 import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
 import { KeyPairLinearizabilityHistory, type TransactionClient } from '@torc/testkit/nemesis/slot-history';
 import type { ModelReplyValue, ModelCommandArgs } from '@torc/testkit/nemesis/string-model';
+import { SEED } from '@torc/testkit/seed';
 import { until } from '@torc/testkit/until';
 
-const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 const LIMIT_MS = 60_000;
 const REJECTED: ReadonlySet<string> = new Set(['unavailable', 'timed-out', 'closed']);
 
@@ -63,8 +62,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 
 for (const nodes of [3, 5]) {
   test(`${nodes} nodes stay linearizable under network partitions, kills and stops`, async (t) => {
-    t.diagnostic(`TORC_SEED=${seed}`);
-    const random = new SimRandom(`${seed} ${nodes}`);
+    t.diagnostic(`TORC_SEED=${SEED}`);
+    const random = new SimRandom(`${SEED} ${nodes}`);
     const ring = await cluster({ nodes });
     const load = new LinearizabilityLoad();
     t.after(() => load.finish().then(() => ring.close()));
@@ -90,7 +89,7 @@ for (const nodes of [3, 5]) {
     await load.finish();
     const disorders = await checkLinearizability(load.histories, callerAt(ring.node(1), 'strict'));
     t.diagnostic(`${load.answeredCalls} calls answered, ${load.unknown} unknown, ${load.histories.length} histories`);
-    const lines = [`TORC_SEED=${seed}`, ...disorders.map(({ text }) => text), ...(disorders[0]?.evidence ?? [])];
+    const lines = [`TORC_SEED=${SEED}`, ...disorders.map(({ text }) => text), ...(disorders[0]?.evidence ?? [])];
     assert.equal(disorders.length, 0, lines.join('\n'));
   });
 }

@@ -7,12 +7,12 @@ import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { SEED } from '@torc/testkit/seed';
 import { realServer } from '../support/real-server.ts';
 import { type Layout, LAYOUTS } from '../support/simulated-torc.ts';
 import { Client, multi, script, scriptOf, startClients, times, type Words } from './limited-torc.ts';
 
 const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
-const SEED = process.env['TORC_SEED'] ?? '1';
 const REQUESTS = 400;
 
 /** The errors with which Torc may reject a request. Each must occur. */

@@ -12,6 +12,7 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { Coverage } from './coverage.ts';
 import { RespConnection } from './pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { SEED } from '@torc/testkit/seed';
 import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
 import { CLUSTER_SCENARIO } from './scenarios/cluster.ts';
 import { CLIENTS_SCENARIO } from './scenarios/clients.ts';
@@ -29,7 +30,6 @@ import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
 import { WHOLE_DATABASE_SCENARIO } from './scenarios/whole-database.ts';
 import { ACL_SCENARIO } from './scenarios/users.ts';
 import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
-import { SEED } from './seed.ts';
 
 const seeds = Number(process.env['TORC_DIFFERENTIAL_SEEDS'] ?? 2);
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 4000);

@@ -9,7 +9,7 @@ import { type RespConnection, ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
-import { SEED } from './seed.ts';
+import { SEED } from '@torc/testkit/seed';
 
 const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 

@@ -16,6 +16,7 @@ import { Coverage } from './coverage.ts';
 import { flushAll } from './pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { RING_LAYOUTS, type RingLayout } from '@torc/testkit/processes/torc-ring';
+import { SEED } from '@torc/testkit/seed';
 import { isTorcOnly } from './rules.ts';
 import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
 import { CLIENTS_SCENARIO } from './scenarios/clients.ts';
@@ -29,7 +30,6 @@ import { TOOL_COMMANDS_SCENARIO } from './scenarios/tools.ts';
 import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
 import { ACL_SCENARIO } from './scenarios/users.ts';
 import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
-import { SEED } from './seed.ts';
 
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 

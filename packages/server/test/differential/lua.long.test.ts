@@ -18,7 +18,7 @@ import { ProgramGenerator } from './lua/programs.ts';
 import { tableMutationProgram } from './lua/table-histories.ts';
 import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { SEED } from './seed.ts';
+import { SEED } from '@torc/testkit/seed';
 
 const caseCount = Number(process.env['TORC_LUA_CASES'] ?? 1000);
 

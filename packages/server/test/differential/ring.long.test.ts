@@ -11,6 +11,7 @@ import { RING_LAYOUTS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Coverage } from './coverage.ts';
 import { flushAll } from './pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { SEED } from '@torc/testkit/seed';
 import { isTorcOnly } from './rules.ts';
 import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
 import { ERROR_PRECEDENCE_SCENARIO } from './scenarios/error-precedence.ts';
@@ -18,7 +19,6 @@ import { CROSS_SLOT_SCENARIO, RING_SCRIPTS_SCENARIO } from './scenarios/ring.ts'
 import { SCAN_SCENARIO } from './scenarios/scans.ts';
 import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
 import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
-import { SEED } from './seed.ts';
 
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 

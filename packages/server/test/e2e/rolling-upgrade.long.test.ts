@@ -23,6 +23,7 @@ import { installEarlierRelease } from '@torc/testkit/processes/release';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { SEED } from '@torc/testkit/seed';
 import { until } from '@torc/testkit/until';
 
 const RELEASES = [
@@ -31,7 +32,6 @@ const RELEASES = [
   // The checks need a leader on each member, and rings start unsharded since 0.3.
   { name: '0.3', commit: '968d9d48', hasOnlyStrings: false, flags: ['--unsharded', 'none'] },
 ];
-const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
 const CLIENTS = 6;
 const THINK_MS = 10;
@@ -45,7 +45,7 @@ const FLAGS = ['--bucket', `db${SIBLING_VALUES_DB_NUMBER}:siblings`, '--memtable
 
 class Loads implements AsyncDisposable {
   readonly #ports: readonly number[];
-  readonly #random = new SimRandom(seed);
+  readonly #random = new SimRandom(SEED);
   readonly #plain: NemesisLoad;
   readonly #ordered = new LinearizabilityLoad();
   readonly #queues: JobQueueLoad | undefined;
@@ -93,7 +93,7 @@ class Loads implements AsyncDisposable {
     const disorders = await checkLinearizability(ordered.histories, this.#caller(true));
     const jobs = (await this.#queues?.judge(this.#caller(true))) ?? [];
     const wrong = [...plain.violations.filter(isForbiddenAnomaly), ...plain.complaints, ...disorders, ...jobs];
-    assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${seed}`);
+    assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${SEED}`);
     for (const name of ['INCR', 'GETDEL', 'MULTI']) assert.ok((ordered.answered.get(name) ?? 0) >= 50, name);
     assert.ok(plain.expiring >= 50, `only ${plain.expiring} values with an expiry were written`);
   }

@@ -4,7 +4,6 @@
  * run nemesis` runs longer and with all faults. TORC_SEED=N repeats the random choices.
  */
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { NemesisClient } from '@torc/testkit/nemesis/client';
@@ -13,9 +12,8 @@ import { NemesisRing } from '@torc/testkit/nemesis/faults/ring';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
+import { SEED } from '@torc/testkit/seed';
 import { until } from '@torc/testkit/until';
-
-const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
 /** With more than three nodes, the default layout would shard database 0, which has most of the load. */
 const RINGS = [
@@ -29,7 +27,7 @@ for (const ring of RINGS) {
     timeout: 900_000,
   }, async (t) => {
     const report = await runNemesis({
-      seed,
+      seed: String(SEED),
       ...ring,
       clients: 16,
       thinkMs: 15,
@@ -41,8 +39,8 @@ for (const ring of RINGS) {
       least: { troubles: 6, writes: 200 },
     });
     const lines = reportLines(report).join('\n');
-    t.diagnostic(`TORC_SEED=${seed}\n${lines}`);
-    assert.ok(report.isSound, `TORC_SEED=${seed}\n${lines}\n${report.evidence.join('\n')}`);
+    t.diagnostic(`TORC_SEED=${SEED}\n${lines}`);
+    assert.ok(report.isSound, `TORC_SEED=${SEED}\n${lines}\n${report.evidence.join('\n')}`);
     const struck = Object.values(report.faults).reduce((sum, count) => sum + count.struck, 0);
     assert.ok(struck >= 4, `only ${struck} times was a node in trouble`);
     const { strict, quorum } = report.acknowledged;
@@ -72,7 +70,7 @@ test('the election monitor reports an election that happens while no fault is sc
   await until('the calm period begins', 120_000, () => elections.calmMs > 0);
 
   const [stalled] = ring.machines;
-  using client = new NemesisClient(ring.ports.slice(1), new SimRandom(seed), true);
+  using client = new NemesisClient(ring.ports.slice(1), new SimRandom(SEED), true);
   stalled?.signal('SIGSTOP');
   // Some of these keys are led by the stalled node, so their writes need an election.
   for (let key = 0; key < 30; key += 1) {

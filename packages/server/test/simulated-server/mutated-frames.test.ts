@@ -6,11 +6,10 @@
  * `TORC_SEED=N` repeats the frames.
  */
 import assert from 'node:assert/strict';
-import process from 'node:process';
-import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { randomMutatedRespFrame } from '@torc/testkit/clients/garbage';
+import { SEED } from '@torc/testkit/seed';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
@@ -23,14 +22,13 @@ const SHARE = 20;
 const SOON_MS = 100;
 
 test(`${FRAMES} mutated frames affect neither the node nor a well-behaved client`, async () => {
-  const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
-  const random = new SimRandom(seed).fork('garbage');
-  const world = await RespWorld.open({ seed });
+  const random = new SimRandom(SEED).fork('garbage');
+  const world = await RespWorld.open({ seed: SEED });
   const other = new PlainClient(world);
   let last = 'nothing';
   let broken = 0;
   for (let sent = 0; sent < FRAMES; ) {
-    const at = `TORC_SEED=${seed}, behind ${sent} frames`;
+    const at = `TORC_SEED=${SEED}, behind ${sent} frames`;
     const clients = Array.from({ length: SHARE }, () => new PlainClient(world));
     for (const { socket } of clients) {
       const count = 1 + random.below(2 * SHARE);

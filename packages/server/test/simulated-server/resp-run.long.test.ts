@@ -1,13 +1,10 @@
 /** Runs the simulated RESP server from random seeds, and checks that these runs detect planted bugs. */
 import assert from 'node:assert/strict';
-import process from 'node:process';
 import { test } from 'node:test';
+import { SEED } from '@torc/testkit/seed';
 import { RespRun } from './resp-run.ts';
 
 const RUNS = 160;
-
-/** Random unless `TORC_SEED` is set. The test runner in `tools/check` sets it. */
-const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
 const BRANCHES = [
   'segment-rolled',
@@ -25,7 +22,7 @@ const BRANCHES = [
 test(`in ${RUNS} random simulations, every command is answered once, in order, and durably`, async () => {
   const reached = new Set<string>();
   let replies = 0;
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + RUNS; seed += 1) {
+  for (let seed = SEED; seed < SEED + RUNS; seed += 1) {
     const result = await RespRun.run(seed).catch((error: unknown) => {
       throw new Error(`seed ${seed} (TORC_SEED=${seed} repeats it)`, { cause: error });
     });
@@ -34,12 +31,12 @@ test(`in ${RUNS} random simulations, every command is answered once, in order, a
     replies += result.replies;
   }
   const missing = BRANCHES.filter((branch) => !reached.has(branch));
-  assert.deepEqual(missing, [], `not reached from TORC_SEED=${FIRST_SEED}`);
+  assert.deepEqual(missing, [], `not reached from TORC_SEED=${SEED}`);
   assert.ok(replies > RUNS * 50, `${replies} replies`);
 });
 
 test('the same seed reproduces the same run', async () => {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 5; seed += 1) {
+  for (let seed = SEED; seed < SEED + 5; seed += 1) {
     assert.deepEqual(await RespRun.run(seed), await RespRun.run(seed), `seed ${seed}`);
   }
 });

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
 import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
+import { SEED } from '@torc/testkit/seed';
 import { FRAME_KIND_BYE, FRAME_KIND_MESSAGE, FRAME_KIND_LIVENESS_PROBE, type FrameKind } from '@torc/wire/frame/frame';
 import { until } from '@torc/testkit/until';
 import { identityOf } from './conformance-fixtures.ts';
@@ -17,7 +18,6 @@ import { frameOf, helloFrame, RawPeer } from './raw-peer.ts';
 const MALFORMED_CONNECTIONS = 4000;
 const AT_ONCE = 25;
 const LIMIT_MS = 60_000;
-const SEED = process.env['TORC_SEED'] ?? 'strangers';
 
 /** Generates the bytes that one fuzzing connection sends. */
 function said(random: SimRandom): Uint8Array {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { replicaPartnerCountsByNode } from '@torc/cluster/placement/copysets';
 import type { Topology } from '@torc/cluster/topology/topology';
+import { SEED } from '@torc/testkit/seed';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
@@ -17,8 +18,7 @@ function rowsOf({ classes }: Topology): number[][] {
 }
 
 test('a rebalance that moves most replicas loses no write, even if a member crashes', async () => {
-  const seed = process.env['TORC_SEED'] ?? 1;
-  const { world, random } = new SimRing({ ...SMALL_SHARDED, seed, nodes: 13, partitionBits: 6 });
+  const { world, random } = new SimRing({ ...SMALL_SHARDED, seed: SEED, nodes: 13, partitionBits: 6 });
   const [first, ...others] = world.members as [SimMember, ...SimMember[]];
   const before = rowsOf(world.topology);
   const acknowledged: string[] = [];

@@ -1,6 +1,7 @@
 /** The replication of patches on a simulated ring. `npm run bugs` shows that these runs detect the planted bugs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SEED } from '@torc/testkit/seed';
 import { PATCH_REPLICATION_SCENARIOS, runPatchReplicationWorkload } from '../../src/workloads/patch-replication.ts';
 
 const BRANCHES: Partial<Record<(typeof PATCH_REPLICATION_SCENARIOS)[number], string>> = {
@@ -12,11 +13,7 @@ const BRANCHES: Partial<Record<(typeof PATCH_REPLICATION_SCENARIOS)[number], str
 
 for (const scenario of PATCH_REPLICATION_SCENARIOS) {
   test(`replicas of a hash and a list that are updated by patches end up equal when ${scenario}`, async () => {
-    const { violations, reached } = await runPatchReplicationWorkload(
-      scenario,
-      Number(process.env['TORC_SEED'] ?? 1),
-      [],
-    );
+    const { violations, reached } = await runPatchReplicationWorkload(scenario, SEED, []);
     assert.deepEqual(violations, []);
     const branch = BRANCHES[scenario];
     if (branch !== undefined) assert.ok(reached.has(branch), `${branch} was not reached`);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { FEATURE_PUBSUB } from '@torc/base/ports/transport';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
+import { SEED } from '@torc/testkit/seed';
 import { nodesInDc, SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
@@ -30,8 +31,7 @@ async function ask({ world }: { world: ClusterWorld }, member: SimMember, comman
 }
 
 test('under faults, messages arrive in order, at most once, and only after their write commits', async () => {
-  const first = Number(process.env['TORC_SEED'] ?? 1);
-  for (let seed = first; seed < first + Number(process.env['TORC_PUBSUB_SEEDS'] ?? 1); seed += 1) {
+  for (let seed = SEED; seed < SEED + Number(process.env['TORC_PUBSUB_SEEDS'] ?? 1); seed += 1) {
     const { violations, heard } = await runPubSubWorkload(seed, []);
     assert.deepEqual(violations, [], `TORC_SEED=${seed} repeats it`);
     assert.ok(heard > 100, `only ${heard} messages arrived`);

@@ -1,8 +1,8 @@
 /** Tests a single node with a crash at every disk operation, and with all faults combined from random seeds. */
 import assert from 'node:assert/strict';
-import process from 'node:process';
 import { test } from 'node:test';
 import { FRAME_HEADER_BYTES } from '@torc/storage/commit-log/frame';
+import { SEED } from '@torc/testkit/seed';
 import { UNSYNCED_DATA_LOSS_MODES } from '../../src/disk/loss.ts';
 import { CRASH_TIMINGS_IN_OPERATION } from '../../src/disk/operations.ts';
 import { SimRandom } from '../../src/random.ts';
@@ -21,9 +21,6 @@ const SCRIPTS = [11, 12];
 const STEPS = 18;
 const MIN_POINTS = 500;
 const HARSH_RUNS = 120;
-
-/** Random unless `TORC_SEED` is set. The test runner in `tools/check` sets it. */
-const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
 const RARE_BRANCHES = [
   'segment-rolled',
@@ -85,7 +82,7 @@ test('a crash at any disk operation, in any loss mode, violates neither durabili
 
 test(`${HARSH_RUNS} simulations with disk faults violate no invariant, and reach all RARE_BRANCHES`, async () => {
   const reached = new Map<string, number>();
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + HARSH_RUNS; seed += 1) {
+  for (let seed = SEED; seed < SEED + HARSH_RUNS; seed += 1) {
     const result = await harshRun(seed).catch((error: unknown) => {
       throw new Error(`seed ${seed} (TORC_SEED=${seed} repeats it)`, { cause: error });
     });
@@ -93,11 +90,11 @@ test(`${HARSH_RUNS} simulations with disk faults violate no invariant, and reach
     for (const [branch, count] of result.reached) reached.set(branch, (reached.get(branch) ?? 0) + count);
   }
   const missing = RARE_BRANCHES.filter((branch) => !reached.has(branch));
-  assert.deepEqual(missing, [], `not reached from TORC_SEED=${FIRST_SEED}`);
+  assert.deepEqual(missing, [], `not reached from TORC_SEED=${SEED}`);
 });
 
 test('two single-node simulations with the same seed have identical results', async () => {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 10; seed += 1) {
+  for (let seed = SEED; seed < SEED + 10; seed += 1) {
     assert.deepEqual(await harshRun(seed), await harshRun(seed), `seed ${seed}`);
   }
 });

@@ -5,15 +5,15 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SEED } from '@torc/testkit/seed';
 import { EngineModelRun } from '../support/engine-model-run.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const SEEDS = 16 * Number(process.env['TORC_ROUNDS'] ?? 1);
-const FIRST_SEED = Number(process.env['TORC_SEED'] ?? 1);
 
 test('under random operations and restarts, reads, scans, key counts and snapshots match a model', async () => {
   const reached = new Map<string, number>();
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
+  for (let seed = SEED; seed < SEED + SEEDS; seed += 1) {
     const run = new EngineModelRun(seed);
     try {
       await run.go(6);

@@ -6,8 +6,10 @@
  * value of a failed write whose outcome is unknown. `check` reads every key again at the end.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { SimRandom } from '@torc/sim/random';
 import { RawRespClient } from '../clients/raw-client.ts';
 import { ErrorReply, type Reply, replyToText } from '../clients/reply-reader.ts';
+import { SEED } from '../seed.ts';
 
 export interface LoadOptions {
   /** Returns the ports of the nodes that are currently serving. */
@@ -73,8 +75,8 @@ export class ReadVerifyingWorkload {
   /** Stops the load, and checks every key. */
   async check(): Promise<void> {
     await this.stop();
-    const readAll = async (keys: readonly KeyState[]): Promise<void> => {
-      using line = new RetryConnection(this.#options.ports);
+    const readAll = async (keys: readonly KeyState[], client: number): Promise<void> => {
+      using line = new RetryConnection(this.#options.ports, new SimRandom(`${SEED} check ${client}`));
       for (const state of keys) await this.#read(line, state);
     };
     await Promise.all(this.#keys.map(readAll));
@@ -82,11 +84,12 @@ export class ReadVerifyingWorkload {
 
   async #work(client: number, keys: KeyState[]): Promise<void> {
     const { ports, thinkMs } = this.#options;
-    using line = new RetryConnection(ports);
+    const random = new SimRandom(`${SEED} client ${client}`);
+    using line = new RetryConnection(ports, random.fork('nodes'));
     for (let count = 1; !this.#isStopped; count += 1) {
-      const isNew = keys.length === 0 || (keys.length < MAX_KEYS_A_CLIENT && Math.random() < NEW_KEY_SHARE);
+      const isNew = keys.length === 0 || (keys.length < MAX_KEYS_A_CLIENT && random.chance(NEW_KEY_SHARE));
       if (isNew) keys.push({ key: `load:${client}:${keys.length}`, acknowledged: 0, open: new Set() });
-      const state = keys.at(isNew ? -1 : Math.floor(Math.random() * keys.length)) as KeyState;
+      const state = keys.at(isNew ? -1 : random.below(keys.length)) as KeyState;
       const sentMs = performance.now();
       await (isNew || count % 2 === 0 ? this.#write(line, state) : this.#read(line, state));
       const nowMs = performance.now();
@@ -135,11 +138,13 @@ export class ReadVerifyingWorkload {
 /** A client connection to a randomly chosen node. After a failed request, it reconnects to another node. */
 class RetryConnection implements Disposable {
   readonly #ports: () => readonly number[];
+  readonly #random: SimRandom;
   #client: RawRespClient | undefined;
   #port = 0;
 
-  constructor(ports: () => readonly number[]) {
+  constructor(ports: () => readonly number[], random: SimRandom) {
     this.#ports = ports;
+    this.#random = random;
   }
 
   async ask(words: readonly string[]): Promise<Reply | Error> {
@@ -161,7 +166,7 @@ class RetryConnection implements Disposable {
   async #send(words: readonly string[]): Promise<Reply> {
     if (this.#client === undefined) {
       const others = this.#ports().filter((port) => port !== this.#port);
-      this.#port = others[Math.floor(Math.random() * others.length)] ?? this.#port;
+      if (others.length > 0) this.#port = this.#random.pick(others);
       this.#client = await RawRespClient.connect(this.#port);
       await this.#client.command('TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict');
     }

@@ -14,10 +14,10 @@ import { StandaloneNode } from '../../support/standalone-node.ts';
 import { Coverage } from '../coverage.ts';
 import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import type { RingLayout } from '@torc/testkit/processes/torc-ring';
+import { SEED } from '@torc/testkit/seed';
 import { runSuite, type SuiteRunOptions } from './suite-run.ts';
 import type { Suite } from './suite.ts';
 import { rowsOf, SUITES } from './suites.ts';
-import { SEED } from '../seed.ts';
 
 type Servers = AsyncDisposable & Pick<SuiteRunOptions, 'torcPorts' | 'beforeBatch' | 'layout'>;
 
