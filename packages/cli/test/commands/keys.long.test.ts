@@ -12,7 +12,8 @@ for (const kind of NODES) {
     const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
 
     before(async () => {
-      port = await (kind === 'a ring' ? place.ring() : place.node());
+      // The database is sharded, so that scan and del cross partitions.
+      port = await (kind === 'a ring' ? place.ring('--sharded', '0') : place.node());
     });
     after(() => place.remove());
 

@@ -1,6 +1,6 @@
 /**
- * Tests the client library against a ring of three processes, one of which is killed midway, and against a standalone
- * node.
+ * Tests the client library against a sharded ring of three processes, one of which is killed midway, and against a
+ * standalone node.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -31,7 +31,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
     return store;
   }
 
-  before(async () => (ring = await TorcRing.start()));
+  before(async () => (ring = await TorcRing.start({ layout: 'sharded' })));
   after(async () => {
     await Promise.all(opened.map((store) => store.close()));
     await ring[Symbol.asyncDispose]();
