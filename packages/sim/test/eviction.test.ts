@@ -47,6 +47,28 @@ test('an idle database shrinks before a busy one that has another leader', async
   assert.ok((idle as number) < 60 && (busy as number) >= 145, `${idle} idle and ${busy} busy keys are left`);
 });
 
+for (const [layout, options] of Object.entries({ default: {}, sharded: { unsharded: [], partitionBits: 4 } })) {
+  test(`in the ${layout} layout, a cache under continuous writes stays within 5 % of its budget`, async () => {
+    const budgetBytes = 250_000;
+    const cluster = await SimRing.start(options);
+    const clients = cluster.world.members.map(({ id }) => cluster.pipeline(id));
+    const run = cluster.pipeline('n1');
+    await run(`CONFIG SET maxmemory ${budgetBytes} maxmemory-policy allkeys-lru`);
+    const shares: number[] = [];
+    // Each round writes 2 % of the budget.
+    for (let round = 0; round < 150; round += 1) {
+      const replies = await clients[round % clients.length]?.(...writes(`k${round}.`, 10));
+      assert.deepEqual(new Set(replies), new Set(['OK']));
+      if (round >= 50)
+        shares.push(Number(cluster.node('n1').node.evictor.status().budgets[0]?.liveBytes) / budgetBytes);
+    }
+    // Counting the keys is independent of the evictor's own accounting.
+    shares.push((Number(await run('DBSIZE')) * 500) / budgetBytes);
+    const [lowest, highest] = [Math.min(...shares), Math.max(...shares)];
+    assert.ok(lowest > 0.95 && highest < 1.05, `the live data were from ${lowest} to ${highest} of the budget`);
+  });
+}
+
 test('noeviction rejects writes through every member, also in partitions that did not grow', async () => {
   const { world } = new SimRing({ ...RING, seed: 'full' });
   await world.start();

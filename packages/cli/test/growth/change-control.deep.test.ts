@@ -1,4 +1,4 @@
-/** Pausing and cancelling changes, new members with credentials, lost disks, and shrinking back to one node. */
+/** Weights, new members with credentials, lost disks, and shrinking back to one node. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -15,27 +15,14 @@ import {
 
 const LONG = { timeout: 480_000 };
 
-test("adding a node can be paused, resumed and cancelled, and the node's name can be reused", LONG, async () => {
+test('a node that has joined can be given a greater weight, and restarts', LONG, async () => {
   await using ring = await TorcRing.start({ layout: 'sharded' });
-  const n4 = await ring.standby('n4');
-  // A suspended process accepts no replicas, so the change cannot finish before it is paused.
-  await ring.run(`torc add 127.0.0.1:${n4.port} --yes --no-wait && kill -STOP ${n4.pid}`);
-  assert.match((await ring.run('torc moves pause 1')).text, /change 1 \(add n4\) is paused/);
-  assert.match((await ring.run('torc status', 1)).text, /note: change 1 \(add n4\) is paused/);
-  assert.match((await ring.run('torc moves RESUME 1')).text, /is running/);
-  await ring.run(`torc moves cancel 1 && kill -CONT ${n4.pid}`);
-  assert.match((await ring.run('torc moves 1 --wait')).text, /paused[^]*Change 1 \(add n4\) was cancelled/);
-  assert.match((await ring.run('torc moves pause 7', 1)).err, /refused/);
-  assert.match((await ring.run('torc moves stop 1', 2)).err, /pause, resume or cancel/);
-  await n4.kill();
-  ring.forget(n4);
-
-  const again = await ring.join('n4');
+  const n4 = await ring.join('n4');
   await ring.run('torc moves --wait && torc weight n4 2 --yes');
-  const seats = (await fetchTorcProcessStatus(again)).ring?.members.map((member) => member.seats) ?? [];
+  const seats = (await fetchTorcProcessStatus(n4)).ring?.members.map((member) => member.seats) ?? [];
   assert.deepEqual([seats.length, seats.at(-1)], [4, 256]);
-  await again.stop();
-  await again.restart();
+  await n4.stop();
+  await n4.restart();
 });
 
 test('a node with a peer secret grows to three nodes, survives a lost disk, and shrinks to one', LONG, async () => {

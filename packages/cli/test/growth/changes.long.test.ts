@@ -8,6 +8,7 @@ import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
+import { until } from '@torc/testkit/until';
 
 const KEYS = Array.from({ length: 64 }, (_, at) => `cluster:${at}`);
 
@@ -61,17 +62,20 @@ test('adding, removing and replacing nodes under load loses no write, and no ret
   assert.match((await ring.run('torc moves')).text, /add n4 +done[^]*remove n1 +done[^]*replace n3 n5 +done/);
 });
 
-test('with --redirect moved, a Redis Cluster client discovers a new node', { timeout: 480_000 }, async (t) => {
+test('with --redirect moved, a Redis Cluster client follows a join, a leave and a crash', {
+  timeout: 480_000,
+}, async (t) => {
   await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--redirect', 'moved'] });
-  const cluster = new Cluster([{ host: '127.0.0.1', port: ring.node('n1').port }]);
+  const cluster = new Cluster([{ host: '127.0.0.1', port: ring.node('n1').port }], { slotsRefreshTimeout: 10_000 });
   t.after(() => cluster.disconnect());
   const writeAll = (value: string): Promise<unknown> => Promise.all(KEYS.map((key) => cluster.set(key, value)));
+  const readAll = async (): Promise<unknown> => new Set(await Promise.all(KEYS.map((key) => cluster.get(key))));
   await writeAll('before');
   assert.deepEqual(mastersOf(cluster), ring.ports);
 
   const n4 = await ring.join('n4', '--redirect', 'moved');
   await ring.run('torc moves --wait');
-  assert.deepEqual(new Set(await Promise.all(KEYS.map((key) => cluster.get(key)))), new Set(['before']));
+  assert.deepEqual(await readAll(), new Set(['before']));
   while (!mastersOf(cluster).includes(n4.port)) await writeAll('after');
 
   using plain = await RawRespClient.connect(n4.port);
@@ -80,4 +84,18 @@ test('with --redirect moved, a Redis Cluster client discovers a new node', { tim
   assert.ok(moved.length > 0 && moved.length < KEYS.length / 2, replies.join());
   // Torc's own client also caches the slot map, which may be out of date.
   await ring.run(`for key in ${KEYS.slice(0, 3).join(' ')}; do torc get $key || exit; done`);
+
+  // As on Redis Cluster, commands may fail until the client has reloaded the slot map.
+  const readAfterRecovery = (): Promise<unknown> =>
+    until('the client recovers', 60_000, () => readAll().catch(() => undefined));
+  await writeAll('before the leave');
+  await ring.run('torc remove n1 --yes');
+  await ring.waitUntilRemoved(ring.node('n1'));
+  assert.deepEqual(await readAfterRecovery(), new Set(['before the leave']));
+  await ring.waitUntilBalanced();
+  await writeAll('before the crash');
+  await ring.node('n2').kill();
+  await ring.waitForFailover();
+  assert.deepEqual(await readAfterRecovery(), new Set(['before the crash']));
+  await writeAll('after the crash');
 });

@@ -16,9 +16,6 @@ test('a standalone node that has grown into a ring returns with the flags that t
   await ring.run('torc moves --wait');
   const flags = ['--node', /start it with --node (\S+) --join/.exec(plan)?.[1] ?? '', '--port', `${founder.port}`];
   await founder.wipe();
-  await founder.restartWith(...flags, '--bootstrap', '--expect', '1');
-  await founder.waitForOutput(/"level":"error".*"event":"expected-by-other-ring"/);
-  await founder.wipe();
   await founder.restartWith(...flags, '--join', `127.0.0.1:${n2.port}`);
   assert.match((await ring.run('torc get lock')).text, /first/);
   assert.match((await ring.run('torc info memory')).text, /maxmemory_human\W+0B/);

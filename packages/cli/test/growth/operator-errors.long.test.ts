@@ -77,6 +77,21 @@ describe('a ring', { timeout: 480_000 }, () => {
   before(async () => (ring = await TorcRing.start({ nodes: 2 })));
   after(() => ring[Symbol.asyncDispose]());
 
+  test('torc moves pauses, resumes and cancels the addition of a node', async () => {
+    const n3 = await ring.standby('n3');
+    // A suspended process accepts no replicas, so the change cannot finish before it is paused.
+    await ring.run(`torc add 127.0.0.1:${n3.port} --yes --no-wait && kill -STOP ${n3.pid}`);
+    assert.match((await ring.run('torc moves pause 1')).text, /change 1 \(add n3\) is paused/);
+    assert.match((await ring.run('torc status', 1)).text, /note: change 1 \(add n3\) is paused/);
+    assert.match((await ring.run('torc moves RESUME 1')).text, /is running/);
+    await ring.run(`torc moves cancel 1 && kill -CONT ${n3.pid}`);
+    assert.match((await ring.run('torc moves 1 --wait')).text, /paused[^]*Change 1 \(add n3\) was cancelled/);
+    assert.match((await ring.run('torc moves pause 7', 1)).err, /refused/);
+    assert.match((await ring.run('torc moves stop 1', 2)).err, /pause, resume or cancel/);
+    await n3.kill();
+    ring.forget(n3);
+  });
+
   test('torc add prints no replica placement violation when it adds the third member', async () => {
     const n3 = await ring.standby('n3');
     assert.doesNotMatch((await ring.run(`torc add 127.0.0.1:${n3.port} --yes`)).text, /violated/);

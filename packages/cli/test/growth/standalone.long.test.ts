@@ -59,4 +59,10 @@ test('a standalone node that becomes a ring keeps its data and connections', { t
   await load.check();
   assert.deepEqual(load.violations, []);
   await ring.waitForKeyCount(load.keys + 3);
+
+  // After the loss of its disk, the first node is mistakenly started as a new ring.
+  const name = (await fetchTorcProcessStatus(standalone)).ring?.node ?? assert.fail();
+  await standalone.wipe();
+  await standalone.restartWith('--node', name, '--port', `${standalone.port}`, '--bootstrap', '--expect', '1');
+  await standalone.waitForOutput(/"level":"error".*"event":"expected-by-other-ring"/);
 });

@@ -102,6 +102,16 @@ describe('a ring formed with --join', { skip: skipUnlessTorc || redisCliMissing 
     assert.equal(await redisCliOutput(port, 'torc.get', 'a', 'level', 'all').then((text) => text.split('\n')[1]), '1');
   });
 
+  test('a member that restarts at a new address is reached there', async () => {
+    const [founder, second, , fourth] = members;
+    const [port = 0] = await freePorts(1);
+    await fourth.restartWith(...joins(port, second.port, '--node', 'n4'));
+    await founder.waitForOutput(new RegExp(`"peer-moved","peer":"n4","address":"127.0.0.1:${port}\\b`));
+    await waitUntilReplicasCaughtUp(members);
+    assert.match(await redisCliOutput(founder.port, 'cluster', 'nodes'), new RegExp(` 127.0.0.1:${port}@`));
+    assert.equal(await redisCliOutput(port, 'get', 'a'), '1');
+  });
+
   test('a --bootstrap node that lost its disk refuses to create a second cluster, but can rejoin', async () => {
     const [founder, second] = members;
     const { folder, port } = founder;

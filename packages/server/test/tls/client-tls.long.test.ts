@@ -117,6 +117,16 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
     await silent.closed;
   });
 
+  test('--tls-connection-rate delays the handshakes of simultaneous clients, and rejects none', async () => {
+    await using paced = await TorcProcess.start('--tls-port', '0', '--tls-connection-rate', '4', ...own.flags);
+    const beganMs = performance.now();
+    const replies = await Promise.all(Array.from({ length: 9 }, () => ping(tlsPortOf(paced), app.pem)));
+    const tookMs = performance.now() - beganMs;
+    assert.deepEqual(new Set(replies), new Set(['PONG']));
+    // A busy machine can only lengthen the eight intervals of 250 ms.
+    assert.ok(tookMs > 1900, `nine handshakes took ${tookMs} ms`);
+  });
+
   test('at the connection limit, a client from a known IP address evicts an idle unauthenticated one', async () => {
     await using small = await TorcProcess.start('--tls-port', '0', '--max-connections', '4', ...own.flags);
     const tlsPort = tlsPortOf(small);

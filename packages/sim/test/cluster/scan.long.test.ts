@@ -5,9 +5,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
-import type { Level } from '@torc/base/consistency-level';
 import type { RingScan } from '@torc/node/scan/ring-scan';
+import { routesToPreferredLeaders } from '@torc/node/status/readiness';
 import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
+import { callMembershipApi } from '../../src/cluster/operator.ts';
 import type { SimRequest } from '../../src/cluster/requests.ts';
 
 interface Scanned {
@@ -20,14 +21,15 @@ async function scanAll(
   cluster: SimRing,
   ids: readonly string[],
   count: number,
-  level: Level = 'quorum',
+  betweenPages?: () => Promise<void>,
 ): Promise<Scanned> {
   const keys: string[] = [];
   let cursor = 0;
   let maxPageKeys = 0;
   for (let pages = 1; pages < 2000; pages += 1) {
     const id = ids[pages % ids.length] as string;
-    const ask = { bucket: LWW_DB, cursor, count, level, deadlineMs: cluster.sim(id).clock.monotonicMs() + 2500 };
+    const deadlineMs = cluster.sim(id).clock.monotonicMs() + 2500;
+    const ask = { bucket: LWW_DB, cursor, count, level: 'quorum' as const, deadlineMs };
     const page = await cluster.world.settle(cluster.node(id).scans.page(ask));
     assert.ok(page.outcome === 'scanned', JSON.stringify(page));
     assert.ok(Number.isSafeInteger(page.cursor) && page.cursor >= 0);
@@ -35,6 +37,7 @@ async function scanAll(
     maxPageKeys = Math.max(maxPageKeys, page.keys.length);
     cursor = page.cursor;
     if (cursor === 0) return { keys, pages, maxPageKeys };
+    await betweenPages?.();
   }
   throw new Error('a scan does not end');
 }
@@ -61,6 +64,32 @@ test('a scan of an idle ring returns every key once, at any page size, when cont
     const { keys } = await scanAll(cluster, ['a1', 'a2', 'a3', 'a4'], count);
     assert.deepEqual([...keys].sort(), [...names].sort(), `pages of ${count}`);
   }
+});
+
+test('an open scan returns every key although the partitions are split', async () => {
+  const members = nodesInDc('a', 4);
+  const cluster = await SimRing.start({ ...TINY_SHARDED, members, partitionBits: 1, partitionsPerMember: 2 });
+  const { world } = cluster;
+  const names = Array.from({ length: 100 }, (_, n) => `key ${n}`);
+  await writeAll(cluster, names);
+  const bitsByPage: number[] = [];
+  const { keys } = await scanAll(cluster, ['a1', 'a2', 'a3', 'a4'], 7, async () => {
+    if (bitsByPage.push(world.topology.partitionBits) > 1) return;
+    await world.settle(callMembershipApi(cluster.sim('a1'), (api) => api.allowChanges()));
+    await world.until(() => world.topology.partitionBits === 3);
+  });
+  assert.deepEqual(bitsByPage.slice(0, 2), [1, 3]);
+  assert.deepEqual(keys.toSorted(), names.toSorted());
+});
+
+test('a scan of an empty sharded database takes a few round trips, not one for each partition', async () => {
+  const cluster = await SimRing.start({ unsharded: [], partitionBits: 6, hasFixedLatency: true });
+  const { world } = cluster;
+  await world.until(() => world.members.every(({ running }) => routesToPreferredLeaders(running)));
+  const beganMs = world.scheduler.nowMs();
+  assert.deepEqual(await cluster.pipeline('n1')('SCAN 0'), [['0', []]]);
+  const roundTrips = (world.scheduler.nowMs() - beganMs) / 2;
+  assert.ok(roundTrips < 16, `${roundTrips} round trips for 64 partitions`);
 });
 
 test('a scan pages through one large hash tag, with a cursor that is valid on every node', async () => {
