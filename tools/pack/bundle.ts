@@ -57,7 +57,7 @@ async function bundleThread(entries: readonly string[], folder: string): Promise
     sourcesContent: false,
     write: false,
     metafile: true,
-    plugins: [externals, mergedCommands],
+    plugins: [globalProcess, externals, mergedCommands],
   });
   const sources = Object.keys(metafile.inputs).filter((path) => path.endsWith('.ts'));
   const variables = new Set(sources.flatMap((path) => topLevelVariables(readFileSync(join(root, path), 'utf8'))));
@@ -68,6 +68,15 @@ async function bundleThread(entries: readonly string[], folder: string): Promise
     writeFileSync(join(folder, basename(path)), edited, { mode });
   }
 }
+
+/** An import of `node:process` runs all of its getters, which loads many modules of Node.js and opens standard input. */
+const globalProcess: Plugin = {
+  name: 'global-process',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:process$/ }, () => ({ path: 'process', namespace: 'global' }));
+    bundler.onLoad({ filter: /^process$/, namespace: 'global' }, () => ({ contents: 'export default process;' }));
+  },
+};
 
 const externals: Plugin = {
   name: 'externals',

@@ -3,7 +3,7 @@
  * listener for write batches, and the logger.
  */
 import { resolve } from 'node:path';
-import { pid } from 'node:process';
+import process from 'node:process';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { LatencyEvents } from '@torc/commands/admin/info/latency-events';
 import type { NodePorts } from '@torc/node/compose';
@@ -158,7 +158,7 @@ export class NodeRuntime {
   }
 
   starting(version: string): void {
-    this.log.emit('starting', { version, processId: pid, directory: this.#directory });
+    this.log.emit('starting', { version, processId: process.pid, directory: this.#directory });
   }
 
   report({ gaps, fresh, tables, keys, batches, cutBytes, cutAt, manifestCutBytes }: RecoveryReport): void {

@@ -1,5 +1,5 @@
 /** The module `torc/client` is the network client for a Torc server or ring. It does not load the storage engine. */
-import { env } from 'node:process';
+import process from 'node:process';
 import type { Store } from '@torc/client/api/store';
 import { connectOnPlatform, type ConnectOptions } from '@torc/client/connect';
 import { TorcError } from '@torc/client/api/errors';
@@ -12,7 +12,7 @@ import { readPasswordFile, TextFileError } from '@torc/server/process/text-file'
  */
 export async function connect(options: ConnectOptions | string = {}): Promise<Store> {
   const { passwordFile, ...given }: ConnectOptions = typeof options === 'string' ? { url: options } : options;
-  const url = given.url ?? (given.nodes === undefined ? env['TORC_URL'] || undefined : undefined);
+  const url = given.url ?? (given.nodes === undefined ? process.env['TORC_URL'] || undefined : undefined);
   const password = given.password ?? (passwordFile === undefined ? undefined : passwordIn(passwordFile));
   if (typeof given.tls === 'object') tlsContextOf(given.tls);
   return connectOnPlatform(NODE_JS_PLATFORM, { ...given, url, password });

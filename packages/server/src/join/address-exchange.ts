@@ -4,7 +4,7 @@
  * long as it can reach one other member. See `docs/internals/protocols/peer-auth.md`.
  */
 import { setMaxListeners } from 'node:events';
-import { pid } from 'node:process';
+import process from 'node:process';
 import type { MemberAddress } from '@torc/base/address';
 import { DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -174,7 +174,7 @@ export class MemberAddressExchange {
     const places = new Map(Object.entries(this.addresses.all));
     return encodeAddressExchangeReply({
       clusterId,
-      processId: pid,
+      processId: process.pid,
       places,
       ...this.nodeState?.(),
     });

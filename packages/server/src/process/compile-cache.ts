@@ -1,7 +1,7 @@
 /** Keeps V8's bytecode of the server on disk, which shortens later starts. Node.js has this cache since 22.10. */
 import module from 'node:module';
 import { isAbsolute, join } from 'node:path';
-import { env } from 'node:process';
+import process from 'node:process';
 
 interface CompileCacheApi {
   readonly enableCompileCache?: (directory: string) => unknown;
@@ -14,7 +14,7 @@ interface CompileCacheApi {
  */
 export async function withCompileCache<T>(load: () => Promise<T>): Promise<T> {
   const { enableCompileCache, flushCompileCache } = module as CompileCacheApi;
-  const caches = env['XDG_CACHE_HOME'] || join(env['HOME'] ?? '', '.cache');
+  const caches = process.env['XDG_CACHE_HOME'] || join(process.env['HOME'] ?? '', '.cache');
   // This has no effect if NODE_COMPILE_CACHE or NODE_DISABLE_COMPILE_CACHE is set.
   if (isAbsolute(caches)) enableCompileCache?.(join(caches, 'torc', 'compile-cache'));
   const loaded = await load();

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { open, realpath, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { pid } from 'node:process';
+import process from 'node:process';
 import { copyOwnerAndMode, OWNER_ONLY_FILE_MODE } from './file-access.ts';
 import { syncDirectoryAsync } from './sync-directory.ts';
 
@@ -12,7 +12,7 @@ import { syncDirectoryAsync } from './sync-directory.ts';
  */
 export async function replaceFile(path: string, content: string | Uint8Array, newMode: number): Promise<void> {
   const target = await realpath(path).catch(() => path);
-  const temporary = `${target}.${pid}.tmp`;
+  const temporary = `${target}.${process.pid}.tmp`;
   const replaced = statSync(target, { throwIfNoEntry: false });
   await rm(temporary, { force: true });
   const file = await open(temporary, 'wx', replaced === undefined ? newMode : OWNER_ONLY_FILE_MODE);

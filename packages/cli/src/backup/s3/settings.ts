@@ -1,6 +1,6 @@
 /** Reads an `s3://` location, and the settings that AWS's own tools take from the environment and the profile. */
 import { readFile } from 'node:fs/promises';
-import { env } from 'node:process';
+import process from 'node:process';
 import { InvalidArgumentError } from 'commander';
 import { errorCodeOf } from '@torc/server/process/error-code';
 import { type ConfigSection, type ConfigSections, type Credentials, readConfigSections } from './aws-sdk.ts';
@@ -107,5 +107,5 @@ async function readCaBundle(path: string | undefined): Promise<string | undefine
 }
 
 function variable(name: string): string | undefined {
-  return env[name]?.trim() || undefined;
+  return process.env[name]?.trim() || undefined;
 }
