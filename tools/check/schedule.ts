@@ -17,9 +17,6 @@ export interface ScheduleOptions {
   readonly onFinished: (finished: FinishedStep) => void;
 }
 
-/** A step with processes waits for about half of its time. */
-const PROCESS_LANES_PER_CORE = 1.5;
-
 /** Returns the results in order of completion. After a failed static step, steps of the other kinds have none. */
 export async function schedule(steps: readonly Step[], options: ScheduleOptions): Promise<readonly FinishedStep[]> {
   const finished: FinishedStep[] = [];
@@ -59,7 +56,8 @@ async function runAll(steps: readonly Step[], finished: FinishedStep[], options:
 function hasFreeLane(kind: StepKind, active: readonly Step[], cores: number): boolean {
   const count = (wanted: StepKind): number => active.filter((step) => step.kind === wanted).length;
   if (kind === 'static' || kind === 'background') return count(kind) < cores;
-  const lanes = kind === 'exclusive' ? 1 : cores * PROCESS_LANES_PER_CORE;
+  // A step with processes keeps about one core busy. More of them than cores would make their requests time out.
+  const lanes = kind === 'exclusive' ? 1 : cores;
   return count('exclusive') === 0 && count('processes') < lanes;
 }
 

@@ -28,6 +28,9 @@ const EXCLUSIVE_FILES: ReadonlySet<string> = new Set([
 
 const SIMULATED_SERVER = 'packages/server/test/simulated-server/';
 
+/** The packages without I/O whose short tests get a process of their own, so that all cores have work. */
+const LARGE_SUITES: ReadonlySet<string> = new Set(['commands', 'sim', 'storage']);
+
 const STATIC_STEPS: readonly Step[] = [
   check('build', 'tsc -b: types of the sources, and their declarations', 'tsc -b --pretty false'),
   check('lint', 'oxlint with type-aware rules', 'oxlint --type-aware --deny-warnings'),
@@ -125,10 +128,13 @@ function traitsOf(file: string): StepTraits {
     return { ...step('static', '', 'the generated pages are up to date', ['build']), name: 'docs' };
   }
   const isPure = owner === 'sim' || owner === 'tools' || layers.some(({ name, pure }) => name === owner && pure);
-  if (tier === undefined && isPure) return step('background', 'pure', 'packages without I/O, and the tools');
+  if (tier === undefined && isPure)
+    return step('background', LARGE_SUITES.has(owner) ? owner : 'pure', 'tests without I/O');
+  if (tier === undefined && file.startsWith(SIMULATED_SERVER))
+    return step('background', 'simulated-server', 'tests without I/O');
   if (tier === undefined && !needsOwnProcess(file))
     return step('processes', 'inner', 'other tests without processes', ['build']);
-  if (isPure || (tier !== undefined && file.startsWith(SIMULATED_SERVER))) {
+  if (isPure || file.startsWith(SIMULATED_SERVER)) {
     return step('background', owner === 'sim' || !isPure ? `${owner}/${folder}` : owner, 'tests on virtual time');
   }
   const kind = tier === 'deep' || EXCLUSIVE_FILES.has(file) ? 'exclusive' : 'processes';
