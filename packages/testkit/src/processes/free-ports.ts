@@ -10,9 +10,10 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 
-const FIRST_PORT = 12_000;
+/** The compatibility checks, which run beside the tests, use the ports from 14,000 to 14,799. */
+const FIRST_PORT = 15_000;
 const BLOCK_PORTS = 50;
-const BLOCKS = PEER_PORT_OFFSET / BLOCK_PORTS;
+const BLOCKS = 140;
 
 let unused = { from: 0, to: 0 };
 
