@@ -73,11 +73,11 @@ describe('scheduling steps', () => {
     assert.equal(maxActive, 2);
   });
 
-  it('runs only background steps at the same time as an exclusive step', async () => {
+  it('runs no other step at the same time as an exclusive step', async () => {
     const log: string[] = [];
     const of = (kind: Step['kind'], name: string): Step => ({ ...step(name, [], true, log), kind });
     await schedule([of('exclusive', 'a'), of('processes', 'b'), of('exclusive', 'c'), of('background', 'd')], options);
-    assert.deepEqual(log, ['+a', '+d', '-a', '-d', '+b', '-b', '+c', '-c']);
+    assert.deepEqual(log, ['+a', '-a', '+b', '+d', '-b', '-d', '+c', '-c']);
   });
 
   it('orders exclusive steps first, and the others by their recorded times', () => {

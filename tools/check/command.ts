@@ -26,7 +26,8 @@ export interface CommandOptions {
   readonly yields: boolean;
 }
 
-const NICE = '19';
+/** Leaves a sixth of a busy machine to these commands, which is enough for the few that have real timeouts. */
+const NICE = '7';
 
 /** Runs its arguments, and writes their CPU time to file descriptor 3. Node.js does not report that for a child. */
 const TIMING_SCRIPT = '"$@" 3>&-; code=$?; times >&3; exit $code';

@@ -1,6 +1,6 @@
 /**
- * `one-process.ts real-time|virtual-time LINES FILE…`: runs test files in this process, and writes the reporter's output
- * to the file LINES.
+ * `one-process.ts real-time|virtual-time LINES FILE…`: runs test files in this process, and writes the reporter's
+ * output to the file LINES.
  *
  * It works like `node --test --test-isolation=none`, except that it disables the test runner's async hook for tests on
  * virtual time. That hook tracks every promise, in order to attribute uncaught errors to tests. Simulations create

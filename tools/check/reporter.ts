@@ -1,7 +1,7 @@
 /**
- * A reporter for Node's test runner that writes one JSON object per line for each finished test, with its name and error.
- * `test-run.ts` reads them. The built-in reporters are either not machine-readable (spec) or lose the error's cause
- * (tap, junit).
+ * A reporter for Node's test runner that writes one JSON object per line for each finished test, with its name and
+ * error. `test-run.ts` reads them. The built-in reporters are either not machine-readable (spec) or lose the error's
+ * cause (tap, junit).
  */
 import { inspect } from 'node:util';
 import { relative } from 'node:path';

@@ -53,12 +53,10 @@ async function runAll(steps: readonly Step[], finished: FinishedStep[], options:
   }
 }
 
+/** Each kind has a lane for each core. A step with processes keeps about one core busy, and times out with less. */
 function hasFreeLane(kind: StepKind, active: readonly Step[], cores: number): boolean {
-  const count = (wanted: StepKind): number => active.filter((step) => step.kind === wanted).length;
-  if (kind === 'static' || kind === 'background') return count(kind) < cores;
-  // A step with processes keeps about one core busy. More of them than cores would make their requests time out.
-  const lanes = kind === 'exclusive' ? 1 : cores;
-  return count('exclusive') === 0 && count('processes') < lanes;
+  if (kind === 'exclusive' || active[0]?.kind === 'exclusive') return active.length === 0;
+  return active.filter((step) => step.kind === kind).length < cores;
 }
 
 async function runStep(step: Step, finished: readonly FinishedStep[]): Promise<StepResult> {

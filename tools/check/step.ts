@@ -22,8 +22,8 @@ export type Tier = (typeof TIERS)[number];
  * How a step shares the machine:
  * - `static`: runs before all other kinds, which are not run if it fails.
  * - `background`: uses virtual time, so it can run at low priority on the CPU time that the others leave.
- * - `processes`: has real timeouts, and spends part of its time waiting.
- * - `exclusive`: has real timeouts and needs all cores, so only background steps run beside it.
+ * - `processes`: has real timeouts.
+ * - `exclusive`: fails on a busy machine, so no other step runs beside it.
  */
 export type StepKind = 'static' | 'background' | 'processes' | 'exclusive';
 

@@ -25,7 +25,7 @@ export function saveTimes(all: readonly Step[], finished: readonly FinishedStep[
   writeFileSync(TIMES_FILE, `${JSON.stringify(times, undefined, 2)}\n`);
 }
 
-/** Sorts steps for the scheduler. Exclusive steps come first, while background steps can use the time that they leave. */
+/** Exclusive steps come first, because later they would wait for all lanes to drain. */
 export function longestFirst(steps: readonly Step[], times: SecondsByStep): readonly Step[] {
   const rank = ({ kind, name }: Step): number => (kind === 'exclusive' ? Number.MAX_VALUE : (times[name] ?? 0));
   return steps.toSorted((a, b) => rank(b) - rank(a));

@@ -69,7 +69,9 @@ async function bundleThread(entries: readonly string[], folder: string): Promise
   }
 }
 
-/** An import of `node:process` runs all of its getters, which loads many modules of Node.js and opens standard input. */
+/**
+ * An import of `node:process` runs all of its getters, which loads many modules of Node.js and opens standard input.
+ */
 const globalProcess: Plugin = {
   name: 'global-process',
   setup(bundler) {

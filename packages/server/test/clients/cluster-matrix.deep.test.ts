@@ -1,6 +1,7 @@
 /**
  * Cluster clients keep working in every state of a ring. By default it runs a core of the matrix. With the argument
- * `--whole`, as in `npm run test:deep -- --only deep:clients`, it runs all events and libraries, also on a Redis Cluster.
+ * `--whole`, as in `npm run test:deep -- --only deep:clients`, it runs all events and libraries, also on a Redis
+ * Cluster.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
