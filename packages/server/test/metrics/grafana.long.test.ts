@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { metricsAddress } from '@torc/testkit/processes/metrics';
-import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { Prometheus, prometheusMissing } from '../support/prometheus.ts';
+import { Prometheus, prometheusMissing, SCRAPE_INTERVAL_MS } from '../support/prometheus.ts';
 
 interface Target {
   readonly expr: string;
@@ -32,15 +32,13 @@ function expand(query: string): string {
 describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing }, () => {
   let ring: TorcRing;
   let prometheus: Prometheus;
-  const place = new TorcShellSandbox();
 
   before(async () => {
-    ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0'] });
+    ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0', '--partitions', '16'] });
     prometheus = await Prometheus.start([1, 2].map((number) => metricsAddress(ring.node(number))));
-    const backup = await place.sh('torc backup create backups', ring.node(1).port);
-    assert.equal(backup.code, 0, backup.err);
+    await ring.run('torc backup create backups');
   });
-  after(() => Promise.all([prometheus[Symbol.asyncDispose](), ring[Symbol.asyncDispose](), place.remove()]));
+  after(() => Promise.all([prometheus[Symbol.asyncDispose](), ring[Symbol.asyncDispose]()]));
 
   /** Returns why a panel would not display this query properly, if so. */
   async function defectOf({ expr, legendFormat = '' }: Target): Promise<string | undefined> {
@@ -58,6 +56,8 @@ describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing },
     let defects: string[] = [];
     const check = async (): Promise<boolean> => {
       for (const command of [['SET', 'key', 'value'], ['GET', 'key'], ['GET']]) await client.command(...command);
+      // The results can only change with a scrape.
+      await sleep(SCRAPE_INTERVAL_MS);
       defects = (await Promise.all(targets.map(defectOf))).filter((defect) => defect !== undefined);
       return defects.length === 0;
     };

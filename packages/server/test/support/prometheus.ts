@@ -11,6 +11,8 @@ import { until } from '@torc/testkit/until';
 export const prometheusMissing: string | false =
   spawnSync('prometheus', ['--version']).status !== 0 && 'prometheus is not installed (Debian: prometheus)';
 
+export const SCRAPE_INTERVAL_MS = 1000;
+
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>;
   readonly value: readonly [seconds: number, value: string];
@@ -27,11 +29,11 @@ export class Prometheus implements AsyncDisposable {
     this.#address = address;
   }
 
-  /** Scrapes each `host:port` once a second, under the job name `torc`. */
+  /** Scrapes each `host:port` under the job name `torc`. */
   static async start(targets: readonly string[]): Promise<Prometheus> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-prometheus-'));
     const address = `127.0.0.1:${await freePortRange(1)}`;
-    const job = { job_name: 'torc', scrape_interval: '1s', static_configs: [{ targets }] };
+    const job = { job_name: 'torc', scrape_interval: `${SCRAPE_INTERVAL_MS}ms`, static_configs: [{ targets }] };
     await writeFile(join(folder, 'config.yml'), JSON.stringify({ scrape_configs: [job] }));
     const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
     const child = spawn('prometheus', flags, { cwd: folder, stdio: 'ignore' });

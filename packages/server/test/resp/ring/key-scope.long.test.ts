@@ -1,7 +1,7 @@
-/** With `--key-scope node`, a client that scans every master finds every key. */
+/** With `--key-scope node`, a client that asks every master finds every key, and hears each event once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimRing } from '@torc/testkit/sim-ring';
+import { type PlainReply, SimRing } from '@torc/testkit/sim-ring';
 import { SHARDED } from '../../support/sharded-ring.ts';
 
 const KEYS = Array.from({ length: 300 }, (_, n) => `key:${n}`).sort();
@@ -72,4 +72,22 @@ test('scanning node by node misses no key if a node becomes a master midway, and
   assert.deepEqual(distinct([...first, ...(await scan(ring, 'n3'))]), KEYS);
   await ring.world.pass(600_000);
   assert.deepEqual(await scan(ring, 'n1', 'n2', 'n3'), KEYS);
+});
+
+test('each keyspace event is delivered on exactly one node, and a published message on all', async () => {
+  const ring = await filledRing();
+  const writer = ring.pipeline('n1');
+  assert.deepEqual(await writer('CONFIG SET notify-keyspace-events E$'), ['OK']);
+  const heard: PlainReply[][] = [];
+  for (const name of ['n1', 'n2', 'n3']) {
+    const payloads: PlainReply[] = [];
+    const subscriber = ring.pipeline(name, (push) => payloads.push((push as string[])[2] ?? null));
+    await subscriber('SUBSCRIBE __keyevent@0__:set', 'SUBSCRIBE end');
+    heard.push(payloads);
+  }
+  assert.deepEqual(await writer('PUBSUB NUMSUB end'), [['end', 1]]);
+  await writer(...KEYS.map((key) => `SET ${key} v`), 'PUBLISH end end');
+  await ring.world.pass(1000);
+  for (const payloads of heard) assert.ok(payloads.pop() === 'end' && payloads.length > 0);
+  assert.deepEqual((heard.flat() as string[]).sort(), KEYS);
 });
