@@ -15,8 +15,12 @@ import { LineProgram } from './line-program.ts';
 
 const LIMIT_MS = 120_000;
 const PAUSE_MS = 3000;
-/** With `MasterReplica`, Lettuce waits this long after an event of Sentinel before it looks for the new master. */
-const LIBRARY_DELAYS_MS: Readonly<Record<string, number>> = { 'Lettuce with replicas': 5000 };
+const LIBRARY_DELAYS_MS: Readonly<Record<string, number>> = {
+  // Before it asks another Sentinel, go-redis asks the lost one twice, each time in 4 tries of 5 dials, 100 ms apart.
+  'go-redis that loses its Sentinel': 4000,
+  // With `MasterReplica`, Lettuce waits this long after an event of Sentinel before it looks for the new master.
+  'Lettuce with replicas': 5000,
+};
 
 const [node, python, go, java] = [
   installPrograms('node'),
@@ -25,21 +29,29 @@ const [node, python, go, java] = [
   installPrograms('java'),
 ];
 
-const PROGRAMS: readonly (readonly [name: string, InstalledPrograms, ...argv: string[]])[] = [
-  ['redis-py', python, 'venv/bin/python', 'sentinel-probe.py'],
-  ['ioredis', node, process.execPath, 'sentinel-probe.mjs', 'ioredis'],
-  ['node-redis', node, process.execPath, 'sentinel-probe.mjs', 'node-redis'],
-  ['go-redis', go, './dbsize', 'sentinel'],
-  ['Lettuce', java, 'java', ...JAVA_ARGUMENTS, 'SentinelProbe', 'plain'],
-  ['Lettuce with replicas', java, 'java', ...JAVA_ARGUMENTS, 'SentinelProbe', 'replicas'],
-];
+type Program = readonly [name: string, InstalledPrograms, ...argv: string[]];
+
+function programsFor(masterPort: string, otherPorts: readonly string[]): Program[] {
+  // The master comes first, so that the clients also lose the Sentinel that they use.
+  const ports = [masterPort, ...otherPorts];
+  return [
+    ['redis-py', python, 'venv/bin/python', 'sentinel-probe.py', ...ports],
+    ['ioredis', node, process.execPath, 'sentinel-probe.mjs', 'ioredis', ...ports],
+    ['node-redis', node, process.execPath, 'sentinel-probe.mjs', 'node-redis', ...ports],
+    // go-redis ignores the order: it uses the first Sentinel that answers, and learns the others from it.
+    ['go-redis', go, './dbsize', 'sentinel', ...otherPorts],
+    ['go-redis that loses its Sentinel', go, './dbsize', 'sentinel', masterPort],
+    ['Lettuce', java, 'java', ...JAVA_ARGUMENTS, 'SentinelProbe', 'plain', ...ports],
+    ['Lettuce with replicas', java, 'java', ...JAVA_ARGUMENTS, 'SentinelProbe', 'replicas', ...ports],
+  ];
+}
 
 class Probe extends LineProgram {
   readonly name: string;
   #count = 0;
 
-  constructor([name, { folder }, ...argv]: (typeof PROGRAMS)[number], ports: readonly number[]) {
-    super(folder, [...argv, ...ports.map(String)]);
+  constructor([name, { folder }, ...argv]: Program) {
+    super(folder, argv);
     this.name = name;
   }
 
@@ -60,10 +72,9 @@ test('Sentinel clients resume within 3 s after the master is killed', { skip, ti
   await using ring = await TorcRing.start();
   await ring.waitUntilBalanced();
   const master = await agreedMaster(ring);
-  // The master comes first, so that the clients also lose the Sentinel that they use.
-  const ports = [master.port, ...ring.ports.filter((port) => port !== master.port)];
+  const otherPorts = ring.ports.filter((port) => port !== master.port).map(String);
   using stack = new DisposableStack();
-  const probes = PROGRAMS.map((program) => stack.use(new Probe(program, ports)));
+  const probes = programsFor(String(master.port), otherPorts).map((program) => stack.use(new Probe(program)));
   await Promise.all(probes.map((probe) => probe.increment()));
   const killedMs = performance.now();
   await master.kill();
