@@ -12,7 +12,7 @@ const LANGUAGES = {
   node: { needs: 'npm and its registry', steps: ['npm ci --prefix . --ignore-scripts --no-audit --no-fund'] },
   python: {
     needs: 'Python 3.10 or newer (Debian: python3-venv) and PyPI',
-    steps: ['python3 -m venv venv', 'venv/bin/python -m pip install --quiet --no-compile -r requirements.txt'],
+    steps: ['python3 -m venv venv', 'venv/bin/python -m pip install --quiet -r requirements.txt'],
   },
   go: { needs: 'Go (Debian: golang-go) and its module proxy', steps: ['go build -buildvcs=false -o dbsize .'] },
   // The current go-redis and valkey-go need a newer Go than Debian has, so only the deep tests use them.

@@ -41,7 +41,7 @@ const CACHING = {
 } as const;
 const RESTARTS = { covers: 'Sentinel, while nodes restart and are killed', test: 'clients/restarts.ts' } as const;
 const CACHING_IN_RESTARTS = { ...RESTARTS, covers: 'client-side caching, while other nodes restart' } as const;
-const FRAMEWORK = { test: 'clients/frameworks.long.test.ts' } as const;
+const FRAMEWORK = { test: 'clients/programs.long.test.ts' } as const;
 
 const REDIS_CLI = { name: 'redis-cli', library: 'redis-cli', environment: 'system' } as const;
 const IOREDIS = { name: 'ioredis', library: 'ioredis', environment: 'node' } as const;
