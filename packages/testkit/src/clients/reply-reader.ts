@@ -18,15 +18,25 @@ export type Reply = string | number | bigint | boolean | null | Buffer | ErrorRe
 export class ReplyReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
+  /** Chunks wait here until they complete a bulk string, because joining them one by one takes quadratic time. */
+  #queued: Buffer[] = [];
+  #queuedBytes = 0;
+  /** How far an incomplete bulk string extends beyond `#bytes`. */
+  #missingBytes = 0;
 
   push(chunk: Buffer): void {
-    this.#bytes = this.#at === this.#bytes.length ? chunk : Buffer.concat([this.#bytes.subarray(this.#at), chunk]);
-    this.#at = 0;
+    this.#queued.push(chunk);
+    this.#queuedBytes += chunk.length;
+    if (this.#queuedBytes < this.#missingBytes) return;
+    const rest = this.#bytes.subarray(this.#at);
+    this.#bytes = rest.length === 0 ? chunk : Buffer.concat([rest, ...this.#queued]);
+    this.#queued = [];
+    this.#at = this.#queuedBytes = this.#missingBytes = 0;
   }
 
   /** The number of received bytes that are not part of a complete reply yet. */
   get unreadBytes(): number {
-    return this.#bytes.length - this.#at;
+    return this.#bytes.length - this.#at + this.#queuedBytes;
   }
 
   /** Returns the next complete reply, or `undefined` if more bytes are needed. Throws on invalid RESP. */
@@ -74,7 +84,8 @@ export class ReplyReader {
 
   #bulk(kind: string, size: number): Reply | undefined {
     if (size === -1) return null;
-    if (this.#bytes.length < this.#at + size + 2) return undefined;
+    this.#missingBytes = Math.max(0, this.#at + size + 2 - this.#bytes.length);
+    if (this.#missingBytes > 0) return undefined;
     const bytes = this.#bytes.subarray(this.#at, this.#at + size);
     this.#at += size + 2;
     if (this.#bytes.toString('latin1', this.#at - 2, this.#at) !== '\r\n')
