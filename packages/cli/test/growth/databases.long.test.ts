@@ -1,29 +1,19 @@
-/** Unsharded databases in real processes: creating a ring with them, failures, growth, and `torc db`. */
+/** Unsharded databases in real processes: creating a ring with them, failures, and `torc db`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { databasesOf, incrementBoth } from './databases.ts';
 
 const LIMIT = { timeout: 300_000 };
-
-/** Increments two keys of different slots in one transaction. Returns the replies, or the error's text. */
-async function incrementBoth(port: number, db: number): Promise<unknown> {
-  using client = await RawRespClient.connect(port);
-  for (const words of [['SELECT', String(db)], ['MULTI'], ['INCR', 'a'], ['INCR', 'b']]) await client.command(...words);
-  const reply = await client.command('EXEC');
-  return Array.isArray(reply) ? reply : replyToText(reply);
-}
-
-async function databasesOf(ring: TorcRing): Promise<DatabaseStatus[]> {
-  return (JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] }).databases;
-}
+/** Three members would split fewer partitions at their first change. */
+const FLAGS = ['--partitions', '64'];
 
 test('cross-slot transactions work after a failover, but fail once the database is sharded', LIMIT, async () => {
-  await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15'] });
+  await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15', ...FLAGS] });
   const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
   assert.match(String(await incrementBoth(n1.port, 0)), /^CROSSSLOT .*hash tag.*unsharded database/);
   for (const [at, port] of ring.ports.entries()) assert.deepEqual(await incrementBoth(port, 1), [at + 1, at + 1]);
@@ -61,37 +51,19 @@ test('cross-slot transactions work after a failover, but fail once the database 
 });
 
 test('restarting a member with --unsharded changes no database layout, but torc db unshard does', LIMIT, async () => {
-  await using ring = await TorcRing.start({ layout: 'sharded' });
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: FLAGS });
   const n3 = ring.node('n3');
   await n3.kill();
   assert.match((await ring.run('torc db unshard 2', 1)).err, /n3 is unreachable/);
   await n3.wipe();
   const identity = ['--bootstrap', '--node', 'n3', '--peers', ring.peers, '--port', `${n3.port}`];
-  await n3.restartWith(...identity, '--unsharded', '1-15');
+  await n3.restartWith(...identity, ...FLAGS, '--unsharded', '1-15');
   await waitUntilReplicasCaughtUp(ring.nodes);
   assert.match(String(await incrementBoth(n3.port, 2)), /^CROSSSLOT/);
 
   await ring.run('torc db unshard 2');
   assert.deepEqual(await incrementBoth(n3.port, 2), [1, 1]);
   assert.match((await ring.run('torc topology history')).text, /unsharded databases: 2/);
-});
-
-test('torc add warns before sharding a database that has run cross-slot transactions', LIMIT, async () => {
-  await using ring = new TorcRing();
-  const standalone = await ring.startStandalone();
-  assert.deepEqual(await incrementBoth(standalone.port, 3), [1, 1]);
-  assert.equal((await databasesOf(ring))[3]?.keys, 2);
-  const n2 = await ring.standby('n2');
-  const add = `torc add 127.0.0.1:${n2.port}`;
-  assert.match(
-    (await ring.run(`${add} --sharded 3 --dry-run`)).text,
-    /database 3 has run commands that would fail[^]* do not shard 3\b/,
-  );
-  assert.doesNotMatch((await ring.run(`${add} --yes`)).text, /would fail/);
-  await n2.ready();
-  assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'fails');
-  assert.deepEqual(await incrementBoth(n2.port, 3), [2, 2]);
-  await ring.waitForKeyCount(2);
 });
 
 test("a joining node adopts the database layouts of the ring's founder", LIMIT, async () => {

@@ -6,8 +6,11 @@ import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { TorcRing, waitUntilJoined, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
+import { databasesOf, incrementBoth } from './databases.ts';
 
-test('a standalone node that becomes a ring keeps its data and connections', { timeout: 480_000 }, async (t) => {
+test('a standalone node that becomes a ring keeps its data, connections and cross-slot transactions', {
+  timeout: 480_000,
+}, async (t) => {
   await using ring = new TorcRing();
   const standalone = await ring.startStandalone();
   using watcher = await RawRespClient.connect(standalone.port);
@@ -16,15 +19,19 @@ test('a standalone node that becomes a ring keeps its data and connections', { t
   await watcher.command('DEL', 'deleted');
   const elements = Array.from({ length: 500 }, (_, n) => `element-${n}`);
   await watcher.command('RPUSH', 'list', ...elements);
+  assert.deepEqual(await incrementBoth(standalone.port, 3), [1, 1]);
+  assert.equal((await databasesOf(ring))[3]?.keys, 2);
   await watcher.command('WATCH', 'kept');
   await loser.command('WATCH', 'changed');
   const load = new ReadVerifyingWorkload({ ports: () => ring.servingPorts, clients: 4, thinkMs: 5, valueBytes: 100 });
   t.after(() => load.stop());
 
   const n2 = await ring.standby('n2');
+  const add = `torc add 127.0.0.1:${n2.port}`;
+  assert.match((await ring.run(`${add} --dry-run`)).text, /272 replicas[^]*Every database stays unsharded/);
   assert.match(
-    (await ring.run(`torc add 127.0.0.1:${n2.port} --dry-run`)).text,
-    /272 replicas[^]*Every database stays unsharded/,
+    (await ring.run(`${add} --sharded 3 --dry-run`)).text,
+    /database 3 has run commands that would fail[^]* do not shard 3\b/,
   );
   assert.match((await ring.run('torc remove n2 --yes', 1)).err, /this is a standalone node/);
   assert.match(
@@ -33,8 +40,10 @@ test('a standalone node that becomes a ring keeps its data and connections', { t
   );
   assert.equal((await fetchTorcProcessStatus(standalone)).ring, undefined);
 
-  await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
+  assert.doesNotMatch((await ring.run(`${add} --yes`)).text, /would fail/);
   await n2.ready();
+  assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'fails');
+  assert.deepEqual(await incrementBoth(n2.port, 3), [2, 2]);
   const n3 = await ring.join('n3');
   await ring.run('torc moves --wait');
   assert.deepEqual([...load.retried], []);
@@ -58,7 +67,7 @@ test('a standalone node that becomes a ring keeps its data and connections', { t
   await waitUntilJoined(standalone);
   await load.check();
   assert.deepEqual(load.violations, []);
-  await ring.waitForKeyCount(load.keys + 3);
+  await ring.waitForKeyCount(load.keys + 5);
 
   // After the loss of its disk, the first node is mistakenly started as a new ring.
   const name = (await fetchTorcProcessStatus(standalone)).ring?.node ?? assert.fail();
