@@ -96,15 +96,14 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
   test('a backup restores into a standalone node, and into a five-node ring that loses a node midway', async () => {
     await using five = await TorcRing.start({
       nodes: 5,
-      layout: 'sharded',
-      flags: ['--partitions', '128', ...SIBLINGS],
+      flags: ['--partitions', '128', '--unsharded', '1', ...SIBLINGS],
     });
     const archive = new BackupArchive(new DirectoryTarget(store));
     let entry = five.node(1).port;
     let unfinished = 0;
     const options = { databases: undefined, existing: 'refuse', keepsLayouts: false } as const;
-    // The layouts are set first, so that the leader of database 1 is known, and the restore can use another node.
-    assert.equal((await place.sh('torc db unshard 1', entry)).code, 0);
+    // Database 1 is unsharded already, so its leader is known, and the restore can use another node.
+    await five.waitUntilBalanced();
     const victim = await until('database 1 has a leader', 60_000, async () => {
       await sendCommands(entry, ['SELECT', '1'], ['GET', 'x']);
       const listed = JSON.parse(replyToText((await sendCommands(entry, ['TORC.DB', 'LIST']))[0])) as {

@@ -65,7 +65,7 @@ test('adding, removing and replacing nodes under load loses no write, and no ret
 test('with --redirect moved, a Redis Cluster client follows a join, a leave and a crash', {
   timeout: 480_000,
 }, async (t) => {
-  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--redirect', 'moved'] });
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--redirect', 'moved', '--partitions', '64'] });
   const cluster = new Cluster([{ host: '127.0.0.1', port: ring.node('n1').port }], { slotsRefreshTimeout: 10_000 });
   t.after(() => cluster.disconnect());
   const writeAll = (value: string): Promise<unknown> => Promise.all(KEYS.map((key) => cluster.set(key, value)));

@@ -1,6 +1,6 @@
 /**
- * The life cycle of database 0 in real processes with default settings: it is filled on three nodes, sharded and spread
- * when two nodes are added, and unsharded again. Each step runs under checked load, and beside long-lived clients.
+ * The life cycle of database 0 in real processes: it is filled on three nodes, sharded and spread when two nodes are
+ * added, and unsharded again. Each step runs under checked load, and beside long-lived clients.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -20,6 +20,8 @@ const VALUES_READ_BACK = 1024;
 
 export interface ScenarioOptions {
   readonly sizeMib: number;
+  /** Flags for the founders. */
+  readonly flags?: readonly string[];
   /** Whether n1, which requests and drives each step, is killed while replicas are moving. */
   readonly kills: boolean;
   report(step: StepReport): void;
@@ -35,7 +37,7 @@ export interface StepReport {
 }
 
 export async function growAndUnshard(options: ScenarioOptions): Promise<void> {
-  await using ring = await TorcRing.start();
+  await using ring = await TorcRing.start({ flags: options.flags ?? [] });
   const scenario = new Scenario(ring, options);
   await scenario.fill();
 
@@ -140,8 +142,8 @@ class Scenario {
   }
 
   /**
-   * Kills n1 once the work that is `left` has changed, and restarts it when the others have noticed. A step takes over
-   * ten seconds on any machine, because replicas move in rounds of sixteen.
+   * Kills n1 once the work that is `left` has changed, and restarts it when the others have noticed. A step takes
+   * several seconds on any machine, because replicas move in rounds of sixteen.
    */
   async #killAfterProgress(left: () => Promise<number>): Promise<void> {
     const first = await left();

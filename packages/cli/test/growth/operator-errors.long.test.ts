@@ -74,7 +74,7 @@ describe('a standalone node', { timeout: 480_000 }, () => {
 
 describe('a ring', { timeout: 480_000 }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start({ nodes: 2 })));
+  before(async () => (ring = await TorcRing.start({ nodes: 2, flags: ['--partitions', '64'] })));
   after(() => ring[Symbol.asyncDispose]());
 
   test('torc moves pauses, resumes and cancels the addition of a node', async () => {

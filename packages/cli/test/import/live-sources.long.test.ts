@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { after, before, beforeEach, describe, test } from 'node:test';
 import {
   FAR_FUTURE_MS,
   sendCommandOrFail,
@@ -22,6 +22,7 @@ import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
 import { assertSameDatabase, SourceWrites } from './source-writes.ts';
 
 const LIMIT_MS = 120_000;
+const FEW_PARTITIONS = ['--partitions', '16'];
 /** As `docs/using/moving-from-redis.md` lists them. */
 const FOLLOWER_RIGHTS = '+psync +replconf +info +@read +@connection +@transaction +time'.split(' ');
 const SERVERS = [
@@ -32,16 +33,24 @@ const SERVERS = [
 
 describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   const place = new TorcShellSandbox();
-  after(() => place.remove());
+  let port = 0;
+  let target: RawRespClient;
+  before(async () => {
+    port = await place.node();
+    target = await RawRespClient.connect(port);
+  });
+  beforeEach(() => sendCommandOrFail(target, 'FLUSHALL'));
+  after(async () => {
+    target[Symbol.dispose]();
+    await place.remove();
+  });
 
   for (const { name, program, missing } of SERVERS) {
     test(`imports every data type from ${name}, and --follow then applies its later writes`, {
       skip: missing,
     }, async () => {
       await using redis = await RedisProcess.startProgram(program, ...SOURCE_FLAGS);
-      const port = await place.node();
       using source = await RawRespClient.connect(redis.port);
-      using target = await RawRespClient.connect(port);
       await writeEveryType(source);
       if (!name.endsWith('6.2')) await writeHashesWithFieldExpiries(source);
       const { code, err } = await place.sh(`torc import redis://127.0.0.1:${redis.port}`, port);
@@ -54,7 +63,6 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
 
   test('--follow matches the source even if keys expire in the target before their commands arrive', async () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--enable-debug-command', 'yes');
-    const port = await place.node();
     using source = await RawRespClient.connect(redis.port);
     await sendCommandOrFail(source, 'DEBUG', 'SET-ACTIVE-EXPIRE', 0);
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
@@ -71,7 +79,6 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       ...['extended', 'hits', 'queue', 'a', 'emptied'].map((key) => `PEXPIRE ${key} 2500`),
       'SET clock x PX 2600',
     );
-    using target = await RawRespClient.connect(port);
     await until('the target has the expiries, or they have passed', LIMIT_MS, async () => {
       const hasExpiry = Number(await sendCommandOrFail(target, 'PTTL', 'emptied')) > 0;
       return hasExpiry || !(await has(source, 'clock'));
@@ -93,7 +100,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS);
     using source = await RawRespClient.connect(redis.port);
     await sendCommandOrFail(source, 'MSET', ...Array.from({ length: 5000 }, (_, at) => [at, at]).flat());
-    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(await place.node())];
+    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
     const importer = await place.start(/^safe to switch/m, ...args);
     let next = 0;
     await until('the import notices the deletions', 20_000, async () => {
@@ -104,8 +111,6 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('an interrupted import leaves no partial collection, and says how to import again', async () => {
-    const port = await place.node();
-    using target = await RawRespClient.connect(port);
     const part = { key: 'list', type: 'list', value: Array.from({ length: 1000 }, () => 'x'.repeat(100)), more: true };
     const lines = [{ key: 'whole', value: '' }, ...Array.from({ length: 80 }, () => part)];
     writeFileSync(join(place.folder, 'start.jsonl'), lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
@@ -143,9 +148,9 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const users = 'user default on nopass ~* &* +@all\nuser mover on >target-secret ~* +@all -@admin\n';
     const flags = ['--aclfile', secrets.write('users.acl', users), '--tls-port', '0', ...node.flags];
     await using ring = await TorcRing.start({ flags });
-    const target = ['--url', `rediss://mover@localhost:${tlsPortOf(ring.node(1))}`, '--tls-ca', authority.caFile];
-    target.push('--tls-cert', client.certFile, '--tls-key', client.keyFile);
-    target.push('--password-file', secrets.write('target', 'target-secret'));
+    const login = ['--url', `rediss://mover@localhost:${tlsPortOf(ring.node(1))}`, '--tls-ca', authority.caFile];
+    login.push('--tls-cert', client.certFile, '--tls-key', client.keyFile);
+    login.push('--password-file', secrets.write('target', 'target-secret'));
     const url = `rediss://reader@localhost:${tlsPort}`;
     const password = ['--source-password-file', secrets.write('source', 'source-secret')];
     const ca = ['--source-tls-ca', authority.caFile];
@@ -155,18 +160,18 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       [[url, ...ca], /--source-tls-cert/],
       [[url.replace(String(tlsPort), String(redis.port)), ...ca], /use redis:/],
     ] as const) {
-      const { code, err } = await place.sh(['torc import', ...words, ...password, ...target].join(' '));
+      const { code, err } = await place.sh(['torc import', ...words, ...password, ...login].join(' '));
       assert.equal(code, 2, err);
       assert.match(err, advice);
     }
 
     const certificate = [...ca, '--source-tls-cert', client.certFile, '--source-tls-key', client.keyFile];
-    const args = ['import', url, '--follow', '--verify', ...password, ...certificate, ...target];
+    const args = ['import', url, '--follow', '--verify', ...password, ...certificate, ...login];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     await new SourceWrites(1).send(source, 500);
     assert.equal(await importer.stop(), 0, importer.output);
     await assertSameDatabase(redis.port, ring.node(2).port, 0);
-    const back = `torc export back.jsonl ${target.join(' ')} && torc import back.jsonl --verify --dry-run ${target.join(' ')}`;
+    const back = `torc export back.jsonl ${login.join(' ')} && torc import back.jsonl --verify --dry-run ${login.join(' ')}`;
     const { code, text, err } = await place.sh(back);
     assert.equal(code, 0, err);
     assert.match(text, /^Exported (\d+) keys .*\nverified \1 keys/);
@@ -175,7 +180,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   test("--follow fails if the source's replication backlog overflows during a disconnection", async () => {
     await using redis = await RedisProcess.start('--repl-diskless-sync-delay', '0', '--repl-backlog-size', '16kb');
     using source = await RawRespClient.connect(redis.port);
-    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(await place.node())];
+    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
     await sendCommandOrFail(source, 'CLIENT', 'KILL', 'TYPE', 'replica');
@@ -205,7 +210,6 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       // Each master accepts its own keys, and redirects the others.
       await Promise.all(Array.from({ length: 500 }, (_, at) => client.command('SET', `key:${at}`, String(at))));
     }
-    const port = await place.node();
     const command = `TORC_SOURCE_PASSWORD=secret torc import redis://mover@127.0.0.1:${first.port}`;
     const { code, text, err } = await place.sh(`${command} --verify`, port);
     assert.equal(code, 0, err);
@@ -250,7 +254,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('writes each list and stream element exactly once, although the target node is killed midway', async () => {
-    await using ring = await TorcRing.start({ layout: 'sharded' });
+    await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
     const value = Array.from({ length: 3000 }, (_, at) => String(at));
     const entries = value.map((n) => ({ id: `1-${n}`, fields: { n } }));
     const records = Array.from({ length: 60 }, (_, at) => [
@@ -259,12 +263,12 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       ...value.slice(0, 300).map((n) => ({ key: `${at}:${n}`, value: n })),
     ]).flat();
     writeFileSync(join(place.folder, 'keys.jsonl'), records.map((record) => JSON.stringify(record)).join('\n'));
-    using target = await RawRespClient.connect(ring.node(2).port);
+    using survivor = await RawRespClient.connect(ring.node(2).port);
     const importing = place.sh('torc import keys.jsonl --verify', ring.node(1).port);
     await until(
       'the import is under way',
       LIMIT_MS,
-      async () => (await sendCommandOrFail(target, 'EXISTS', 'list:3')) === 1,
+      async () => (await sendCommandOrFail(survivor, 'EXISTS', 'list:3')) === 1,
     );
     await ring.node(1).kill();
     const { code, text, err } = await importing;
@@ -273,7 +277,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('--replace renames its temporary keys within their slots in a sharded database', async () => {
-    await using ring = await TorcRing.start({ layout: 'sharded' });
+    await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
     const value = Array.from({ length: 1500 }, (_, at) => String(at));
     const lines = ['plain', '{}', 'a{b', 'a{b}c', 'a}{'].map(
       (key) => `${JSON.stringify({ key, type: 'list', value })}\n`,
@@ -285,7 +289,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('--follow makes a ring equal to the source, although a node is killed', async () => {
-    await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15'] });
+    await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15', ...FEW_PARTITIONS] });
     await using redis = await RedisProcess.start(...SOURCE_FLAGS);
     await followUnderWrites(place, redis.port, ring.node(1).port, async () => {
       await ring.node(2).kill();
