@@ -8,12 +8,13 @@ import { replyToText } from '@torc/testkit/clients/reply-reader';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
+import { databasesOf } from './databases.ts';
 
 const LIMIT = { timeout: 300_000 };
 const FLAGS = ['--partitions', '16'];
 
 async function unshardedOf(ring: TorcRing): Promise<string> {
-  const { databases } = JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] };
+  const databases = await databasesOf(ring);
   return databaseListText(databases.filter(({ layout }) => layout === 'unsharded').map(({ db }) => db));
 }
 
@@ -21,6 +22,15 @@ async function ask({ port }: TorcProcess, ...words: string[]): Promise<string> {
   using client = await RawRespClient.connect(port);
   const reply = await client.command(...words);
   return typeof reply === 'number' ? String(reply) : replyToText(reply);
+}
+
+/** Polls without `torc db`, whose start is expensive. */
+async function waitUntilDatabase0IsSharded(ring: TorcRing): Promise<void> {
+  await until('database 0 is sharded', 120_000, async () => {
+    const [first] = JSON.parse(await ask(ring.node(1), 'TORC.DB', 'LIST')) as DatabaseStatus[];
+    return first?.layout === 'sharded';
+  });
+  assert.equal(await unshardedOf(ring), '1-15');
 }
 
 /** Deletes a stopped member's data, and starts it without layout flags. */
@@ -120,7 +130,7 @@ test(
     assert.equal(await unshardedOf(ring), '0-15');
     await ring.waitForKeyCount(1);
     const n4 = await ring.join('n4');
-    await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15');
+    await waitUntilDatabase0IsSharded(ring);
     assert.equal(await ask(n4, 'GET', 'greeting'), 'hello');
   },
 );
@@ -129,6 +139,6 @@ test('database 0 is sharded when three nodes join a ring of one at the same time
   await using ring = await TorcRing.start({ nodes: 1, flags: FLAGS });
   await ask(ring.node('n1'), 'SET', 'greeting', 'hello');
   await Promise.all(['n2', 'n3', 'n4'].map((name) => ring.join(name)));
-  await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15');
+  await waitUntilDatabase0IsSharded(ring);
   assert.equal(await ask(ring.node('n4'), 'GET', 'greeting'), 'hello');
 });
