@@ -10,9 +10,10 @@ import type { Store } from '@torc/client/api/store';
 import { connectOnPlatform, type ConnectOptions } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { okOrErrorCode } from '@torc/testkit/clients/ok-or-error-code';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { TcpRelay } from '@torc/testkit/processes/tcp-relay';
 import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 
@@ -31,7 +32,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
     return store;
   }
 
-  before(async () => (ring = await TorcRing.start({ layout: 'sharded' })));
+  before(async () => (ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS })));
   after(async () => {
     await Promise.all(opened.map((store) => store.close()));
     await ring[Symbol.asyncDispose]();
@@ -126,6 +127,19 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
     assert.equal(await session.delete('mine'), true);
     assert.equal(await session.get('mine'), undefined);
   });
+
+  // The delete needs another consistency level while its connection is at capacity, so it may be rejected as `busy`.
+  for (const level of ['quorum', 'strict'] as const) {
+    test(`a ${level} delete does not make 4096 concurrent puts end as unknown`, { timeout: 300_000 }, async () => {
+      const store = await connect({ nodes: [`127.0.0.1:${ring.node(1).port}`], timeoutMs: 20_000 });
+      await store.put('{a}', 'warm');
+      // All keys share one hash tag, so they go to the same node.
+      const puts = Array.from({ length: 4096 }, (_, n) => okOrErrorCode(store.put(`{a}${n}`, 'v')));
+      await okOrErrorCode(store.delete('{a}', { level }));
+      const codes = new Set(await Promise.all(puts));
+      assert.equal(codes.has('unknown'), false, 'writes that were under way are answered');
+    });
+  }
 
   test('when a node is killed, acknowledged writes stay readable, and every failure is a TorcError', async () => {
     const store = await connect({ retryBlindWrites: true });

@@ -20,15 +20,14 @@ import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis
 import { JobQueueLoad } from '@torc/testkit/nemesis/queue-load';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
-import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, waitUntilJoined, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { SEED } from '@torc/testkit/seed';
 import { until } from '@torc/testkit/until';
 
 const RELEASES = [
-  { name: '0.1', commit: '1dd33f72', hasOnlyStrings: true },
-  { name: '0.2', commit: 'd78ca06f', hasOnlyStrings: false },
+  { name: '0.1', commit: '1dd33f72', hasOnlyStrings: true, flags: FEW_PARTITIONS },
+  { name: '0.2', commit: 'd78ca06f', hasOnlyStrings: false, flags: FEW_PARTITIONS },
   // The checks need a leader on each member, and rings start unsharded since 0.3.
   { name: '0.3', commit: '968d9d48', hasOnlyStrings: false, flags: ['--unsharded', 'none'] },
 ];
@@ -240,15 +239,13 @@ async function assertFunctions({ ports }: TorcRing, loaded: string[]): Promise<v
   for (const port of ports) for (const name of loaded) await untilReply(port, name, 'FCALL', name, '1', name);
 }
 
-for (const { name, commit, hasOnlyStrings, flags = [] } of RELEASES) {
+for (const { name, commit, hasOnlyStrings, flags } of RELEASES) {
   const release = installEarlierRelease(commit);
 
   test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
     skip: skipUnlessTorc || release.missing,
     timeout: 900_000,
-  }, async (t) => {
-    const place = new TorcShellSandbox();
-    t.after(() => place.remove());
+  }, async () => {
     await using ring = await TorcRing.start({ checkout: release.checkout, flags: [...FLAGS, ...flags] });
     await using loads = new Loads(ring.ports, !hasOnlyStrings);
     const libraries: string[] = [];
@@ -273,11 +270,9 @@ for (const { name, commit, hasOnlyStrings, flags = [] } of RELEASES) {
     }
 
     await loads.stop();
-    const { code, text, err } = await place.sh('torc converge --wait', ring.node(1).port);
-    assert.equal(code, 0, text + err);
+    await ring.run('torc converge --wait');
     await loads.assertNothingLost();
     assert.equal(await countUndeletedExpiredKeys(ring.ports), 0, 'expired values are deleted');
-    const verified = await place.sh('torc verify', ring.node(1).port);
-    assert.equal(verified.code, 0, verified.text + verified.err);
+    await ring.run('torc verify');
   });
 }

@@ -5,7 +5,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import type { DatabaseStatus } from '../../src/status.ts';
 
@@ -39,7 +39,10 @@ async function changeLayout(node: TorcProcess, db: number, layout: string): Prom
 test('in a ring upgraded from 0.2, databases can be sharded or unsharded only once every member is upgraded', {
   skip: release.missing,
 }, async () => {
-  await using ring = await TorcRing.start({ checkout: release.checkout, flags: ['--unsharded', '1'] });
+  await using ring = await TorcRing.start({
+    checkout: release.checkout,
+    flags: [...FEW_PARTITIONS, '--unsharded', '1'],
+  });
   const n1 = ring.node(1);
   await ask(n1, 'RPUSH old a b', 'RENAME old list', 'SET text v', 'SELECT 0', 'MSET a 1 b 2');
   for (const node of ring.nodes) {
@@ -64,7 +67,10 @@ test('in a ring upgraded from 0.2, databases can be sharded or unsharded only on
 test('in a rolling upgrade, DBSIZE and FLUSHDB work, and whether sharding is safe is reported as unknown', {
   skip: release.missing,
 }, async () => {
-  await using ring = await TorcRing.start({ checkout: release.checkout, flags: ['--unsharded', '1'] });
+  await using ring = await TorcRing.start({
+    checkout: release.checkout,
+    flags: [...FEW_PARTITIONS, '--unsharded', '1'],
+  });
   const [n1, n2, n3] = [ring.node(1), ring.node(2), ring.node(3)];
   const flushing = ['MSET a 1 b 2', 'DBSIZE', 'FLUSHDB', 'MULTI', 'SET c 1', 'DBSIZE', 'EXEC', 'FLUSHDB'];
   for (const node of ring.nodes) {

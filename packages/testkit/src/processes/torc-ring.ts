@@ -26,6 +26,12 @@ export const RING_LAYOUTS = ['default', 'sharded'] as const;
 
 export type RingLayout = (typeof RING_LAYOUTS)[number];
 
+/**
+ * The fewest partitions that a ring of three or four keeps. With fewer, it splits them a few seconds after it has
+ * started, which causes elections in the middle of a test.
+ */
+export const FEW_PARTITIONS: readonly string[] = ['--partitions', '64'];
+
 export interface RingOptions {
   /** The number of founding members, which are named n1, n2 and so on. Default: 3. */
   readonly nodes?: number;
