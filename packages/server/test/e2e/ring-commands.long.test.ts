@@ -10,7 +10,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const ELECTED_MS = 60_000;
@@ -49,7 +49,7 @@ function clientOf(port: number): Redis {
 }
 
 async function startRing(...flags: readonly string[]): Promise<TorcRing> {
-  const ring = await TorcRing.start({ layout: 'sharded', flags });
+  const ring = await TorcRing.start({ layout: 'sharded', flags: [...FEW_PARTITIONS, ...flags] });
   await ring.waitUntilBalanced();
   using client = await RawRespClient.connect(ring.node(1).port);
   const keys = Array.from({ length: KEYS }, (_, n) => [`k${n}`, '1']).flat();

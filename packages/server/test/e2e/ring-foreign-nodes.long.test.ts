@@ -1,11 +1,11 @@
 /**
- * Tests how a ring treats unsuitable nodes: one with an older protocol, one with an outdated data directory, and a copy
- * that runs beside its original.
+ * Tests how a ring treats unsuitable nodes: one with an older protocol, one with an outdated data directory, and
+ * copies of a running or paused member.
  */
 import assert from 'node:assert/strict';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { decodeBye } from '@torc/wire/frame/bye';
 import { FRAME_KIND_BYE } from '@torc/wire/frame/frame';
@@ -16,7 +16,13 @@ import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import {
+  FEW_PARTITIONS,
+  waitUntilJoined,
+  waitUntilReplicasCaughtUp,
+  TorcRing,
+} from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
 
@@ -37,7 +43,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
   let copy: string;
   before(async () => {
     copy = await mkdtemp(join(tmpdir(), 'torc-copy-'));
-    ring = await TorcRing.start({ layout: 'sharded' });
+    ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
   });
   after(async () => {
     await ring[Symbol.asyncDispose]();
@@ -117,5 +123,26 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
       new RegExp(`n3 is already running at 127\\.0\\.0\\.1:${port} as process ${pid}: stop that process first`),
     );
     assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'k1'), 'new');
+  });
+
+  test('a paused member stops with an explanation when a copy has taken over its identity', async () => {
+    await waitUntilReplicasCaughtUp(ring.nodes);
+    const original = ring.node(3);
+    await rm(copy, { recursive: true });
+    process.kill(original.pid, 'SIGSTOP');
+    await cp(original.folder, copy, { recursive: true, filter: (path) => !basename(path).startsWith('LOCK') });
+    const [peerPort = 0, port = 0] = await freePorts(2);
+    const list = ring.peers.replace(/n3=.*$/, `n3=127.0.0.1:${peerPort}/resp=${port}`);
+    await using twin = await TorcProcess.startOn(copy, '--node', 'n3', '--peers', list, '--port', String(port));
+    await waitUntilJoined(twin);
+
+    process.kill(original.pid, 'SIGCONT');
+    await until('the original ends', LIMIT_MS, () => !original.isRunning);
+    assert.equal(original.exitStatus, 1);
+    await original.waitForOutput(/torc: stopped because another process is running as this member: n[12] /);
+
+    await waitUntilReplicasCaughtUp([ring.node(1), ring.node(2), twin]);
+    using client = await RawRespClient.connect(twin.port);
+    assert.equal(replyToText(await client.command('SET', 'k', 'v')), 'OK');
   });
 });
