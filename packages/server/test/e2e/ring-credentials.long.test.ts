@@ -11,7 +11,12 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import {
+  FEW_PARTITIONS,
+  waitUntilJoined,
+  waitUntilReplicasCaughtUp,
+  TorcRing,
+} from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
@@ -42,7 +47,7 @@ test('a running ring switches peer authentication from none to a secret, a new s
 }, async () => {
   using authority = await TestCertificateAuthority.make();
   using next = await TestCertificateAuthority.make();
-  await using ring = await TorcRing.start({ layout: 'sharded' });
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
   const secretOf = (name: string): string => join(authority.folder, `${name}.secret`);
   const restart = async (at: number, flags: readonly string[]): Promise<void> => {
     const node = ring.node(at + 1);
