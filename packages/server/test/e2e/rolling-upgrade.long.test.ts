@@ -128,34 +128,38 @@ function tagsOfLeaders(ring: TorcRing): Promise<string[]> {
   });
 }
 
+/** Runs a check for all nodes and items at once, because the loads keep the machine busy for as long as it takes. */
+async function checkAtEveryNode<T>(
+  { ports }: TorcRing,
+  items: readonly T[],
+  check: (port: number, item: T) => Promise<unknown>,
+): Promise<void> {
+  await Promise.all(ports.flatMap((port) => items.map((item) => check(port, item))));
+}
+
 /** The loads tolerate refusals, so they would not notice if one release could not forward to the other. */
 async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> {
-  const tags = await tagsOfLeaders(ring);
-  for (const port of ring.ports) {
-    for (const tag of tags) {
-      await until(`the node on port ${port} reaches the leader of ${tag}`, TIMEOUT_MS, async () => {
-        const key = `{${tag}}${randomInt(2 ** 32)}`;
-        using client = await RawRespClient.connect(port);
-        const lines = [
-          `INCR ${key}`,
-          'MULTI',
-          `INCRBY ${key} 2`,
-          `EXPIRE ${key} 9999`,
-          'EXEC',
-          `PERSIST ${key}`,
-          `DEL ${key}`,
-        ];
-        const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
-        // A busy machine can cause an election. A wrong reply is never retried.
-        if (
-          replies.some((reply) => reply instanceof ErrorReply && /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(reply.message))
-        )
-          return undefined;
-        assert.deepEqual(replies, [1, 'OK', 'QUEUED', 'QUEUED', [3, 1], 1, 1]);
-        return true;
-      });
-    }
-  }
+  await checkAtEveryNode(ring, await tagsOfLeaders(ring), async (port, tag) => {
+    await until(`the node on port ${port} reaches the leader of ${tag}`, TIMEOUT_MS, async () => {
+      const key = `{${tag}}${randomInt(2 ** 32)}`;
+      using client = await RawRespClient.connect(port);
+      const lines = [
+        `INCR ${key}`,
+        'MULTI',
+        `INCRBY ${key} 2`,
+        `EXPIRE ${key} 9999`,
+        'EXEC',
+        `PERSIST ${key}`,
+        `DEL ${key}`,
+      ];
+      const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
+      // A busy machine can cause an election. A wrong reply is never retried.
+      if (replies.some((reply) => reply instanceof ErrorReply && /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(reply.message)))
+        return undefined;
+      assert.deepEqual(replies, [1, 'OK', 'QUEUED', 'QUEUED', [3, 1], 1, 1]);
+      return true;
+    });
+  });
 }
 
 /**
@@ -163,30 +167,22 @@ async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> 
  * while a member runs release 0.1, and work afterwards.
  */
 async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): Promise<void> {
-  for (const port of ring.ports) {
+  const tags = Array.from({ length: 12 }, (_, n) => `tag${n}`);
+  await checkAtEveryNode(ring, tags, async (port, tag) => {
     using client = await RawRespClient.connect(port);
     const hasNewRelease = !((await client.command('ROLE')) instanceof ErrorReply);
-    for (let n = 0; n < 12; n += 1) {
-      await until(`the node on port ${port} answers conditional writes`, TIMEOUT_MS, async () => {
-        const key = `{tag${n}}${randomInt(2 ** 32)}`;
-        const lines = [
-          `SETNX ${key} a`,
-          `SET ${key} b IFEQ a`,
-          'MULTI',
-          `SET ${key} c IFEQ b`,
-          'EXEC',
-          `GETDEL ${key}`,
-        ];
-        const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
-        const texts = replies.map((reply) => replyToText(reply));
-        if (texts.some((text) => /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text))) return undefined;
-        const refusal = hasNewRelease ? /^ERR member \w+ runs an older release/ : /^ERR (syntax error|member)/;
-        assert.match(texts[1] ?? '', areAvailable ? /^OK$/ : refusal);
-        assert.equal(texts.at(-1), areAvailable ? 'c' : 'a');
-        return true;
-      });
-    }
-  }
+    await until(`the node on port ${port} answers conditional writes`, TIMEOUT_MS, async () => {
+      const key = `{${tag}}${randomInt(2 ** 32)}`;
+      const lines = [`SETNX ${key} a`, `SET ${key} b IFEQ a`, 'MULTI', `SET ${key} c IFEQ b`, 'EXEC', `GETDEL ${key}`];
+      const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
+      const texts = replies.map((reply) => replyToText(reply));
+      if (texts.some((text) => /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text))) return undefined;
+      const refusal = hasNewRelease ? /^ERR member \w+ runs an older release/ : /^ERR (syntax error|member)/;
+      assert.match(texts[1] ?? '', areAvailable ? /^OK$/ : refusal);
+      assert.equal(texts.at(-1), areAvailable ? 'c' : 'a');
+      return true;
+    });
+  });
 }
 
 /** An upgraded node refuses pub/sub as long as another member runs release 0.1. */
@@ -220,7 +216,7 @@ async function assertCollections({ ports }: TorcRing, areOffered: boolean): Prom
 }
 
 /** Loads a library through each node. All nodes must be able to call these, and those of the earlier stages. */
-async function assertFunctions({ ports }: TorcRing, loaded: string[]): Promise<void> {
+async function assertFunctions(ring: TorcRing, loaded: string[]): Promise<void> {
   const untilReply = async (port: number, expected: string, ...command: string[]): Promise<void> => {
     using client = await RawRespClient.connect(port);
     await until(`${command[0]} on port ${port} returns ${expected}`, TIMEOUT_MS, async () => {
@@ -230,13 +226,20 @@ async function assertFunctions({ ports }: TorcRing, loaded: string[]): Promise<v
       return true;
     });
   };
-  for (const port of ports) {
+  for (const port of ring.ports) {
     const name = `library${loaded.length}`;
     const source = `#!lua name=${name}\nredis.register_function('${name}', function() return '${name}' end)`;
     await untilReply(port, name, 'FUNCTION', 'LOAD', 'REPLACE', source);
     loaded.push(name);
   }
-  for (const port of ports) for (const name of loaded) await untilReply(port, name, 'FCALL', name, '1', name);
+  await checkAtEveryNode(ring, loaded, (port, name) => untilReply(port, name, 'FCALL', name, '1', name));
+}
+
+async function assertOtherFeatures(ring: TorcRing, areOffered: boolean, libraries: string[]): Promise<void> {
+  await assertCollections(ring, areOffered);
+  await assertPubSub(ring.node(1), areOffered);
+  await assertScripts(ring.node(1), areOffered);
+  if (areOffered) await assertFunctions(ring, libraries);
 }
 
 for (const { name, commit, hasOnlyStrings, flags } of RELEASES) {
@@ -249,8 +252,7 @@ for (const { name, commit, hasOnlyStrings, flags } of RELEASES) {
     await using ring = await TorcRing.start({ checkout: release.checkout, flags: [...FLAGS, ...flags] });
     await using loads = new Loads(ring.ports, !hasOnlyStrings);
     const libraries: string[] = [];
-    await loads.runStage();
-    if (!hasOnlyStrings) await assertFunctions(ring, libraries);
+    await Promise.all([loads.runStage(), hasOnlyStrings ? Promise.resolve() : assertFunctions(ring, libraries)]);
 
     for (const node of ring.nodes) {
       assert.equal(await isUpgraded(node), false);
@@ -262,11 +264,7 @@ for (const { name, commit, hasOnlyStrings, flags } of RELEASES) {
       if (!isLast) await assertEveryNodeReachesEveryLeader(ring);
       const hasAllFeatures = isLast || !hasOnlyStrings;
       await assertConditionalWrites(ring, hasAllFeatures);
-      await assertCollections(ring, hasAllFeatures);
-      await assertPubSub(ring.node(1), hasAllFeatures);
-      await assertScripts(ring.node(1), hasAllFeatures);
-      if (hasAllFeatures) await assertFunctions(ring, libraries);
-      await loads.runStage();
+      await Promise.all([loads.runStage(), assertOtherFeatures(ring, hasAllFeatures, libraries)]);
     }
 
     await loads.stop();
