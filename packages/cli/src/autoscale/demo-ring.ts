@@ -16,6 +16,8 @@ import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 export const DEMO_NODES = { min: 3, max: 5 } as const;
 
 const NODE_FLAGS = ['--memory', '64mb'];
+/** Fewer partitions than the default move sooner. A ring of five nodes would split any fewer than these. */
+const FOUNDER_FLAGS = ['--bootstrap', '--partitions', '128'];
 const START_MS = 60_000;
 /**
  * How long to wait for a newly spawned node to lock its data directory. The demo finds a node's process through that
@@ -66,7 +68,7 @@ export class DemoRing {
     const names = Array.from({ length: DEMO_NODES.min }, (_, at) => `n${at + 1}`);
     const peers = names.map((name, at) => `${name}=127.0.0.1:${port + at + PEER_PORT_OFFSET}`).join();
     for (const name of names) {
-      const own = ['--bootstrap', '--node', name, '--peers', peers, '--data', join(this.folder, name)];
+      const own = [...FOUNDER_FLAGS, '--node', name, '--peers', peers, '--data', join(this.folder, name)];
       const args = [
         ...V8_LAUNCH_FLAGS,
         ...process.execArgv,
