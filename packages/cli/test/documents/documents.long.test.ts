@@ -32,8 +32,8 @@ const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
   [/^torc (inspect|fsck) \/var/, 'needs the directory of a stopped node: packages/cli/test/offline.test.ts'],
 ];
 
-/** Commands that take minutes. They are run with `--help`, which only checks that their options are valid. */
-const TAKES_MINUTES = /^npm run (crash|bugs|sim|sim:soak|bench|nemesis|growth)\b/;
+/** Scripts that take minutes, with their subcommands. They are run with `--help`, which only checks their options. */
+const TAKES_MINUTES = /^npm run (crash|bugs|sim:soak|sim|bench|nemesis|growth)\b( -- [a-z]+)?/;
 
 /** Commands that start servers and run until they are stopped. */
 const SERVES = /^(npm start|npm run torc -- (dev|start)|torc (start|dev)(?!.*--(print-config|config-check)))/;
@@ -49,7 +49,10 @@ const TUTORIAL = 'docs/start/tutorial.md';
 const blocks = documentedCodeBlocks();
 const isInTutorial = ({ at }: CodeBlock): boolean => at.startsWith(`${TUTORIAL}:`);
 const isInReadme = ({ at }: CodeBlock): boolean => at.startsWith('README.md:');
-const isRun = ({ command }: DocumentedCommand): boolean => !NOT_RUN.some(([one]) => one.test(command));
+const isRun = ({ command }: DocumentedCommand): boolean =>
+  !TAKES_MINUTES.test(command) && !NOT_RUN.some(([one]) => one.test(command));
+const scriptOf = (command: string): string | undefined => TAKES_MINUTES.exec(command)?.[0];
+const allCommands = blocks.flatMap((block) => commandsOf(block).map(({ command }) => command));
 
 describe('the README and the manual', { timeout: 900_000 }, () => {
   const place = new TorcShellSandbox();
@@ -57,10 +60,7 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
   /** The first HTTP port of each ring, by its first client port. */
   const httpPorts = new Map<number, number>();
 
-  before(async () => {
-    const httpPort = await freePortRange(3);
-    ring = await place.ring('--http-port', String(httpPort));
-    httpPorts.set(ring, httpPort);
+  before(() => {
     writeFileSync(join(place.folder, 'torc.toml'), 'memory = "300mb"\n');
     writeFileSync(join(place.folder, 'package.json'), '{ "type": "module" }\n');
     symlinkSync(join(root, 'node_modules'), join(place.folder, 'node_modules'));
@@ -68,13 +68,24 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
   after(() => place.remove());
 
   test('every pattern in the list of skipped commands matches a documented command', () => {
-    const all = blocks.flatMap((block) => commandsOf(block).map(({ command }) => command));
     for (const [command] of NOT_RUN)
       assert.ok(
-        all.some((one) => command.test(one)),
+        allCommands.some((one) => command.test(one)),
         `no document prints ${command}`,
       );
   });
+
+  for (const script of new Set(allCommands.flatMap((command) => scriptOf(command) ?? []))) {
+    test(`${script} accepts the documented options`, async () => {
+      const commands = allCommands.filter((command) => scriptOf(command) === script);
+      const options = commands.map((command) => command.slice(script.length).replace(/^ -- /, ' ')).join('');
+      const line = `cd '${root}' && ${script}${script.includes(' -- ') ? '' : ' --'}${options} --help`;
+      const { code, text, err } = await place.sh(line);
+      assert.equal(code, 0, `${line}\n${text}${err}`);
+      // With `--help`, an invalid value is an error, but an unknown option is not.
+      for (const option of options.match(/--[\w-]+/g) ?? []) assert.match(text, new RegExp(`^ +${option} `, 'm'));
+    });
+  }
 
   test(`the commands of ${TUTORIAL} succeed`, () => runCommands(blocks.filter(isInTutorial).flatMap(commandsOf)));
 
@@ -90,14 +101,22 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
     ]);
   });
 
-  for (const block of blocks.filter((one) => !isInTutorial(one) && !isInReadme(one))) {
-    const commands = commandsOf(block).filter(isRun);
-    const run = commands.some(({ command }) => command.includes(IMPORTS_REDIS)) ? runImports : runCommands;
-    if (commands.length > 0) test(`the commands at ${block.at} succeed`, () => run(commands));
-    if (block.language === 'js')
-      test(`the program at ${block.at} prints its output`, () => runCommands([programCommand(block)]));
-    if (block.language === 'redis') test(`the replies at ${block.at} are as shown`, () => runExchange(block));
-  }
+  describe('the other pages, which share a ring', () => {
+    before(async () => {
+      const httpPort = await freePortRange(3);
+      ring = await place.ring('--http-port', String(httpPort), '--partitions', '64');
+      httpPorts.set(ring, httpPort);
+    });
+
+    for (const block of blocks.filter((one) => !isInTutorial(one) && !isInReadme(one))) {
+      const commands = commandsOf(block).filter(isRun);
+      const run = commands.some(({ command }) => command.includes(IMPORTS_REDIS)) ? runImports : runCommands;
+      if (commands.length > 0) test(`the commands at ${block.at} succeed`, () => run(commands));
+      if (block.language === 'js')
+        test(`the program at ${block.at} prints its output`, () => runCommands([programCommand(block)]));
+      if (block.language === 'redis') test(`the replies at ${block.at} are as shown`, () => runExchange(block));
+    }
+  });
 
   async function runExchange(block: CodeBlock): Promise<void> {
     const { commands, replies } = redisSessionOf(block);
@@ -141,7 +160,7 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
         else if (SERVES.test(command)) servers.push(new ServerCommand(place, variables + line, port));
         else {
           await Promise.all(servers.map((server) => server.ready()));
-          const { code, text, err } = await place.sh(TAKES_MINUTES.test(command) ? askedForHelp(line) : line, port);
+          const { code, text, err } = await place.sh(line, port);
           assert.ok(code === 0 || (code === 1 && MAY_FAIL.test(command)), `${line}\nended with ${code}\n${text}${err}`);
           if (prints !== undefined) assert.equal(text.trim(), prints, line);
           pid = /^process_id:(\d+)/m.exec(text)?.[1] ?? pid;
@@ -183,8 +202,4 @@ function programCommand(block: CodeBlock): DocumentedCommand {
 
 function withRedisAt(port: number, command: string): string {
   return command.replace('localhost:6379', `127.0.0.1:${port}`);
-}
-
-function askedForHelp(line: string): string {
-  return `${line}${line.includes(' -- ') ? '' : ' --'} --help`;
 }
