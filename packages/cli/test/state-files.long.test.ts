@@ -33,7 +33,12 @@ const NODES = [
   },
   {
     kind: 'a member',
-    variables: { TORC_NODE: 'n1', TORC_PEERS: `n1=127.0.0.1:${port + 10_000}`, TORC_BOOTSTRAP: 'yes' },
+    variables: {
+      TORC_NODE: 'n1',
+      TORC_PEERS: `n1=127.0.0.1:${port + 10_000}`,
+      TORC_BOOTSTRAP: 'yes',
+      TORC_PARTITIONS: '16',
+    },
     needed: ['identity', 'cluster/topology', 'users', 'functions'],
     salvaged: ['cluster/vote', 'cluster/starts', 'cluster/heard', 'eviction'],
     ignored: ['cluster/members', 'cluster/addresses', 'uses'],

@@ -67,7 +67,7 @@ describe("the manual's commands for checkpoints and upgrades", { timeout: 600_00
   test("restore a ring from its members' checkpoints, and restart one member while the others run", async () => {
     const port = await freePortRange(3);
     const members = ['n1', 'n2', 'n3'];
-    const start = ['dev', '--port', String(port), '--data', join(place.folder, 'data')];
+    const start = ['dev', '--partitions', '64', '--port', String(port), '--data', join(place.folder, 'data')];
     const ring = await place.start(/^torc cluster ready/m, ...start);
     await place.sh('for i in $(seq 20); do echo "set k$i before"; done | redis-cli -p $TORC_PORT', port);
     for (const [at, member] of members.entries()) await run(backUpMember, port + at, member);

@@ -214,3 +214,13 @@ test('the nodes take the settings of torc start from flags and from a file', asy
   const { text } = await place.sh(`${cli} cluster slots; ${cli} config get timeout`);
   assert.match(text, /cluster support disabled\s+timeout\n300\n$/);
 });
+
+test('torc dev exits with 1 if the port of one of its nodes is taken', async (context) => {
+  const place = new TorcShellSandbox();
+  context.after(() => place.remove());
+  const port = await freePortRange(2);
+  await place.node('--port', String(port + 1));
+  const { code, err } = await place.sh(`torc dev --port ${port} --nodes 2 --data taken`);
+  assert.equal(code, 1);
+  assert.match(err, new RegExp(`port ${port + 1} or ${port + 10_001} is taken`));
+});

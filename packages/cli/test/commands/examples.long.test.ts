@@ -34,7 +34,7 @@ describe('the examples in the help texts', { timeout: 480_000 }, async () => {
   });
 
   before(async () => {
-    port = await place.ring();
+    port = await place.ring('--partitions', '64');
     // Create the nodes, directories and keys that the examples refer to.
     standbyPort = await freePortRange(2);
     for (const at of [0, 1]) {

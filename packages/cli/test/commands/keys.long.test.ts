@@ -1,5 +1,7 @@
 /** Runs the key commands from a shell, against a standalone node and against a ring of three processes. */
 import assert from 'node:assert/strict';
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { TorcShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
 
@@ -13,7 +15,7 @@ for (const kind of NODES) {
 
     before(async () => {
       // The database is sharded, so that scan and del cross partitions.
-      port = await (kind === 'a ring' ? place.ring('--sharded', '0') : place.node());
+      port = await (kind === 'a ring' ? place.ring('--sharded', '0', '--partitions', '64') : place.node());
     });
     after(() => place.remove());
 
@@ -101,6 +103,28 @@ for (const kind of NODES) {
       assert.equal(put.code, 1);
       assert.match(put.err, /requires 4 replicas/);
       assert.equal((await sh('torc explain k --level one')).code, 0);
+    });
+
+    if (kind === 'a ring') return;
+
+    test('torc put rejects invalid UTF-8 as an argument, and accepts it on standard input', async () => {
+      const refused = await sh("torc put latin $'caf\\xe9'");
+      assert.equal(refused.code, 2);
+      assert.match(refused.err, /pass it on standard input/);
+      assert.equal((await sh('torc get latin')).code, 1, 'nothing was stored');
+      await sh("printf 'caf\\xe9' | torc put latin");
+      assert.equal((await sh('torc get latin')).out.toString('hex'), '636166e9');
+    });
+
+    test('torc get fails if the output file has no room for the whole value', async () => {
+      assert.equal((await sh('head -c 1000000 /dev/urandom | tee whole | torc put large')).code, 0);
+      // Simulates a disk with 100 KiB free: the first write is short, and the next one fails.
+      const { code, err } = await sh("trap '' XFSZ; ulimit -f 100; torc get large > part");
+      assert.equal(statSync(join(place.folder, 'part')).size, 102_400);
+      assert.equal(code, 1, 'a tenth of the value was written');
+      assert.match(err, /^torc: standard output cannot be written/);
+      assert.equal((await sh('torc get large > all')).code, 0);
+      assert.ok(readFileSync(join(place.folder, 'all')).equals(readFileSync(join(place.folder, 'whole'))));
     });
   });
 }

@@ -1,6 +1,6 @@
-/** `torc start` as a real process: its help, a configuration file, and exit code 2 for invalid settings. */
+/** `torc start` as a real process: its help, a configuration file, `--config-check`, and invalid settings. */
 import assert from 'node:assert/strict';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
@@ -54,5 +54,41 @@ describe('torc start', { timeout: 600_000 }, () => {
     const large = await place.sh('head -c 101 /dev/zero | torc put k', port);
     assert.equal(large.code, 1);
     assert.match(large.err, /value too long \(at most 100/);
+  });
+
+  test('--config-check creates no data directory, and rejects a file in its place', async () => {
+    const fresh = await place.sh('torc start --config-check --data fresh');
+    assert.deepEqual([fresh.code, fresh.err], [0, '']);
+    assert.match(
+      fresh.text,
+      /^configuration is valid: a standalone node on 127\.0\.0\.1:1, using a new directory fresh\n$/,
+    );
+    assert.ok(!existsSync(join(place.folder, 'fresh')));
+    const file = await place.sh('touch file; torc start --config-check --data file');
+    assert.deepEqual([file.code, file.text], [2, '']);
+    assert.match(file.err, /^error: the data directory file cannot be used: .*not a directory/);
+  });
+
+  test('--config-check reports a truncated commit log with the same message as a real start', async () => {
+    const node = await place.start(/^torc ready/m, 'start', '--port', '0', '--data', 'd');
+    const port = Number(/^torc ready resp=\S+:(\d+)/m.exec(node.output)?.[1]);
+    assert.equal((await place.sh('torc put a 1', port)).code, 0);
+    const beside = await place.sh('torc start --config-check --data d');
+    assert.equal(beside.code, 0, beside.err);
+    assert.equal(await node.stop(), 0);
+    const before = readdirSync(join(place.folder, 'd'));
+    const whole = await place.sh('torc start --config-check --data d');
+    assert.match(whole.text, /^configuration is valid: a standalone node/, whole.err);
+    assert.deepEqual(readdirSync(join(place.folder, 'd')), before, 'nothing is written');
+    const log = join(place.folder, 'd', before.filter((name) => /^log-\d+$/.test(name)).at(-1) ?? '');
+    truncateSync(log, statSync(log).size - 30);
+    const checked = await place.sh('torc start --config-check --data d');
+    const started = await place.sh('torc start --port 0 --data d');
+    assert.deepEqual([checked.code, started.code], [2, 1]);
+    const [, problem = ''] = /^torc: (.*)$/m.exec(started.err) ?? [];
+    assert.match(problem, /its end is missing.*--salvage/);
+    assert.ok(checked.err.startsWith(`error: ${problem}\n`), checked.err);
+    const salvaged = await place.sh('torc start --config-check --data d --salvage');
+    assert.equal(salvaged.code, 0, salvaged.err);
   });
 });
