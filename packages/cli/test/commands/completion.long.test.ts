@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { torcProgram } from '../../src/program.ts';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
@@ -14,11 +14,12 @@ function missing(shell: string): string | false {
 describe('torc completion', { timeout: 480_000 }, () => {
   const place = new TorcShellSandbox();
   mkdirSync(join(place.folder, 'a directory'));
+  before(() => place.sh('torc completion bash > torc.bash; torc completion fish > torc.fish'));
   after(() => place.remove());
 
   async function inBash(...words: readonly string[]): Promise<string[]> {
     const list = words.map((word) => `'${word}'`).join(' ');
-    const line = `eval "$(torc completion bash)"; COMP_WORDS=(torc ${list}); COMP_CWORD=${words.length}; _torc; printf '%s\\n' "\${COMPREPLY[@]}"`;
+    const line = `eval "$(<torc.bash)"; COMP_WORDS=(torc ${list}); COMP_CWORD=${words.length}; _torc; printf '%s\\n' "\${COMPREPLY[@]}"`;
     const { text, err } = await place.sh(line);
     assert.equal(err, '');
     return text.split('\n').filter((word) => word !== '');
@@ -53,9 +54,7 @@ describe('torc completion', { timeout: 480_000 }, () => {
 
   test('fish completes commands, options and option values', { skip: missing('fish') }, async () => {
     const asked = async (typed: string): Promise<string> => {
-      const { text, err } = await place.sh(
-        `fish --no-config -c 'torc completion fish | source; complete -C "${typed}"'`,
-      );
+      const { text, err } = await place.sh(`fish --no-config -c 'source torc.fish; complete -C "${typed}"'`);
       assert.equal(err, '');
       return text;
     };
