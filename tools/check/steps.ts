@@ -19,10 +19,12 @@ import { runTests } from './test-run.ts';
 
 const MINUTE_MS = 60_000;
 
-/** The long files that allow no timeout, election or pause, any of which a busy machine can cause. */
+/** The long files that fail on a busy machine, because they allow no timeout, election or lag. */
 const EXCLUSIVE_FILES: ReadonlySet<string> = new Set([
   'packages/cli/test/autoscale/demo.long.test.ts',
+  'packages/cli/test/backup/failures.long.test.ts',
   'packages/server/test/clients/sentinel.long.test.ts',
+  'packages/server/test/eviction/overfill.long.test.ts',
   'packages/server/test/large-values/continuous-writes.long.test.ts',
 ]);
 
