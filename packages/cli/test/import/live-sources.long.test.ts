@@ -22,7 +22,7 @@ import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
 import { assertSameDatabase, SourceWrites } from './source-writes.ts';
 
 const LIMIT_MS = 120_000;
-const FEW_PARTITIONS = ['--partitions', '16'];
+const FEW_PARTITIONS = ['--partitions', '64'];
 /** As `docs/using/moving-from-redis.md` lists them. */
 const FOLLOWER_RIGHTS = '+psync +replconf +info +@read +@connection +@transaction +time'.split(' ');
 const SERVERS = [

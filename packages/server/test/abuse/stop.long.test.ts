@@ -27,7 +27,7 @@ test('on SIGTERM a standalone node answers running commands, rejects the rest, a
 test('on SIGTERM a ring member answers running commands, rejects the rest, and keeps acknowledged writes', {
   skip: skipUnlessTorc,
 }, async () => {
-  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16'] });
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '64'] });
   const replies = await stopAmongClients(ring.node(1));
   await ring.node(1).restart();
   await waitUntilJoined(ring.node(1));

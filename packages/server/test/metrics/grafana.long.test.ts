@@ -34,7 +34,7 @@ describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing },
   let prometheus: Prometheus;
 
   before(async () => {
-    ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0', '--partitions', '16'] });
+    ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0', '--partitions', '64'] });
     prometheus = await Prometheus.start([1, 2].map((number) => metricsAddress(ring.node(number))));
     await ring.run('torc backup create backups');
   });
