@@ -16,13 +16,12 @@ import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/cer
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { type ShellResult, TorcShellSandbox } from '@torc/testkit/processes/running-torc';
-import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
 import { assertSameDatabase, SourceWrites } from './source-writes.ts';
 
 const LIMIT_MS = 120_000;
-const FEW_PARTITIONS = ['--partitions', '64'];
 /** As `docs/using/moving-from-redis.md` lists them. */
 const FOLLOWER_RIGHTS = '+psync +replconf +info +@read +@connection +@transaction +time'.split(' ');
 const SERVERS = [

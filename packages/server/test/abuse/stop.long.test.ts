@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
-import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const MIB = 1024 * 1024;
@@ -27,7 +27,7 @@ test('on SIGTERM a standalone node answers running commands, rejects the rest, a
 test('on SIGTERM a ring member answers running commands, rejects the rest, and keeps acknowledged writes', {
   skip: skipUnlessTorc,
 }, async () => {
-  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '64'] });
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
   const replies = await stopAmongClients(ring.node(1));
   await ring.node(1).restart();
   await waitUntilJoined(ring.node(1));

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { metricsAddress } from '@torc/testkit/processes/metrics';
-import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { Prometheus, prometheusMissing, SCRAPE_INTERVAL_MS } from '../support/prometheus.ts';
 
@@ -34,7 +34,7 @@ describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing },
   let prometheus: Prometheus;
 
   before(async () => {
-    ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0', '--partitions', '64'] });
+    ring = await TorcRing.start({ nodes: 2, layout: 'sharded', flags: ['--metrics-port', '0', ...FEW_PARTITIONS] });
     prometheus = await Prometheus.start([1, 2].map((number) => metricsAddress(ring.node(number))));
     await ring.run('torc backup create backups');
   });

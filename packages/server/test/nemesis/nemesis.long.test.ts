@@ -62,7 +62,7 @@ test('the election monitor reports an election that happens while no fault is sc
 }, async (t) => {
   const ring = new NemesisRing();
   t.after(() => ring.remove(false));
-  await ring.start({ layout: 'sharded', flags: ['--partitions', '16'] });
+  await ring.start({ layout: 'sharded' });
   const elections = new ElectionMonitor(ring.machines);
   const over = new AbortController();
   t.after(() => over.abort());
