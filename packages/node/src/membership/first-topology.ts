@@ -16,6 +16,7 @@ import {
   type NewMember,
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
+import { DEFAULT_REPLICAS, type ReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
 import { DEFAULT_PLACEMENT_CLASS, type Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
@@ -32,12 +33,14 @@ export const DEFAULT_PARTITION_COUNT: number = 2 ** PARTITION_BITS;
  * topology changes.
  */
 const FORMAT_NUMBER = 1;
-export const DEFAULT_REPLICATION_FACTOR = 3;
+export const DEFAULT_REPLICATION_FACTOR: number = DEFAULT_REPLICAS.replicaCount;
 
 export interface FirstTopologyOptions {
   readonly buckets?: readonly Bucket[];
   /** The base-2 logarithm of the number of partitions. */
   readonly partitionBits?: number;
+  /** The replication factor of all databases. Default: 3. */
+  readonly replicas?: ReplicationFactor | undefined;
   /** The numbers of the unsharded databases. If there are any, earlier releases cannot read the topology. */
   readonly unsharded?: readonly number[];
   /** Whether database 0, which must be among `unsharded`, is sharded when the ring grows. */
@@ -56,6 +59,7 @@ export function firstTopology(
   {
     buckets = DEFAULT_BUCKETS,
     partitionBits = PARTITION_BITS,
+    replicas = DEFAULT_REPLICAS,
     unsharded = [],
     shardsOnGrowth = false,
     isOneRelease = false,
@@ -69,7 +73,7 @@ export function firstTopology(
     formatNumber: FORMAT_NUMBER,
     partitionBits,
     member: first as NewMember,
-    classes: [{ name: DEFAULT_PLACEMENT_CLASS, replicaCount: DEFAULT_REPLICATION_FACTOR, replicaCountByDc: [] }],
+    classes: [{ ...replicas, name: DEFAULT_PLACEMENT_CLASS }],
     buckets: buckets.map((bucket) => ({ ...bucket, placementClass: DEFAULT_PLACEMENT_CLASS })),
   });
   for (const member of others) {
