@@ -24,6 +24,8 @@ export interface DashboardSnapshot extends ClusterOverview {
   /** These lists are null if the user may not run the command that reports them. */
   readonly hotKeys: readonly HotKey[] | null;
   readonly slowCommands: readonly SlowCommand[] | null;
+  /** The names of the commands that clients have sent in the last hour, and that Torc does not have. */
+  readonly unknownCommands: readonly string[] | null;
   readonly autoscaler: AutoscalerStatus | null;
   readonly shardingFindings: readonly ReasonNotToShardDatabase[] | null;
   readonly databases: readonly DatabaseSummary[] | null;
@@ -77,6 +79,8 @@ export interface NodeSummary {
   readonly location: string;
   readonly state: NodeState;
   readonly replicas: number;
+  /** Null if the node sent no report. */
+  readonly keys: number | null;
   readonly leads: number;
   /** The time since the node last showed a sign of life. */
   readonly silentMs: number;

@@ -51,6 +51,8 @@ export interface NodeStatus {
   readonly timeMs?: number;
   /** How far the expiry clock is ahead of the system clock, after the system clock was set back. */
   readonly clockAheadMs?: number;
+  /** The latest command of this node's clients that got CROSSSLOT, if any. */
+  readonly crossSlotError?: { readonly command: string; readonly ageMs: number };
   readonly tls?: CertificateDaysLeft;
   /** Member addresses by name. Only in a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;

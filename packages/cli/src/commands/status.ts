@@ -3,7 +3,7 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
-import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
+import { crossSlotWarnings, unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { fetchNodeStatus } from '../ask-node.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
@@ -49,6 +49,7 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
             changes,
             pending: replicationBacklogOf(view),
             limits: unshardedDatabaseWarnings(view),
+            warnings: crossSlotWarnings(view),
             problems,
           },
     );

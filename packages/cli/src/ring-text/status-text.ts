@@ -3,7 +3,7 @@ import { endpointText } from '@torc/base/address';
 import { AskError } from '@torc/server/net/ask-server';
 import type { NodeStatus } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
-import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
+import { crossSlotWarnings, unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { durationText, partitionsText } from '@torc/base/quantity-text';
 import {
   replicationBacklogTotal,
@@ -46,7 +46,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = ringProblems(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${partitionsText(partitionCountsOf(ring))}, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, crossSlotWarnings(view))}`;
 }
 
 export function standaloneStatusText(status: NodeStatus): string {
@@ -102,7 +102,10 @@ function stateOf(
   return dcState ?? (quiescedUntilMs === undefined ? 'up' : 'quiesced');
 }
 
-function verdict(problems: readonly string[]): string {
-  if (problems.length === 0) return `${colourText('green', 'all is well')}\n`;
-  return problems.map((problem) => `${colourText('yellow', 'problem:')} ${problem}\n`).join('');
+function verdict(problems: readonly string[], warnings: readonly string[] = []): string {
+  const lines = [
+    ...warnings.map((warning) => `${colourText('yellow', 'warning:')} ${warning}\n`),
+    ...problems.map((problem) => `${colourText('yellow', 'problem:')} ${problem}\n`),
+  ];
+  return lines.length === 0 ? `${colourText('green', 'all is well')}\n` : lines.join('');
 }

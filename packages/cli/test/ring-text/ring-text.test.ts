@@ -165,6 +165,17 @@ describe('torc status', () => {
     assert.match(statusText(viewOf(ringOf())), /n3 +up .*\n\nall is well\n$/);
   });
 
+  test('warns for a minute after a CROSSSLOT error, which is not a problem of the ring', () => {
+    const after = (ageMs: number): ClusterView => {
+      const view = viewOf(ringOf());
+      const status = { ...statusOf(view.ring), crossSlotError: { command: 'EVALSHA', ageMs } };
+      return { ...view, answers: new Map(view.answers).set('n2', status) };
+    };
+    assert.match(statusText(after(59_000)), /\n\nwarning: clients got CROSSSLOT .* from EVALSHA: .* unshard\n$/);
+    assert.deepEqual(ringProblems(after(59_000)), []);
+    assert.match(statusText(after(60_000)), /\n\nall is well\n$/);
+  });
+
   test('lists each problem of a degraded ring, with its remedy', () => {
     const ring = ringOf();
     const members = ring.members.map((member) => {

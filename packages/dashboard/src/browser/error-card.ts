@@ -27,7 +27,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 
 const OTHER = 'Further codes, and errors on members of older releases.';
 
-export function errorCard({ errors, partitions }: DashboardSnapshot): View {
+export function errorCard({ errors, partitions, unknownCommands }: DashboardSnapshot): View {
   const columns: Column<ErrorSummary>[] = [
     { title: 'Code', cell: ({ code }) => (code === null ? 'other' : htmlElement('code', '', code)) },
     { title: 'Replies', class: 'number', cell: ({ count }) => count.toLocaleString('en') },
@@ -39,6 +39,7 @@ export function errorCard({ errors, partitions }: DashboardSnapshot): View {
     },
     { title: 'Meaning', class: 'wide prose', cell: ({ code }) => (code === null ? OTHER : MEANINGS[code]) },
   ];
+  const unknown = unknownCommands?.join(', ') ?? '';
   return card(
     'errors',
     'Errors',
@@ -46,5 +47,6 @@ export function errorCard({ errors, partitions }: DashboardSnapshot): View {
     errors.length === 0
       ? emptyStateNote('No client got an error reply.')
       : scrollableRegion('List of errors', table(columns, errors)),
+    unknown !== '' && htmlElement('p', 'footnote', 'Unknown commands: ', htmlElement('code', '', unknown)),
   );
 }

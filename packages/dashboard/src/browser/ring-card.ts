@@ -84,10 +84,9 @@ export function RingCard({ client, snapshot, databases, lookup, onLookup }: Ring
   );
 }
 
-function nodeColumns({ nodes, partitions }: DashboardSnapshot): Column<NodeSummary>[] {
-  const replicas = nodes.reduce((sum, node) => sum + node.replicas, 0);
+function nodeColumns({ partitions }: DashboardSnapshot): Column<NodeSummary>[] {
   const placement: Column<NodeSummary>[] = [
-    { title: 'Share', class: 'number wide', cell: (node) => percentText(node.replicas / replicas) },
+    { title: 'Keys', class: 'number wide', cell: ({ keys }) => keys?.toLocaleString('en') ?? UNKNOWN_VALUE_TEXT },
     { title: 'Leads', class: 'number', cell: (node) => node.leads },
   ];
   return [

@@ -56,6 +56,7 @@ export function nodeStatusOf(
     timeMs: node.wallMs(),
     clockAheadMs: node.clockAheadMs(),
     ...(tls && { tls }),
+    ...crossSlotFieldOf(info),
   };
   if (host === undefined) return status;
   const ring = host.ring.status();
@@ -68,4 +69,11 @@ export function nodeStatusOf(
   }
   const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
   return { ...status, places, ring, ...(changes.length > 0 && { changes }) };
+}
+
+function crossSlotFieldOf({ clock, stats }: AdminCommandServices): Pick<NodeStatus, 'crossSlotError'> {
+  if (stats.lastCrossSlotError === undefined) return {};
+  const { command, monotonicMs } = stats.lastCrossSlotError;
+  const ageMs = Math.round(clock.monotonicMs() - monotonicMs);
+  return { crossSlotError: { command: command.name.replace('|', ' ').toUpperCase(), ageMs } };
 }

@@ -12,6 +12,21 @@ const LIMITING_SHARE = 0.5;
 const MIN_BYTES: number = 1024 * 1024;
 const MIN_ACCESSES_PER_SECOND = 100;
 
+const RECENT_ERROR_MS = 60_000;
+
+/**
+ * Reports the commands that a layout has made fail. They are not among the ring's problems, because scripts wait for
+ * those to end, for example between the restarts of an upgrade.
+ */
+export function crossSlotWarnings({ answers }: ClusterView): string[] {
+  const errors = [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : (one.crossSlotError ?? [])));
+  const commands = new Set(errors.filter(({ ageMs }) => ageMs < RECENT_ERROR_MS).map(({ command }) => command));
+  if (commands.size === 0) return [];
+  return [
+    `clients got CROSSSLOT errors in the last minute, from ${[...commands].sort().join(', ')}: keep the keys of each command in one database, and if that is sharded, give them the same hash tag or run torc db unshard`,
+  ];
+}
+
 export function shardingLayoutChangeProblems(closed: readonly number[]): string[] {
   if (closed.length === 0) return [];
   return [

@@ -3,6 +3,7 @@
  * its fields may be added to, but not changed.
  */
 import type { CommandStats } from '@torc/commands/admin/info/command-stats';
+import type { UnknownCommand } from '@torc/commands/admin/info/unknown-commands';
 import { type UnflushedDatabaseSize, unflushedDatabaseSizes } from '@torc/node/databases/stored-databases';
 import type { EvictionStatus } from '@torc/node/eviction/budget';
 import type { BudgetReport } from '@torc/node/eviction/budget-report';
@@ -77,6 +78,8 @@ export interface MemberHealthReportDetails {
   readonly unflushed?: readonly UnflushedDatabaseSize[];
   /** The member's part of the reply to TORC.BUDGETS. Absent before release 0.4. */
   readonly budgets?: BudgetReport;
+  /** Absent before release 0.4. */
+  readonly unknownCommands?: readonly UnknownCommand[];
 }
 
 export class MemberHealthReporter {
@@ -132,6 +135,7 @@ export class MemberHealthReporter {
         node.buckets.map(({ db }) => db),
       ),
       budgets: node.evictor.budgetReport(),
+      unknownCommands: stats.unknownCommands.entries,
       queuedRepairs: ringHost?.ring.queuedRepairs ?? 0,
       hotKeys: stats.sampler.meter.keys(nowMs).slice(0, HOT_KEYS),
       slowCommands: stats.slowLog.entries.slice(0, SLOW_COMMANDS).map(({ wallMs, tookUs, args }) => ({

@@ -12,6 +12,7 @@ import { firstLineOf } from '../../routing/reply-parsing.ts';
 import { CommandHeatSampler, type FinishCommandSampleCallback } from '../heat/command-heat-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
+import { UnknownCommands } from './unknown-commands.ts';
 
 /** Maximum number of distinct error codes counted. Torc itself uses only a few, but scripts can return any. */
 const MAX_ERROR_CODES = 128;
@@ -38,12 +39,15 @@ export class CommandCallStats extends DurationHistogram {
 export class CommandStats implements CommandStatsObserver {
   readonly slowLog: SlowLog = new SlowLog();
   readonly latency: LatencyEvents = new LatencyEvents();
+  readonly unknownCommands: UnknownCommands = new UnknownCommands();
   readonly sampler: CommandHeatSampler;
   /** The number of key lookups by read commands that found the key. `keyspaceMisses` counts those that did not. */
   keyspaceHits = 0;
   keyspaceMisses = 0;
   /** All error replies, including those whose code is not in `errors`. */
   errorReplies = 0;
+  /** The latest command that got CROSSSLOT, also as the cause of a discarded transaction. */
+  lastCrossSlotError: { readonly command: Command; readonly monotonicMs: number } | undefined;
   /** The values that the totals of INFO had at the last CONFIG RESETSTAT. The totals themselves never go down. */
   totalsAtReset: Readonly<Record<string, number>> = {};
   #counts = new Map<Command, CommandCallStats>();
@@ -88,6 +92,8 @@ export class CommandStats implements CommandStatsObserver {
     this.#counts = new Map();
     this.#errors.clear();
     this.#lastFailed.clear();
+    this.lastCrossSlotError = undefined;
+    this.unknownCommands.entries = [];
     this.errorReplies = 0;
     this.keyspaceHits = 0;
     this.keyspaceMisses = 0;
@@ -236,7 +242,8 @@ export class CommandStats implements CommandStatsObserver {
 
   /** Records a command that was rejected before it ran. */
   rejected(command: Command | undefined, call: Call): void {
-    if (command !== undefined) this.#countsOf(command).rejected += 1;
+    if (command === undefined) this.unknownCommands.add(call, this.#wallMs());
+    else this.#countsOf(command).rejected += 1;
     this.#countError(command, call.reply.bytes, call.replyBegin);
   }
 
@@ -265,10 +272,10 @@ export class CommandStats implements CommandStatsObserver {
       code += String.fromCharCode(reply[at] as number);
     }
     this.#countCode(command, code);
-    if (code !== 'EXECABORT') return;
+    const cause = code === 'EXECABORT' ? causeOfError(new ErrorReply(firstLineOf(reply.subarray(begin)))).code : code;
+    if (cause === 'CROSSSLOT' && command) this.lastCrossSlotError = { command, monotonicMs: this.#nowMs() };
     // Alerts must see a fault of the node even if it only appears as the cause of a discarded transaction.
-    const cause = causeOfError(new ErrorReply(firstLineOf(reply.subarray(begin)))).code;
-    if (NODE_FAULTS.includes(cause)) this.#countCode(command, cause);
+    if (cause !== code && NODE_FAULTS.includes(cause)) this.#countCode(command, cause);
   }
 
   #countCode(command: Command | undefined, code: string): void {

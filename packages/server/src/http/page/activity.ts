@@ -1,7 +1,14 @@
-/** Merges the members' hot keys, slow commands and scaling decisions, and removes what a user may not see. */
+/** Merges the members' hot keys, slow and unknown commands, and scaling decisions, as far as a user may see them. */
 import { groupBy } from '@torc/base/group-by';
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
-import type { AutoscalerStatus, HotKey, SlowCommand, DashboardSnapshot } from '@torc/dashboard/model';
+import { MAX_UNKNOWN_COMMANDS } from '@torc/commands/admin/info/unknown-commands';
+import {
+  type AutoscalerStatus,
+  CHART_HISTORY_MS,
+  type HotKey,
+  type SlowCommand,
+  type DashboardSnapshot,
+} from '@torc/dashboard/model';
 import { parseHotKeyIntoDbAndKey } from '@torc/commands/admin/heat/sampled-keys';
 import type { MemberHealthReportDetails } from '../../health/member-report.ts';
 import { formatBytesQuotedIfNeeded, quoteBytes } from '../../bytes-text.ts';
@@ -15,12 +22,14 @@ export function clusterActivityVisibleToUser(
   rights: CompiledAclRights,
   details: HealthReportDetailsByNode,
   databases: readonly number[],
-): Pick<DashboardSnapshot, 'hotKeys' | 'slowCommands' | 'autoscaler'> {
+): Pick<DashboardSnapshot, 'hotKeys' | 'slowCommands' | 'unknownCommands' | 'autoscaler'> {
   // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
   const readsAllKeys = databases.every((db) => rights.readable(db) === undefined);
   return {
     hotKeys: rights.allows('torc.hot') ? hotKeys(details, rights) : null,
     slowCommands: rights.allows('slowlog|get') ? slowCommands(details, readsAllKeys) : null,
+    // A broken client may send a key or a value in place of a command's name.
+    unknownCommands: readsAllKeys ? unknownCommands(details) : null,
     autoscaler: rights.allows('torc.autoscale') ? autoscaler(details) : null,
   };
 }
@@ -45,6 +54,14 @@ function slowCommands(details: HealthReportDetailsByNode, showsArguments: boolea
     const rest = hasMoreArgs || shown.length < args.length ? ['…'] : [];
     return { node, timeMs, tookMs: tookUs / 1000, command: [...shown.map(argumentText), ...rest].join(' ') };
   });
+}
+
+function unknownCommands(details: HealthReportDetailsByNode): string[] {
+  const recent = [...details.values()].flatMap(({ status, unknownCommands: entries = [] }) =>
+    entries.filter(({ timeMs }) => timeMs > (status.timeMs ?? 0) - CHART_HISTORY_MS),
+  );
+  const names = recent.sort((a, b) => b.timeMs - a.timeMs).map(({ name }) => name);
+  return [...new Set(names)].slice(0, MAX_UNKNOWN_COMMANDS).sort();
 }
 
 function argumentText(arg: string): string {

@@ -12,6 +12,7 @@ import {
 import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
 import { standaloneProblems, ringProblems } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
+import { crossSlotWarnings } from '../../health/database-text.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { healthHeadlineOf } from './headline.ts';
 import type { CollectedMemberHealthReports } from './collect-reports.ts';
@@ -63,7 +64,7 @@ export class ClusterOverviewBuilder {
       nodes,
       withoutMajority: countWithoutMajority(ring, down),
       leaderlessMs: timeMs - (this.#leaderlessSinceMs ?? timeMs),
-      problems: ringProblems({ ...view, ring: { ...ring, members } }),
+      problems: [...ringProblems({ ...view, ring: { ...ring, members } }), ...crossSlotWarnings(view)],
       changes: tasks.slice(0, changes.length),
       unchecked: [...missing.keys()].filter((node) => missing.get(node) === 'unsupported'),
     });
@@ -81,7 +82,9 @@ function standalone(
 ): Omit<RingOverview, 'timeMs' | 'self' | 'version'> {
   const name = survey.self;
   const counts = { replicas: 1, leads: 1, silentMs: 0, missedWrites: 0, freeDiskBytes: freeDiskBytesOf(name, survey) };
-  const nodes: NodeSummary[] = [{ name, location: '', state: 'up', ...counts, load: loads.get(name) ?? null }];
+  const nodes: NodeSummary[] = [
+    { name, location: '', state: 'up', keys: own.engine.keys, ...counts, load: loads.get(name) ?? null },
+  ];
   return {
     headline: healthHeadlineOf({ nodes, problems: standaloneProblems(own) }),
     nodes,
@@ -113,6 +116,7 @@ function nodeViews(
       location: hasLocations ? `${member.dc}/${member.rack}` : '',
       state: why === undefined ? stateOf(member, view) : STATES[why],
       replicas: member.seats,
+      keys: survey.reports.get(name)?.details?.status.engine.keys ?? null,
       leads: byLeader.get(member.actor)?.length ?? 0,
       silentMs: member.gossip?.silentMs ?? 0,
       missedWrites: replicationLagOf(name, view).writes,

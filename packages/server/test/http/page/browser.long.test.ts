@@ -112,6 +112,15 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
       .waitFor();
     await client.command('SET', 'json', '{"id":9007199254740993,"tags":["<b>"]}');
     await client.command('HINCRBY', 'json', 'field', '1');
+    await client.command('JSON.GET', 'json');
+    await visit
+      .card('Errors')
+      .getByText(/^Unknown commands: .*JSON\.GET/)
+      .waitFor();
+    await visit
+      .card('Ring')
+      .getByRole('row', { name: /^n1 up [1-9][\d,]* \d/ })
+      .waitFor();
     await visit
       .card('Errors')
       .getByRole('row', { name: /^WRONGTYPE 1 HINCRBY .* on n1/ })

@@ -186,6 +186,13 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     assert.doesNotMatch(JSON.stringify(errors), /card/);
   });
 
+  test('unknown commands and subcommands are named, without their arguments', async () => {
+    using feed = await DashboardFeedClient.open(url);
+    for (const line of ['json.get key', 'pa55word', 'CLIENT NOSUCH x']) await client.command(...line.split(' '));
+    const { unknownCommands } = await feed.next('the last', (one) => one.unknownCommands?.[0] === 'CLIENT NOSUCH');
+    assert.deepEqual(unknownCommands, ['CLIENT NOSUCH', 'JSON.GET']);
+  });
+
   test('a restricted user sees only permitted keys, and its event stream ends when access is revoked', async () => {
     await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
     await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
@@ -210,6 +217,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
       ['ann:n'],
     );
     assert.doesNotMatch(JSON.stringify(ann.updates), /secret|many:/);
+    assert.equal(restricted?.unknownCommands, null);
 
     const listed = await allPages<KeyListPage>('keys', { pattern: '*', type: null }, 'ann:pw');
     assert.deepEqual(
