@@ -15,6 +15,19 @@ export function storedDatabaseSize(engine: Engine, db: number): NodeDatabaseStat
   return { db, keys: engine.valueCount(db), pages: engine.valueCount(collectionPageBucketOf(db)), bytes };
 }
 
+/**
+ * Divides all of a node's `storedBytes` among its databases. The bytes that are not in tables yet are divided by the
+ * number of records, so a database without records gets none.
+ */
+export function bytesByDatabase(stored: readonly NodeDatabaseStats[], storedBytes: number): Map<number, number> {
+  const restBytes = Math.max(0, storedBytes - stored.reduce((sum, { bytes }) => sum + bytes, 0));
+  const recordCount = Math.max(
+    1,
+    stored.reduce((sum, { keys, pages }) => sum + keys + pages, 0),
+  );
+  return new Map(stored.map(({ db, keys, pages, bytes }) => [db, bytes + (restBytes * (keys + pages)) / recordCount]));
+}
+
 export interface UnflushedDatabaseSize {
   readonly db: number;
   /** All keys of the database on this node, whether or not they are flushed. */

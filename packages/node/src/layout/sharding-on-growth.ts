@@ -1,7 +1,7 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
 import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type MemberChangePlan, planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
-import { shardingLayoutOf, withShardingLayout } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutOf, unshardedDatabases, withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import { AUTO_SHARDED_DATABASE as DB, isShardOnGrowthEnabled } from '@torc/cluster/layout/shard-on-growth';
 import type { Topology } from '@torc/cluster/topology/topology';
@@ -55,7 +55,13 @@ export function planMemberChangeWithSharding(
   const plan = shards
     ? planMemberChange(withShardingLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
     : planMemberChange(topology, request, diskUsages);
-  return { ...plan, epoch: topology.epoch, shards: shards ? [DB] : [], warnings: [...notes, ...plan.warnings] };
+  const others = request.kind === 'add' ? otherUnshardedDatabaseNotes(topology, diskUsages) : [];
+  return {
+    ...plan,
+    epoch: topology.epoch,
+    shards: shards ? [DB] : [],
+    warnings: [...notes, ...others, ...plan.warnings],
+  };
 }
 
 /** Whether database 0 is unsharded and not changing, and the ring would have more members than replicas. */
@@ -65,6 +71,19 @@ function exceedsReplicaCount(topology: Topology, added: number): boolean {
   return (
     shardingLayoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0)
   );
+}
+
+/** Names the databases with data, other than database 0, that a new node gives no more room. */
+function otherUnshardedDatabaseNotes(topology: Topology, diskUsages: ReadonlyMap<string, DiskUsage>): string[] {
+  const memberCount = topology.members.filter(({ state }) => state !== 'leaving').length;
+  const usages = [...diskUsages.values()];
+  const databases = unshardedDatabases(topology).filter(
+    (db) => db !== DB && usages.some(({ unshardedBytes }) => (unshardedBytes?.get(db) ?? 0) > 0),
+  );
+  if (databases.length === 0 || memberCount < (topology.classes[0]?.replicaCount ?? 0)) return [];
+  return [
+    `database ${databases.join(', ')} stays unsharded, so the new node gets a whole copy or nothing: torc db shows whether torc db shard is safe`,
+  ];
 }
 
 function countedAsSharded(diskUsages: ReadonlyMap<string, DiskUsage>): Map<string, DiskUsage> {

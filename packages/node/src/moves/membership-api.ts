@@ -26,6 +26,7 @@ import {
   MIN_FORMAT_FOR_MEMBER_CHANGES,
   usesTopologyVoting,
 } from '@torc/cluster/topology/topology';
+import { bytesByDatabase } from '../databases/stored-databases.ts';
 import type { RingMember } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-change-proposer.ts';
 import { MIN_FORMAT_FOR_REPLICA_MOVES } from './replica-mover.ts';
@@ -373,8 +374,8 @@ export class MembershipApi {
     return new Map(
       [...diskUsages].map(([actor, usage]) => {
         const report = reports?.get(actor);
-        const stored = typeof report === 'object' ? report.stored.filter(({ db }) => unsharded.includes(db)) : [];
-        const unshardedBytes = new Map(stored.map(({ db, bytes }) => [db, bytes]));
+        const sizes = bytesByDatabase(typeof report === 'object' ? report.stored : [], usage.storedBytes);
+        const unshardedBytes = new Map([...sizes].filter(([db]) => unsharded.includes(db)));
         return [ring.member(actor)?.id ?? '', { ...usage, unshardedBytes }];
       }),
     );

@@ -165,6 +165,7 @@ function conversionWarnings(node: TorcNode, unsharded: readonly number[]): strin
       : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`;
   return [
     `the node permanently becomes a ring member. ${layouts}`,
+    'a ring has no SWAPDB, and no MOVE, COPY, transaction or script can span an unsharded database and another one',
     ...multiSlotUsageWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
     ...(affected.length === 0 ? [] : [`to keep these commands working, do not shard ${databaseListText(affected)}`]),
     'a ring of two members needs both for a majority: add a third to tolerate a failure',
