@@ -146,6 +146,9 @@ export const FEATURE_EVENT_LOOP_STALL_WARNINGS = 'busy-notices';
 /** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */
 export const FEATURE_MULTI_SLOT_USAGE_TRACKING = 'uses';
 
+/** Feature: the node reads version 2 of the record of uses, which counts them by command and key prefix. */
+export const FEATURE_USAGE_COUNTS = 'use-counts';
+
 /** Feature: as the leader of an unsharded database, the node runs DBSIZE, FLUSHDB and the commands that list keys. */
 export const FEATURE_DATABASE_WIDE_COMMANDS = 'whole-database';
 
@@ -195,6 +198,7 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_REDIS_8_COMMANDS,
   FEATURE_EVENT_LOOP_STALL_WARNINGS,
   FEATURE_MULTI_SLOT_USAGE_TRACKING,
+  FEATURE_USAGE_COUNTS,
   FEATURE_DATABASE_WIDE_COMMANDS,
   FEATURE_SHARDING_LAYOUT_CHANGES,
   FEATURE_PIPELINED_FORWARDING,

@@ -86,7 +86,7 @@ export class BackupRestorer {
     const plan = await retryOnTransientBackupError(() => link.plan());
     const databases = this.#databases.map(({ db }) => db);
     const filled = this.#databases.filter(({ keys }) => keys > 0).map(({ db }) => db);
-    const [problems, notes] = [new Set<string>(), new Array<string>()];
+    const [problems, notes] = [new Set<string>(), this.#shardedTargetNotes(plan)];
     const replaces = existing === 'replace';
     const budgets = await BudgetWatch.start({ ask: () => link.budgets(), note: (line) => notes.push(line), replaces });
     // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
@@ -131,6 +131,19 @@ export class BackupRestorer {
     const storeId = storeIdFromLegacyManifest(this.#manifest);
     if (storeId === undefined || isPartial || plan.storeIds.length > 0) return;
     await this.#link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
+  }
+
+  /** A standalone node's backup has no layouts to restore, although its programs may need one partition. */
+  #shardedTargetNotes({ databases }: BackupPlan): string[] {
+    const sharded = databases.filter(({ layout }) => layout === 'sharded').map(({ db }) => db);
+    const list = this.#databases
+      .filter(({ db, keys, layout }) => layout === null && keys > 0 && sharded.includes(db))
+      .map(({ db }) => db)
+      .join();
+    if (list === '') return [];
+    return [
+      `database ${list} comes from a standalone node, and is sharded here: if its programs use keys of several slots in transactions or scripts, run torc db unshard ${list} before you admit them`,
+    ];
   }
 
   #occupied({ databases }: BackupPlan): number[] {

@@ -6,7 +6,12 @@ import { shardingLayoutChangeProblems } from '@torc/server/health/database-text'
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/server/serve-defaults';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { sendAdminCommandForJson, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
-import { checkDatabasesSafeToShard, shardingWarnings, shardingSafetyText } from '../layout/sharding-warnings.ts';
+import {
+  affectedCommandsText,
+  checkDatabasesSafeToShard,
+  shardingWarnings,
+  shardingSafetyText,
+} from '../layout/sharding-warnings.ts';
 import { waitForShardingLayoutChanges, pendingShardingLayoutChangeLines } from '../layout/wait-for-layouts.ts';
 import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
@@ -130,7 +135,7 @@ function listText(all: readonly DatabaseStatus[]): string {
     ...shardingWarnings(all),
     ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
-  return `${renderTable(rows)}\n${notes.join('\n')}\n${budgetsText(all)}`;
+  return `${renderTable(rows)}\n${notes.join('\n')}\n${affectedCommandsText(all)}${budgetsText(all)}`;
 }
 
 function budgetsText(all: readonly DatabaseStatus[]): string {

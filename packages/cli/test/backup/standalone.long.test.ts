@@ -62,6 +62,8 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
       new RegExp(`: ${original.size.toLocaleString('en-US')} keys$`, 'm'),
     );
     assertSameContents(await readAllKeys(target), original);
+    const databases = ((await sendCommands(target, ['TORC.DB', 'LIST']))[0] as Buffer).toString();
+    assert.deepEqual(databases.match(/(?<="verdict":")\w+/g)?.slice(0, 3), ['unknown', 'unknown', 'safe']);
     assert.deepEqual(await sendCommands(target, ['ACL', 'LIST']), await sendCommands(source, ['ACL', 'LIST']));
     assert.equal(String((await sendCommands(target, ['FCALL', 'greet', '0']))[0] as Buffer), 'grüß');
     assert.equal(statSync(join(place.folder, 'store', first.id, 'manifest')).mode & 0o777, 0o600);

@@ -37,7 +37,9 @@ test('cross-slot transactions work after a failover, but fail once the database 
   await waitUntilReplicasCaughtUp([n1, n2, n3]);
   await ring.waitForKeyCount(2);
 
-  assert.match((await ring.run('torc db')).text, /^ *1 +db1 .* commands fail$[^]*MULTI of INCR with keys 'a' and 'b'/m);
+  const { text: list } = await ring.run('torc db');
+  assert.match(list, /^ *1 +fails +\d+ +.* ago +MULTI of INCR +a, b$/m);
+  assert.match(list, /^ *1 +db1 .* commands fail$[^]*MULTI of INCR with keys 'a' and 'b'/m);
   assert.match((await ring.run('torc db shard 1', 1)).err, /would fail if it were sharded[^]*add --force/);
   assert.match((await ring.run('torc db clear-uses 1')).text, /^ *1 +db1 .* safe$/m);
   using client = await RawRespClient.connect(n3.port);

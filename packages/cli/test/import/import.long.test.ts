@@ -314,11 +314,13 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     await sendCommandOrFail(target, 'SET', 'own', '');
     assert.match((await sh(`TORC_SOURCE_PASSWORD=secret ${command}`)).err, /database 0 of the target already has keys/);
     await sendCommandOrFail(target, 'DEL', 'own');
+    await sendCommandOrFail(target, 'TORC.DB', 'CLEARUSES', '0-15');
     const { code, text, err } = await sh(`TORC_SOURCE_PASSWORD=secret ${command}`);
     assert.equal(code, 0, err);
     assert.match(text, /^imported 2 keys/m);
     await assertSameDatabase(redis.port, port, 0, 5);
     await assertSameDatabase(redis.port, port, 1, 0);
+    assert.deepEqual((await sh('torc db')).text.match(/\d+(?= +\w+ +unsharded .* unknown$)/gm), ['0', '5']);
   });
 
   test('--follow makes the target equal to a source under writes, despite a dropped connection', async () => {

@@ -46,6 +46,8 @@ export const restore: CommandTableRow = {
     if (payload === undefined) return reply.error('ERR DUMP payload version or checksum are wrong');
     const expiresAtMs = ttl === 0 ? 0 : keyExpiryTimeMsOf(options.isAbsolute ? 'pxat' : 'px', ttl, nowMs, 'restore');
 
+    // Migration tools and Redis's MIGRATE load data with this command.
+    call.node.uses.noteForeignData(call.db);
     const reader = new ValueReader(payload.version, { db: call.db, name: argBytes(call, 1).view(), expiresAtMs });
     const events = eventsOf(reader, payload.value);
     const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;

@@ -73,6 +73,7 @@ const copy: CommandTableRow = {
       return reply.error('ERR source and destination objects are the same');
     }
     if (!lookUpKey(call, 1) || (!replaces && readKey(call, 2, db))) return reply.integer(0);
+    call.node.uses.noteTransfer({ from: call.db, to: db });
     yield* copyKey(call, { arg: 1, db: call.db }, { arg: 2, db }, false);
     reply.integer(1);
   }),
@@ -124,6 +125,7 @@ const move: CommandTableRow = {
     if (typeof to === 'string') return reply.error(to);
     if (to === db) return reply.error('ERR source and destination objects are the same');
     if (!readKey(call, 1) || readKey(call, 1, to)) return reply.integer(0);
+    call.node.uses.noteTransfer({ from: db, to });
     yield* copyKey(call, { arg: 1, db }, { arg: 1, db: to }, true);
     reply.integer(1);
   }),

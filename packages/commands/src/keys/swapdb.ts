@@ -35,6 +35,8 @@ async function swap(call: Call): Promise<string | undefined> {
   if (left === right) return undefined;
   if ([left, right].some(keepsSiblings))
     return 'ERR a database that keeps siblings (concurrent values) cannot be swapped';
+  call.node.uses.noteTransfer({ from: left.db, to: right.db });
+  call.node.uses.noteTransfer({ from: right.db, to: left.db });
   await call.node.swapBuckets(left.db, right.db);
   return undefined;
 }

@@ -2,10 +2,11 @@
  * Finds the commands, transactions and scripts in an unsharded database that would fail or lose their atomicity if it
  * were sharded, and adds them to the node's record (`@torc/node/databases/multi-slot-usage-record`). It mirrors the
  * rules by which a ring routes them, and runs on the node that executes them.
+ * `packages/server/test/command-table/sharding-verdicts.long.test.ts` compares the two for every command.
  */
-import { latin1Bytes, printableText } from '@torc/base/bytes';
+import { ByteRange } from '@torc/base/byte-range';
+import { latin1Bytes } from '@torc/base/bytes';
 import { keyLengthThroughHashTag, ringPositionOf, slotOf } from '@torc/base/position';
-import type { MultiSlotUsageKind } from '@torc/node/databases/multi-slot-usage-record';
 import type { CommandArgs } from '../args.ts';
 import { isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
@@ -19,35 +20,32 @@ import {
 } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
 import { isUnshardedDatabase } from './shared-hash-range.ts';
-
-/** Keys are truncated to this length in a recorded example. */
-const SHOWN_KEY_BYTES = 40;
+import { type KeyBytes, quoted, UseDescription } from './use-description.ts';
 
 interface RunningScript {
   readonly program: { readonly sha: string };
   readonly functionName?: string | undefined;
   readonly keyCount: number;
+  readonly needsUnshardedDatabase?: boolean;
 }
 
-/** Call before a command runs. The commands of a script are examined by `ScriptCrossSlotTracker` instead. */
+/** Call before a command runs. `ScriptCrossSlotTracker` examines scripts, and EXEC covers its queued commands. */
 export function recordIfKeysSpanSlots(call: Call, command: Command): void {
   const { args, db, session } = call;
-  if (session.isScript) return;
+  if (session.isScript || command.script !== undefined || call.transaction !== undefined) return;
   if (command.runsQueue === true) return recordTransaction(call, session.transaction);
   // WATCH matters only as part of its transaction.
-  if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || singleKeyArgIndex(command, args) > 0) return;
-  if (haveOneTagPrefix(command, args)) return;
+  if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || call.origin.isWoken) return;
+  if (haveOneTagPrefix(command, args) || !isUnshardedDatabase(call, db)) return;
+  const { differing } = new SlotComparison().addKeys(command, args);
+  if (differing === undefined) return;
   const isSplit = command.acrossSlots !== undefined || waitsForEachKey(command, args);
-  const kind = isSplit ? 'loses-atomicity' : 'fails';
-  if (!isWanted(call, db, kind)) return;
-  const slots = new SlotComparison();
-  slots.addKeys(command, args);
-  if (slots.differing !== undefined) call.node.uses.note(db, kind, `${nameOf(command)} with ${slots.differing}`);
+  call.node.uses.note(db, isSplit ? 'loses-atomicity' : 'fails', new UseDescription(nameOf(command), differing));
 }
 
 /** Records a pattern of SORT that may name keys of other slots. */
-export function recordCrossSlotSortPattern({ db, node }: Call, pattern: string): void {
-  if (node.uses.wants(db, 'fails')) node.uses.note(db, 'fails', `SORT with pattern ${quoted(latin1Bytes(pattern))}`);
+export function recordCrossSlotSortPattern({ args, db, node }: Call, pattern: string): void {
+  node.uses.note(db, 'fails', new UseDescription('SORT', [keyAt(args, 1), ByteRange.of(latin1Bytes(pattern))]));
 }
 
 /** Records a command on all keys that is part of a transaction or script. */
@@ -56,48 +54,61 @@ export function recordWholeDatabaseCommandUse(call: Call): void {
   const name = call.text(0).toUpperCase();
   // A sharded database runs a queued DBSIZE after the rest of its transaction.
   const kind = name === 'DBSIZE' && !session.isScript ? 'loses-atomicity' : 'fails';
-  node.uses.note(db, kind, `${name} in a ${session.isScript ? 'script' : 'transaction'}`);
+  node.uses.note(db, kind, new UseDescription(`${name} in a ${session.isScript ? 'script' : 'transaction'}`));
 }
 
-/** Examines the commands of one script, whose keys must all be in one slot even if it has not declared them. */
+/** Returns the slot in which a sharded database would run the scripts of a transaction: that of its first key, or 0. */
+export function slotOfTransaction({ queue, watched }: Transaction<Command>): number {
+  if (watched[0] !== undefined) return slotOf(watched[0].key.position);
+  for (const { args, command } of queue) {
+    const [first] = isRoutedByKeys(command) ? keyArguments(command, args) : [];
+    if (first !== undefined) return slotAt(args, first);
+  }
+  return 0;
+}
+
+/** Examines one run of a script, whose keys must all be in one slot even if it has not declared them. */
 export class ScriptCrossSlotTracker {
   readonly #script: RunningScript;
-  /** Undefined until a script without declared keys uses its first key. */
+  /** Undefined until the script has declared or used a key. */
   #slot: number | undefined;
   #isNoted = false;
 
   /** `call` is that of the script. Returns `undefined` if the script need not be examined. */
   static of(call: Call, script: RunningScript): ScriptCrossSlotTracker | undefined {
-    return isWanted(call, call.db, 'fails') ? new ScriptCrossSlotTracker(call, script) : undefined;
+    return isUnshardedDatabase(call, call.db) ? new ScriptCrossSlotTracker(call, script) : undefined;
   }
 
-  private constructor({ args, transaction }: Call, script: RunningScript) {
+  private constructor(call: Call, script: RunningScript) {
     this.#script = script;
-    if (script.keyCount > 0) this.#slot = slotAt(args, FIRST_SCRIPT_KEY_ARG_INDEX);
     // A transaction is routed before it runs, so its scripts cannot move to the slot of their first key.
-    else if (transaction !== undefined) this.#slot = 0;
+    if (script.keyCount === 0) this.#slot = call.transaction?.scriptSlot;
+    if (script.needsUnshardedDatabase === true) this.#note(call, 'with the flag no-cluster', []);
+    const keyCount = Math.min(script.keyCount, MAX_KEYS_EXTRACTED_PER_COMMAND);
+    for (let index = 0; index < keyCount; index += 1) this.#addKey(call, FIRST_SCRIPT_KEY_ARG_INDEX + index);
   }
 
   add(call: Call, command: Command): void {
+    if (this.#isNoted) return;
     const { args } = call;
     const only = singleKeyArgIndex(command, args);
-    if (only > 0) this.#addKey(call, command, only);
-    else for (const arg of keyArguments(command, args)) this.#addKey(call, command, arg);
+    if (only > 0) this.#addKey(call, only);
+    else for (const arg of keyArguments(command, args)) this.#addKey(call, arg);
   }
 
-  #addKey({ args, db, node }: Call, command: Command, arg: number): void {
-    const slot = slotAt(args, arg);
+  #addKey(call: Call, arg: number): void {
+    if (this.#isNoted) return;
+    const slot = slotAt(call.args, arg);
     this.#slot ??= slot;
-    if (slot === this.#slot || this.#isNoted) return;
-    this.#isNoted = true;
-    const key = quoted(args.bytes, args.starts[arg], args.ends[arg]);
-    node.uses.note(db, 'fails', `${this.#name} calling ${nameOf(command)} on ${key} in another slot`);
+    if (slot !== this.#slot) this.#note(call, 'across slots', [keyAt(call.args, arg)]);
   }
 
   /** A script's source is not shown, because programs may build values into it. */
-  get #name(): string {
-    const { functionName, program } = this.#script;
-    return functionName === undefined ? `script ${program.sha}` : `function ${quoted(latin1Bytes(functionName))}`;
+  #note({ db, node }: Call, cause: string, keys: readonly KeyBytes[]): void {
+    const { functionName: name, program } = this.#script;
+    const script = name === undefined ? `script ${program.sha}` : `function ${quoted(ByteRange.of(latin1Bytes(name)))}`;
+    this.#isNoted = true;
+    node.uses.note(db, 'fails', new UseDescription(`${script} ${cause}`, keys));
   }
 }
 
@@ -105,37 +116,40 @@ function recordTransaction(call: Call, transaction: Transaction<Command> | undef
   if (transaction === undefined || !transaction.isOpen || transaction.hasFailed) return;
   const { queue, watched } = transaction;
   // Each command of a forwarded transaction has its own database.
-  const db = watched[0]?.key.bucket ?? queue[0]?.db ?? selectedBy(call, transaction);
-  if (!isWanted(call, db, 'fails') && !isWanted(call, db, 'loses-atomicity')) return;
-  const inseparable = queue.find(({ args, command }) => command.keySpecs.length > 0 && !command.isSeparable(args));
-  const fails = watched.length > 0 || inseparable !== undefined || call.ringHost?.multiOverSlots === 'refuse';
-  const kind = fails ? 'fails' : 'loses-atomicity';
-  if (!isWanted(call, db, kind)) return;
-  const slots = new SlotComparison();
-  for (const { key } of watched) if (!slots.isDone) slots.add(key.bytes, key.start, key.end);
-  for (const { args, command } of queue) if (!slots.isDone) slots.addKeys(command, args);
-  if (slots.differing === undefined) return;
-  const cause = watched.length > 0 ? ' after WATCH' : inseparable ? ` of ${nameOf(inseparable.command)}` : '';
-  call.node.uses.note(db, kind, `MULTI${cause} with ${slots.differing}`);
-}
-
-/** Returns the database of a transaction's first command with keys. */
-function selectedBy(call: Call, { queue }: Transaction<Command>): number {
-  let { db } = call;
-  for (const { args, command } of queue) {
-    if (command.keySpecs.length > 0) break;
-    db = command.selects?.(call.nested(args, db)) ?? db;
+  if (!isUnshardedDatabase(call, watched[0]?.key.bucket ?? queue[0]?.db ?? call.db)) return;
+  // On a standalone node, a transaction may use several databases.
+  const slots: (SlotComparison | undefined)[] = [];
+  for (const { key } of watched) (slots[key.bucket] ??= new SlotComparison()).add(key);
+  let cause = watched.length > 0 ? ' after WATCH' : '';
+  let selected = call.db;
+  for (const { args, command, db = selected } of queue) {
+    selected = command.selects?.(call.nested(args, db)) ?? selected;
+    if (!isRoutedByKeys(command)) continue;
+    (slots[db] ??= new SlotComparison()).addKeys(command, args);
+    if (cause === '' && !runsInSplitTransaction(command, args)) cause = ` of ${nameOf(command)}`;
   }
-  return db;
+  const kind = cause !== '' || call.ringHost?.multiOverSlots === 'refuse' ? 'fails' : 'loses-atomicity';
+  for (let db = 0; db < slots.length; db += 1) {
+    const differing = slots[db]?.differing;
+    if (differing !== undefined) call.node.uses.note(db, kind, new UseDescription(`MULTI${cause}`, differing));
+  }
 }
 
-function isWanted(call: Call, db: number, kind: MultiSlotUsageKind): boolean {
-  return isUnshardedDatabase(call, db) && call.node.uses.wants(db, kind);
+/** Whether the command may be part of a transaction that each partition runs separately (`forward-exec.ts`). */
+function runsInSplitTransaction(command: Command, args: CommandArgs): boolean {
+  if (!command.isSeparable(args)) return false;
+  if (command.isSimple || (command.acrossSlots !== undefined && command.acrossSlots !== 'values')) return true;
+  return new SlotComparison().addKeys(command, args).differing === undefined;
+}
+
+/** False for TORC.EXPLAIN too, which has a key, but runs on the client's node. */
+function isRoutedByKeys({ keySpecs, onRing }: Command): boolean {
+  return keySpecs.length > 0 && onRing === undefined;
 }
 
 /**
  * Fast path that neither hashes nor allocates: whether all keys are equal up to the end of their hash tags, and so
- * share a slot. It matters because the rate limit skips only commands of a kind that has been recorded.
+ * share a slot.
  */
 function haveOneTagPrefix({ keySpecs }: Command, { bytes, starts, ends, count }: CommandArgs): boolean {
   const spec = keySpecs[0];
@@ -166,34 +180,38 @@ function waitsForEachKey(command: Command, args: CommandArgs): boolean {
 
 /** Looks for a key whose slot differs from that of the first key, among at most `MAX_KEYS_EXTRACTED_PER_COMMAND`. */
 class SlotComparison {
-  /** Names the two keys, once they are found. */
-  differing: string | undefined;
-  #first: { readonly bytes: Uint8Array; readonly start: number; readonly end: number } | undefined;
+  /** The two keys, once they are found. */
+  differing: readonly [KeyBytes, KeyBytes] | undefined;
+  #first: KeyBytes | undefined;
   #slot = 0;
   #count = 0;
 
-  get isDone(): boolean {
+  addKeys(command: Command, args: CommandArgs): this {
+    if (this.#isDone) return this;
+    for (const arg of keyArguments(command, args)) {
+      if (this.#isDone) break;
+      this.add(keyAt(args, arg));
+    }
+    return this;
+  }
+
+  add(key: KeyBytes): void {
+    if (this.#isDone) return;
+    const slot = slotOf(ringPositionOf(key.bytes, key.start, key.end));
+    this.#count += 1;
+    if (this.#first === undefined) {
+      this.#first = key;
+      this.#slot = slot;
+    } else if (slot !== this.#slot) this.differing = [this.#first, key];
+  }
+
+  get #isDone(): boolean {
     return this.differing !== undefined || this.#count >= MAX_KEYS_EXTRACTED_PER_COMMAND;
   }
+}
 
-  addKeys(command: Command, args: CommandArgs): void {
-    for (const arg of keyArguments(command, args)) {
-      if (this.isDone) return;
-      this.add(args.bytes, args.starts[arg] as number, args.ends[arg] as number);
-    }
-  }
-
-  add(bytes: Uint8Array, start: number, end: number): void {
-    const slot = slotOf(ringPositionOf(bytes, start, end));
-    const first = this.#first;
-    this.#count += 1;
-    if (first === undefined) {
-      this.#first = { bytes, start, end };
-      this.#slot = slot;
-    } else if (slot !== this.#slot) {
-      this.differing = `keys ${quoted(first.bytes, first.start, first.end)} and ${quoted(bytes, start, end)}`;
-    }
-  }
+function keyAt({ bytes, starts, ends }: CommandArgs, arg: number): KeyBytes {
+  return { bytes, start: starts[arg] as number, end: ends[arg] as number };
 }
 
 function slotAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
@@ -202,9 +220,4 @@ function slotAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
 
 function nameOf({ name }: Command): string {
   return name.toUpperCase().replace('|', ' ');
-}
-
-function quoted(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  const shownEnd = Math.min(end, start + SHOWN_KEY_BYTES);
-  return `'${printableText(bytes, start, shownEnd)}${shownEnd < end ? '...' : ''}'`;
 }

@@ -16,6 +16,7 @@ export interface ResolvedScript extends Pick<ScriptInvocation, 'program' | 'func
   readonly keyCount: number;
   readonly isReadOnly: boolean;
   readonly allowsOom?: boolean;
+  readonly needsUnshardedDatabase?: boolean;
 }
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
@@ -33,14 +34,22 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
   const functionName = library && name;
   const flags = scripts.flagsOf(program, functionName);
   if (flags === undefined) return { program, functionName, keyCount, isReadOnly: !writes };
-  if (flags.includes('no-cluster') && isSharded(call)) {
+  const needsUnshardedDatabase = flags.includes('no-cluster');
+  if (needsUnshardedDatabase && isSharded(call)) {
     throw new TorcLimitError("ERR Can not run script on cluster, 'no-cluster' flag is set.");
   }
   const isReadOnly = flags.includes('no-writes');
   if (!isReadOnly && !writes) {
     throw new CommandAborted('ERR Can not execute a script with write flag using *_ro command.');
   }
-  return { program, functionName, keyCount, isReadOnly, allowsOom: flags.includes('allow-oom') };
+  return {
+    program,
+    functionName,
+    keyCount,
+    isReadOnly,
+    allowsOom: flags.includes('allow-oom'),
+    needsUnshardedDatabase,
+  };
 }
 
 export function scriptInvocationOf(call: Call, { program, functionName, keyCount }: ResolvedScript): ScriptInvocation {

@@ -3,14 +3,18 @@ import { requireBudget } from '../budget-admission.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
+import { slotOfTransaction } from '../routing/multi-slot-use.ts';
 import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
 import type { QueuedCommand, Transaction } from '../transaction.ts';
 
 /** Marks `call` as the context of a transaction's queued commands, whether they run in one turn or in slices. */
-export function markCallAsInTransaction(call: Call, { queue }: Transaction<Command>): void {
+export function markCallAsInTransaction(call: Call, transaction: Transaction<Command>): void {
+  const { queue } = transaction;
+  const hasScripts = queue.some(({ command }) => command.script !== undefined);
   call.transaction = {
     isRepeatable: queue.every(({ command }) => isCommandSafeToRerun(call, command)),
     scriptSteps: 0,
+    scriptSlot: hasScripts ? slotOfTransaction(transaction) : undefined,
   };
 }
 

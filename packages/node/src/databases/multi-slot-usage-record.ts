@@ -2,11 +2,12 @@
  * A node's durable record of the commands that would behave differently if their database were sharded
  * (`docs/internals/databases.md`). On a ring, the members merge their records (`multi-slot-usage-exchange.ts`).
  *
- * 1. The first use of each kind is saved at once, but no reply waits for that.
- * 2. Later uses only replace the example. Their rate is limited, and commands are not even examined above that rate.
+ * 1. The first use of each group (`usage-tally.ts`) is saved at once, but no reply waits for that.
+ * 2. Later uses are counted in memory, and added to the saved counts within `COUNT_SAVE_INTERVAL_MS`. If two members
+ *    add to a count at the same moment, one addition is lost. That is rare, because the database has one leader.
  * 3. If uses may have been missed, the database counts as unknown until an operator clears its record.
  */
-import type { Clock } from '@torc/base/ports/clock';
+import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
@@ -15,16 +16,26 @@ import {
   type MultiSlotUsageEntryKind,
   MAX_EXAMPLE_COMMAND_CHARS,
   type MultiSlotUsageEntry,
+  type UsageGroup,
+  entryIdOf,
   usageDocumentOf,
 } from './usage-document.ts';
+import { type MultiSlotUse, type TalliedGroup, UsageTally } from './usage-tally.ts';
 
-export type MultiSlotUsageKind = Extract<MultiSlotUsageEntryKind, 'fails' | 'loses-atomicity'>;
+const USAGE_KINDS = ['fails', 'loses-atomicity'] as const;
+export type MultiSlotUsageKind = (typeof USAGE_KINDS)[number];
 
 export interface MultiSlotCommandExample {
   /** Wall-clock time, in ms since 1970. */
   readonly atMs: number;
   /** The command's name and some of its keys, as printable ASCII. It contains no values. */
   readonly example: string;
+}
+
+export interface AffectedCommand extends UsageGroup {
+  readonly effect: MultiSlotUsageKind;
+  /** The wall-clock time of a use within `COUNT_SAVE_INTERVAL_MS` of the latest. */
+  readonly atMs: number;
 }
 
 /** The effect that sharding would have on the programs that have used a database. The field names are public. */
@@ -35,29 +46,28 @@ export interface DatabaseMultiSlotUsage {
   readonly losesAtomicity: MultiSlotCommandExample | null;
   /** Uses before this time may be missing from the record. */
   readonly unrecordedBeforeMs: number | null;
+  /** Those that fail come first, and then the most frequent. Absent before release 0.4. */
+  readonly commands?: readonly AffectedCommand[];
 }
 
-/** For each database and kind, a node records at most this many uses per window. */
-export const MULTI_SLOT_RECORDING_RATE_LIMIT = { uses: 8, windowMs: 60_000 } as const;
-
-interface SampleWindow {
-  readonly endMs: number;
-  usesLeft: number;
-}
+export const COUNT_SAVE_INTERVAL_MS = 10_000;
 
 export class MultiSlotUsageRecord {
   /** Called after this node has added an entry. */
   onChange: () => void = () => {};
+  /** False while a member's release cannot read counts, so that this node could still return to that release. */
+  maySaveCounts: () => boolean = () => true;
   readonly document: SharedDocument<readonly MultiSlotUsageEntry[]>;
   readonly #clock: Clock;
   /** Indexed by database. */
-  readonly #windows: Record<MultiSlotUsageKind, (SampleWindow | undefined)[]> = { fails: [], 'loses-atomicity': [] };
+  readonly #tallies: Record<MultiSlotUsageKind, (UsageTally | undefined)[]> = { fails: [], 'loses-atomicity': [] };
+  #saveTimer: Timer | undefined;
 
   constructor({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }, buckets: readonly Bucket[]) {
     this.#clock = clock;
     this.document = new SharedDocument(usageDocumentOf(buckets.map(({ db }) => db)), { disk });
     this.document.onChange = (previous, source) => {
-      this.#resetWindowsOfCleared(previous);
+      this.#resetTalliesOfCleared(previous);
       if (source === 'here') this.onChange();
     };
   }
@@ -71,27 +81,24 @@ export class MultiSlotUsageRecord {
       fails: useOf(fails),
       losesAtomicity: useOf(losesAtomicity),
       unrecordedBeforeMs: unrecorded?.atMs ?? null,
+      commands: USAGE_KINDS.flatMap((kind) => this.#commandsOf(db, kind)),
     };
   }
 
-  /** Whether `note` would record a use now. Callers check this before they examine a command. */
-  wants(db: number, kind: MultiSlotUsageKind): boolean {
-    const window = this.#windows[kind][db];
-    return window === undefined || window.usesLeft > 0 || this.#clock.monotonicMs() >= window.endMs;
+  note(db: number, kind: MultiSlotUsageKind, use: MultiSlotUse): void {
+    const tally = (this.#tallies[kind][db] ??= new UsageTally(() => this.#clock.wallMs()));
+    if (tally.add(use)) this.#saveInBackground();
+    else this.#saveTimer ??= this.#clock.setTimer(COUNT_SAVE_INTERVAL_MS, () => this.#saveInBackground());
   }
 
-  /** `example` must be printable ASCII. It is truncated if it is too long. */
-  note(db: number, kind: MultiSlotUsageKind, example: string): void {
-    if (!this.wants(db, kind)) return;
-    const nowMs = this.#clock.monotonicMs();
-    const window = this.#windows[kind][db];
-    if (window !== undefined && nowMs < window.endMs) window.usesLeft -= 1;
-    else
-      this.#windows[kind][db] = {
-        endMs: nowMs + MULTI_SLOT_RECORDING_RATE_LIMIT.windowMs,
-        usesLeft: MULTI_SLOT_RECORDING_RATE_LIMIT.uses - 1,
-      };
-    void runInBackground(this.#clock, this.#addOwn([db], kind, example.slice(0, MAX_EXAMPLE_COMMAND_CHARS)));
+  /** Records that the database receives data from another store, where programs may have used it in any way. */
+  noteForeignData(db: number): void {
+    if (this.#find(db, 'unrecorded') === undefined) void runInBackground(this.#clock, this.markUnrecorded([db]));
+  }
+
+  /** Data whose uses are unknown stays so in another database. */
+  noteTransfer({ from, to }: { readonly from: number; readonly to: number }): void {
+    if (from !== to && this.#find(from, 'unrecorded') !== undefined) this.noteForeignData(to);
   }
 
   /** Records that uses of these databases may have been missed. Resolves when that is durable. */
@@ -105,25 +112,58 @@ export class MultiSlotUsageRecord {
     return this.#addOwn(databases, 'cleared');
   }
 
-  #find(db: number, kind: MultiSlotUsageEntryKind): MultiSlotUsageEntry | undefined {
-    return this.document.value.find((entry) => entry.db === db && entry.kind === kind);
-  }
-
-  /** An entry is dated after the ones that it must replace or outlive, even if this node's clock is behind. */
-  #addOwn(databases: readonly number[], kind: MultiSlotUsageEntryKind, example = ''): Promise<void> {
-    const entries = databases.map((db) => {
-      const known = this.document.value.filter((entry) => entry.db === db).map(({ atMs }) => atMs + 1);
-      return { db, kind, atMs: Math.max(Math.floor(this.#clock.wallMs()), 0, ...known), example };
-    });
+  /** Adds the uses that were only counted in memory to the document. Resolves when that is durable. */
+  save(): Promise<void> {
+    this.#saveTimer?.cancel();
+    this.#saveTimer = undefined;
+    const entries = USAGE_KINDS.flatMap((kind) =>
+      this.#tallies[kind].flatMap((tally, db) => this.#entriesOf(db, kind, tally?.take() ?? [])),
+    );
     return this.document.add(entries);
   }
 
-  /** The next use after a clearing must be recorded, whatever the rate was before. */
-  #resetWindowsOfCleared(previous: readonly MultiSlotUsageEntry[]): void {
+  #saveInBackground(): void {
+    void runInBackground(this.#clock, this.save());
+  }
+
+  #entriesOf(db: number, kind: MultiSlotUsageKind, groups: readonly TalliedGroup[]): MultiSlotUsageEntry[] {
+    if (groups.length === 0) return [];
+    const counts = new Map(this.#commandsOf(db, kind).map((group) => [entryIdOf({ db, kind, group }), group.count]));
+    return groups.flatMap(({ atMs, example, ...group }) => {
+      const entry = this.#newEntry(db, kind, atMs);
+      const main = { ...entry, example: example.slice(0, MAX_EXAMPLE_COMMAND_CHARS) };
+      const count = group.count + (counts.get(entryIdOf({ db, kind, group })) ?? 0);
+      return this.maySaveCounts() ? [main, { ...entry, group: { ...group, count } }] : [main];
+    });
+  }
+
+  #commandsOf(db: number, effect: MultiSlotUsageKind): AffectedCommand[] {
+    return this.document.value
+      .filter((entry) => entry.db === db && entry.kind === effect)
+      .flatMap(({ atMs, group }) => (group ? [{ effect, ...group, atMs }] : []))
+      .sort((a, b) => b.count - a.count);
+  }
+
+  #find(db: number, kind: MultiSlotUsageEntryKind): MultiSlotUsageEntry | undefined {
+    return this.document.value.find((entry) => entry.db === db && entry.kind === kind && entry.group === undefined);
+  }
+
+  #addOwn(databases: readonly number[], kind: MultiSlotUsageEntryKind): Promise<void> {
+    return this.document.add(databases.map((db) => this.#newEntry(db, kind, this.#clock.wallMs())));
+  }
+
+  /** An entry is dated after the ones that it must replace or outlive, even if this node's clock is behind. */
+  #newEntry(db: number, kind: MultiSlotUsageEntryKind, wallMs: number): MultiSlotUsageEntry {
+    const known = this.document.value.filter((entry) => entry.db === db).map(({ atMs }) => atMs + 1);
+    return { db, kind, atMs: Math.max(Math.floor(wallMs), 0, ...known), example: '' };
+  }
+
+  /** A clearing also discards the unsaved counts, and the next use is saved at once. */
+  #resetTalliesOfCleared(previous: readonly MultiSlotUsageEntry[]): void {
     for (const { db, kind, atMs } of this.document.value) {
       if (kind !== 'cleared' || previous.some((old) => old.db === db && old.kind === kind && old.atMs === atMs))
         continue;
-      for (const windows of Object.values(this.#windows)) windows[db] = undefined;
+      for (const tallies of Object.values(this.#tallies)) tallies[db] = undefined;
     }
   }
 }
@@ -135,4 +175,15 @@ function useOf(entry: MultiSlotUsageEntry | undefined): MultiSlotCommandExample 
 /** Whether a recorded command would fail if the database were sharded, or the record may be incomplete. */
 export function shardingMayBreakClients({ verdict }: DatabaseMultiSlotUsage): boolean {
   return verdict === 'fails' || verdict === 'unknown';
+}
+
+/** Removes keys and their prefixes, for a user who may not read all keys of the database. */
+export function usageWithoutKeys(use: DatabaseMultiSlotUsage): DatabaseMultiSlotUsage {
+  const { fails, losesAtomicity, commands = [] } = use;
+  return {
+    ...use,
+    fails: fails && { ...fails, example: '' },
+    losesAtomicity: losesAtomicity && { ...losesAtomicity, example: '' },
+    commands: commands.map((command) => ({ ...command, keyPrefixes: [] })),
+  };
 }

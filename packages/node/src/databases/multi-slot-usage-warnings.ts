@@ -7,7 +7,8 @@ export function multiSlotUsageWarnings(uses: ReadonlyMap<number, DatabaseMultiSl
   const describe = (db: number, effect: string, use: MultiSlotCommandExample | null): string[] => {
     if (use === null) return [];
     const age = durationText(Math.max(0, Math.round((nowMs - use.atMs) / 1000)));
-    return [`database ${db} has run commands that would ${effect} if it were sharded; ${age} ago: ${use.example}`];
+    const example = use.example && `: ${use.example}`;
+    return [`database ${db} has run commands that would ${effect} if it were sharded; ${age} ago${example}`];
   };
   const warnings = [...uses].flatMap(([db, { fails, losesAtomicity }]) => [
     ...describe(db, 'fail', fails),
@@ -18,6 +19,6 @@ export function multiSlotUsageWarnings(uses: ReadonlyMap<number, DatabaseMultiSl
   if (unknown.length === 0) return warnings;
   return [
     ...warnings,
-    `not all uses of database ${unknown.join(', ')} were recorded, usually because an earlier release served it: if no program needs its keys in one partition, run torc db clear-uses ${unknown.length === 1 ? unknown[0] : 'N'}`,
+    `not all uses of database ${unknown.join(', ')} were recorded, usually because its data was restored or imported, or an earlier release served it: if no program needs its keys in one partition, run torc db clear-uses ${unknown.length === 1 ? unknown[0] : 'N'}`,
   ];
 }

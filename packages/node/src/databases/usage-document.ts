@@ -1,35 +1,52 @@
 /**
  * The document that says how programs have used the unsharded databases (`docs/internals/formats/uses.md`).
  *
- * It has at most one entry for each database and kind. A merge keeps the later of two entries, and drops those that
- * precede their database's `cleared` entry. Merges therefore give the same result in any order.
+ * For each database and kind, it has at most one main entry, which decides the verdict, and the `MAX_GROUPS` latest
+ * entries that count a group of uses. A merge keeps the later of two entries, and drops those that precede their
+ * database's `cleared` entry. Merges therefore give the same result in any order.
  */
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import { groupBy } from '@torc/base/group-by';
+import { FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
 import type { DocumentDefinition } from '../documents/shared-document.ts';
 import { withChecksum } from '../membership/small-file.ts';
 
 /**
  * - `fails`: a command that a sharded database would reject.
  * - `loses-atomicity`: a command that a sharded database would run in several independent parts.
- * - `unrecorded`: a release that keeps no record may have served the database.
+ * - `unrecorded`: the database has data from elsewhere, or a release that keeps no record may have served it.
  * - `cleared`: an operator has declared the earlier entries obsolete.
  */
 const ENTRY_KINDS = ['cleared', 'fails', 'loses-atomicity', 'unrecorded'] as const;
 export type MultiSlotUsageEntryKind = (typeof ENTRY_KINDS)[number];
+
+/** The uses with one command and the same key prefixes. The texts are printable ASCII. */
+export interface UsageGroup {
+  readonly command: string;
+  /** At most two. `*` stands for the rest of a key. */
+  readonly keyPrefixes: readonly string[];
+  readonly count: number;
+}
 
 export interface MultiSlotUsageEntry {
   readonly db: number;
   readonly kind: MultiSlotUsageEntryKind;
   /** Wall-clock time, in ms since 1970. */
   readonly atMs: number;
-  /** Printable ASCII, at most `MAX_EXAMPLE_COMMAND_CHARS` long. Empty unless the entry describes a command. */
+  /** Printable ASCII, at most `MAX_EXAMPLE_COMMAND_CHARS` long. Empty except in the main entry of a use. */
   readonly example: string;
+  /** Absent in a main entry. */
+  readonly group?: UsageGroup;
 }
 
 export const MAX_EXAMPLE_COMMAND_CHARS = 400;
 
-const HEADER = 'torc uses 1\n';
+/** Published in `docs/reference/limits.md`. */
+export const MAX_GROUPS = 32;
+
+const HEADER = /^torc uses [12]\n/;
+const GROUP_FIELDS = /\t(\d{1,15})((?:\t[ -~]{0,255}){1,3})$/;
 const ENTRY_LINE = new RegExp(`^(\\d{1,5}) (\\S+) (\\d{1,15})(?: ([ -~]{1,${MAX_EXAMPLE_COMMAND_CHARS}}))?$`);
 
 /** If `databases` is given, the document drops the entries of all others. */
@@ -40,6 +57,11 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
     name: 'uses',
     empty: [],
     wire: { encode: encodeMultiSlotUsageEntries, decode: (bytes) => kept(decodeMultiSlotUsageEntries(bytes)) },
+    formatVersion: 2,
+    olderWire: {
+      feature: FEATURE_USAGE_COUNTS,
+      encode: (entries) => encodeMultiSlotUsageEntries(entries.filter(({ group }) => group === undefined)),
+    },
     merge: (own, other) => kept([...own, ...other]),
     // The record only advises. `usage-gaps.ts` marks the databases as unknown, which prevents automatic sharding.
     onDamage: 'start-empty',
@@ -49,34 +71,53 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
   };
 }
 
-/** Returns the entries that remain after a merge, ordered by database and kind. */
+/** Of the entries with the same id, a merge keeps one. */
+export function entryIdOf({ db, kind, group }: Pick<MultiSlotUsageEntry, 'db' | 'kind' | 'group'>): string {
+  return [db, kind, ...(group ? [group.command, ...group.keyPrefixes] : [])].join('\t');
+}
+
+/** Returns the entries that remain after a merge, ordered by database and kind, and then from the latest. */
 export function mergeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry[]): MultiSlotUsageEntry[] {
-  const latest = entries
-    .toSorted((a, b) => a.db - b.db || compare(a.kind, b.kind) || b.atMs - a.atMs || compare(a.example, b.example))
-    .filter(({ db, kind }, at, all) => all[at - 1]?.db !== db || all[at - 1]?.kind !== kind);
+  const sorted = entries.toSorted(
+    (a, b) => a.db - b.db || compare(a.kind, b.kind) || b.atMs - a.atMs || compare(encodeEntry(a), encodeEntry(b)),
+  );
+  const distinct = [...groupBy(sorted, entryIdOf).values()].flatMap((same) => same.slice(0, 1));
+  const latest = [...groupBy(distinct, ({ db, kind }) => `${db} ${kind}`).values()].flatMap((same) => [
+    ...same.filter(({ group }) => group === undefined),
+    ...same.filter(({ group }) => group !== undefined).slice(0, MAX_GROUPS),
+  ]);
   const clearedMs = new Map(latest.filter(({ kind }) => kind === 'cleared').map(({ db, atMs }) => [db, atMs]));
   return latest.filter(({ db, kind, atMs }) => kind === 'cleared' || atMs > (clearedMs.get(db) ?? -1));
 }
 
 export function encodeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry[]): Uint8Array {
-  const lines = entries.map(({ db, kind, atMs, example }) => `${db} ${kind} ${atMs}${example && ` ${example}`}\n`);
-  return asciiBytes(withChecksum(HEADER + lines.join('')));
+  const version = entries.some(({ group }) => group !== undefined) ? 2 : 1;
+  return asciiBytes(withChecksum(`torc uses ${version}\n${entries.map(encodeEntry).join('')}`));
+}
+
+function encodeEntry({ db, kind, atMs, example, group }: MultiSlotUsageEntry): string {
+  const fields = group ? [group.count, group.command, ...group.keyPrefixes] : [];
+  return `${[`${db} ${kind} ${atMs}${example && ` ${example}`}`, ...fields].join('\t')}\n`;
 }
 
 /** Throws a `CodecError` if the document is damaged, or has an unknown version. */
 export function decodeMultiSlotUsageEntries(bytes: Uint8Array): MultiSlotUsageEntry[] {
   const text = latin1Text(bytes);
   const body = text.slice(0, text.lastIndexOf('sum '));
-  const isIntact = /^[ -~\n]*$/.test(text) && body.startsWith(HEADER) && withChecksum(body) === text;
+  const isIntact = /^[ -~\t\n]*$/.test(text) && HEADER.test(body) && withChecksum(body) === text;
   if (!isIntact) throw new CodecError('the record of database uses is damaged');
-  return body.slice(HEADER.length).split('\n').slice(0, -1).map(decodeEntry);
+  return body.split('\n').slice(1, -1).map(decodeEntry);
 }
 
 function decodeEntry(line: string): MultiSlotUsageEntry {
-  const [, db, word, atMs, example = ''] = ENTRY_LINE.exec(line) ?? [];
+  const fields = GROUP_FIELDS.exec(line);
+  const [, db, word, atMs, example = ''] = ENTRY_LINE.exec(line.slice(0, fields?.index)) ?? [];
   const kind = ENTRY_KINDS.find((known) => known === word);
   if (kind === undefined) throw new CodecError('the record of database uses has an invalid entry');
-  return { db: Number(db), kind, atMs: Number(atMs), example };
+  const entry = { db: Number(db), kind, atMs: Number(atMs), example };
+  if (fields === null) return entry;
+  const [, command = '', ...keyPrefixes] = (fields[2] as string).split('\t');
+  return { ...entry, group: { command, keyPrefixes, count: Number(fields[1]) } };
 }
 
 function compare(a: string, b: string): number {

@@ -144,9 +144,14 @@ export class SharedDocumentExchange {
     const problem = await this.#take(from, document);
     if (problem !== undefined)
       return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
-    const { bytes } = this.#deps.replica;
+    const bytes = this.#bytesFor(from);
     const kind = this.#protocol.reply;
     return isSameEncoding(bytes, document) ? { kind } : { kind, document: bytes };
+  }
+
+  #bytesFor(actor: number): Uint8Array {
+    const { peers, replica } = this.#deps;
+    return replica.bytesFor((feature) => peers.hasFeature(actor, feature));
   }
 
   #noteTried(actor: number): void {
@@ -172,8 +177,8 @@ export class SharedDocumentExchange {
 
   /** Resolves with whether the peer has stored this node's document, and this node the peer's. */
   async #exchange(actor: number): Promise<boolean> {
-    const { clock, peers, replica } = this.#deps;
-    const document = replica.bytes;
+    const { clock, peers } = this.#deps;
+    const document = this.#bytesFor(actor);
     const reply = await peers.ask(actor, { kind: this.#protocol.request, document }, clock.monotonicMs() + REPLY_MS);
     let isComplete = false;
     if (typeof reply !== 'string' && reply.kind === this.#protocol.reply && !this.#isClosed) {
@@ -193,7 +198,7 @@ export class SharedDocumentExchange {
     const { replica } = this.#deps;
     try {
       await replica.merge(document);
-      if (isSameEncoding(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
+      if (isSameEncoding(this.#bytesFor(from), document)) this.#confirmed.set(from, replica.bytes);
       return undefined;
     } catch (error) {
       if (!(error instanceof CodecError || error instanceof DiskError)) throw error;

@@ -20,9 +20,6 @@ import { readSmallFile } from '../membership/small-file.ts';
 const MAX_FILE_BYTES = 32 * 1024 * 1024;
 const CHECKSUM_LINE_BYTES = 'sum 00000000\n'.length;
 
-/** The format version in the first line of every document. */
-const FORMAT_VERSION = 1;
-
 export type SharedDocumentName = 'users' | 'functions' | 'uses' | 'eviction';
 
 export interface DocumentCodec<T> {
@@ -38,6 +35,10 @@ export interface DocumentDefinition<T> {
   readonly empty: T;
   /** The encoding between peers. */
   readonly wire: DocumentCodec<T>;
+  /** The newest format version, which is in a document's first line. Default: 1. */
+  readonly formatVersion?: number;
+  /** The encoding for peers that do not announce `feature`. It omits the parts that they cannot read. */
+  readonly olderWire?: { readonly feature: string; readonly encode: (value: T) => Uint8Array };
   /** The file without its final checksum line. Omitted if the file is the wire encoding, which then has that line. */
   readonly fileBody?: DocumentCodec<T>;
   /** Must be commutative, associative and idempotent in the part that `wire` encodes. */
@@ -71,7 +72,7 @@ export interface DocumentStorage<T> {
 export type ChangeSource = 'here' | 'peer';
 
 /** The part of a document that the exchange with peers needs. */
-export type SharedDocumentReplica = Pick<SharedDocument<unknown>, 'name' | 'bytes' | 'isSilent' | 'merge'>;
+export type SharedDocumentReplica = Pick<SharedDocument<unknown>, 'name' | 'bytes' | 'bytesFor' | 'isSilent' | 'merge'>;
 
 interface Version<T> {
   readonly value: T;
@@ -128,6 +129,12 @@ export class SharedDocument<T> {
   /** The wire encoding. The same array is returned until the encoding changes. */
   get bytes(): Uint8Array {
     return this.#current.bytes;
+  }
+
+  /** The wire encoding that a peer with these features can read. */
+  bytesFor(hasFeature: (feature: string) => boolean): Uint8Array {
+    const { olderWire } = this.#definition;
+    return olderWire === undefined || hasFeature(olderWire.feature) ? this.bytes : olderWire.encode(this.value);
   }
 
   /** Whether this node should start no exchange, unless a caller asks for a majority. */
@@ -236,11 +243,11 @@ export function readDocumentFile<T>(definition: DocumentDefinition<T>, disk: Dis
 
 /** Throws a `DamageError`, which is an `UnknownFormatError` if a later release wrote the file. */
 export function decodeDocumentFile<T>(definition: DocumentDefinition<T>, file: Uint8Array): T {
-  const { name, wire, fileBody, damageDetail } = definition;
+  const { name, wire, fileBody, damageDetail, formatVersion = 1 } = definition;
   const body = file.subarray(0, -CHECKSUM_LINE_BYTES);
   if (!isSameEncoding(file, withChecksumLine(body))) throw new DamageError(name, 0, damageDetail);
-  const version = Number(/^torc \w+ (\d{1,9})\n/.exec(latin1Text(body, 0, 64))?.[1] ?? FORMAT_VERSION);
-  if (version !== FORMAT_VERSION) throw new UnknownFormatError(name, version);
+  const version = Number(/^torc \w+ (\d{1,9})\n/.exec(latin1Text(body, 0, 64))?.[1] ?? 1);
+  if (version < 1 || version > formatVersion) throw new UnknownFormatError(name, version);
   try {
     return fileBody === undefined ? wire.decode(file) : fileBody.decode(body);
   } catch (error) {

@@ -6,10 +6,12 @@ import fc from 'fast-check';
 import {
   decodeMultiSlotUsageEntries,
   encodeMultiSlotUsageEntries,
+  MAX_GROUPS,
   mergeMultiSlotUsageEntries,
+  type MultiSlotUsageEntry,
 } from '../../src/databases/usage-document.ts';
 
-const entries = fc.array(
+const mainEntries = fc.array(
   fc.record({
     db: fc.nat(2),
     kind: fc.constantFrom('cleared', 'fails', 'loses-atomicity', 'unrecorded' as const),
@@ -17,6 +19,29 @@ const entries = fc.array(
     example: fc.constantFrom('', 'sum 1', "MGET with keys 'a' and 'b'"),
   }),
 );
+
+const groupEntries = fc.array(
+  fc.record<MultiSlotUsageEntry>({
+    db: fc.constant(0),
+    kind: fc.constant('fails'),
+    atMs: fc.nat(9),
+    example: fc.constant(''),
+    group: fc.record({
+      command: fc.nat(9).map(String),
+      keyPrefixes: fc.array(fc.constantFrom('', '1', 'a b:*'), { maxLength: 2 }),
+      count: fc.nat(3),
+    }),
+  }),
+  { maxLength: MAX_GROUPS, size: 'max' },
+);
+
+const entries = fc.tuple(mainEntries, groupEntries).map((both) => both.flat());
+
+const VERSION_2 = `torc uses 2
+0 fails 1735689600250 RENAME with keys 'a:1' and 'b'
+0 fails 1735689600250\t12\tRENAME\ta:*\tb
+sum e764eed8
+`;
 
 const VERSION_1 = `torc uses 1
 0 cleared 1735689600000
@@ -48,4 +73,10 @@ test('a version 1 usage document is decoded, and any changed or missing byte is 
       assert.throws(() => decodeMultiSlotUsageEntries(bytes.with(at, byte ^ bit)), CodecError);
     assert.throws(() => decodeMultiSlotUsageEntries(bytes.subarray(0, at)), CodecError);
   }
+});
+
+test('a version 2 usage document is decoded with its counts', () => {
+  const decoded = decodeMultiSlotUsageEntries(asciiBytes(VERSION_2));
+  assert.deepEqual(decoded[1]?.group, { command: 'RENAME', keyPrefixes: ['a:*', 'b'], count: 12 });
+  assert.equal(latin1Text(encodeMultiSlotUsageEntries(decoded)), VERSION_2);
 });

@@ -191,6 +191,7 @@ function restore(call: ServerCommandCall): void {
         throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the keys are not in one partition`);
       }
       node.evictor.requireRoom(bucket);
+      node.uses.noteForeignData(bucket);
     }
     reply.integer(new RestoredEntryWriter(call, server.backups.builds, keepsExisting).write(entries));
   } catch (error) {

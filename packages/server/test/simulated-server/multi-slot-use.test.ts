@@ -1,7 +1,9 @@
 /** The record of the uses that sharding would affect, on a standalone node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MULTI_SLOT_RECORDING_RATE_LIMIT } from '@torc/node/databases/multi-slot-usage-record';
+import { COUNT_SAVE_INTERVAL_MS } from '@torc/node/databases/multi-slot-usage-record';
+import { MAX_GROUPS } from '@torc/node/databases/usage-document';
+import { MAX_GROUPS_PER_COMMAND } from '@torc/node/databases/usage-tally';
 import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
@@ -27,16 +29,53 @@ test('a recorded cross-slot command has truncated, escaped keys and no values, a
   assert.equal(uses.of(0).verdict, 'safe');
 });
 
-test('recording of cross-slot commands is rate-limited, and TORC.DB CLEARUSES resets that limit', async () => {
+function listed({ node }: RespWorld): string[] {
+  const { commands = [] } = node.uses.of(0);
+  return commands.map(({ effect, count, command, keyPrefixes }) => [effect, count, command, ...keyPrefixes].join(' '));
+}
+
+test('uses are counted by command and key prefix, across restarts, with one save for each new group', async () => {
+  const first = await RespWorld.open({ hasLedger: false });
+  let saveCount = 0;
+  first.node.uses.onChange = () => (saveCount += 1);
+  await run(first, ...Array.from({ length: 500 }, (_, n) => `RENAME new:${n} job:${n}`), 'SINTER a1 all', 'MGET u1 u2');
+  assert.equal(saveCount, 3);
+  await first.scheduler.runFor(COUNT_SAVE_INTERVAL_MS + 1000);
+  const world = await restarted(first);
+  await run(world, 'RENAME job:x new:x');
+  assert.deepEqual(listed(world), [
+    'fails 501 RENAME job:* new:*',
+    'fails 1 SINTER a* all',
+    'loses-atomicity 1 MGET u*',
+  ]);
+
+  await run(world, 'RENAME job:x new:x', 'TORC.DB CLEARUSES 0', 'MGET u1 u2');
+  await world.scheduler.runFor(COUNT_SAVE_INTERVAL_MS);
+  assert.deepEqual(listed(world), ['loses-atomicity 1 MGET u*']);
+});
+
+test('random prefixes and scripts are counted in a bounded list, and do not displace earlier groups', async () => {
   const world = await RespWorld.open({ hasLedger: false });
-  const example = (): string | undefined => world.node.uses.of(0).losesAtomicity?.example;
-  await run(world, ...Array.from({ length: 1000 }, (_, n) => `MGET a b${n + 1}`));
-  assert.equal(example(), `MGET with keys 'a' and 'b${MULTI_SLOT_RECORDING_RATE_LIMIT.uses}'`);
-  await world.scheduler.runFor(MULTI_SLOT_RECORDING_RATE_LIMIT.windowMs);
-  await run(world, ...Array<string>(1000).fill('DEL a b'));
-  assert.equal(example(), "DEL with keys 'a' and 'b'");
-  await run(world, 'TORC.DB CLEARUSES 0', 'EXISTS a b');
-  assert.equal(example(), "EXISTS with keys 'a' and 'b'");
+  await run(world, 'SINTER a b', ...Array.from({ length: 50 }, (_, n) => `RENAME ${n}:a b`));
+  assert.equal(listed(world).length, 1 + MAX_GROUPS_PER_COMMAND);
+  await run(world, ...Array.from({ length: 50 }, (_, n) => `EVAL return(${n}) 2 a b`));
+  await world.scheduler.runFor(COUNT_SAVE_INTERVAL_MS);
+  assert.equal(listed(world).length, MAX_GROUPS);
+  assert.deepEqual(listed(world).slice(0, 2), ['fails 43 RENAME *', 'fails 28 * *']);
+  assert.ok(listed(world).includes('fails 1 SINTER a b'));
+});
+
+test('a transaction in several databases is recorded in the one whose keys span slots', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  await run(world, 'MULTI', 'INCR c', 'SELECT 2', 'INCR a', 'INCR b', 'EXEC');
+  assert.deepEqual([world.node.uses.of(0).verdict, world.node.uses.of(2).verdict], ['safe', 'fails']);
+});
+
+test('data with unknown uses stays unknown after COPY, MOVE and SWAPDB', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  await run(world, 'SET a 1', 'COPY a a DB 1', 'TORC.DB MARKUNKNOWN 0', 'COPY a a DB 2', 'MOVE a 3', 'SWAPDB 4 3');
+  const verdicts = [1, 2, 3, 4].map((db) => world.node.uses.of(db).verdict);
+  assert.deepEqual(verdicts, ['safe', 'unknown', 'unknown', 'unknown']);
 });
 
 test('after an older release ran, sharding safety is reported as unknown until TORC.DB CLEARUSES', async () => {
@@ -63,7 +102,7 @@ for (const [how, always] of [
   test(`a script's access to an undeclared key is recorded as cross-slot usage if it runs ${how}`, async () => {
     const world = await RespWorld.open({ hasLedger: false, always });
     await run(world, 'MULTI', "EVAL return(redis.call('INCR','a')) 0", 'EXEC');
-    assert.match(world.node.uses.of(0).fails?.example ?? '', /^script \w+ calling INCR on 'a' in another slot$/);
+    assert.match(world.node.uses.of(0).fails?.example ?? '', /^script \w+ across slots with key 'a'$/);
   });
 }
 

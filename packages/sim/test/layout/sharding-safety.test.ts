@@ -1,8 +1,11 @@
 /** The record of the uses that sharding would affect, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
 import { assessShardingSafety } from '@torc/node/layout/sharding-safety';
 import type { DatabaseMultiSlotUsage } from '@torc/node/databases/multi-slot-usage-record';
+import { MembershipApi } from '@torc/node/moves/membership-api';
+import type { NodeStatus } from '@torc/server/status';
 import { SimRing } from '@torc/testkit/sim-ring';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -100,4 +103,73 @@ test('the pre-sharding safety check passes after a cross-slot MGET, but fails wi
   assert.deepEqual([safety.isSafe, safety.warnings.length], [true, 1]);
   for (const member of others) member.crash('process');
   assert.equal((await world.settle(assessShardingSafety(n1.running.node, UNSHARDED))).isSafe, false);
+});
+
+test('a member that cannot read counts gets the verdict without them, and the exchange ends', async (t) => {
+  const ring = await SimRing.start(BOTH_LAYOUTS);
+  const { world } = ring;
+  const counts = (): unknown[] => world.members.map(({ running }) => running.node.uses.of(UNSHARDED).commands?.length);
+  await ring.stopNode('n3');
+  await runPipeline(world, ring.sim('n1'), UNSHARDED, 'RENAME a b');
+  await ring.startNode('n3', [FEATURE_USAGE_COUNTS]);
+  await agreeOn(world, 'fails');
+  await world.pass(2000);
+  const merge = t.mock.method(ring.node('n3').node.uses.document, 'merge');
+  await world.pass(3000);
+  assert.deepEqual([counts(), merge.mock.callCount()], [[1, 1, 0], 0]);
+
+  await ring.stopNode('n3');
+  await ring.startNode('n3');
+  await world.pass(2000);
+  assert.deepEqual(counts(), [1, 1, 1]);
+});
+
+test('TORC.DB shows keys and their prefixes only to users who may read all keys', async () => {
+  const ring = await SimRing.start(BOTH_LAYOUTS);
+  const send = ring.pipeline('n1');
+  await send(`SELECT ${UNSHARDED}`, 'RENAME secret:1 secret:2', 'ACL SETUSER watcher on >pw ~public:* +torc.db');
+  await agreeOn(ring.world, 'fails');
+  assert.match(String(await send('TORC.DB LIST')), /"keyPrefixes":\["secret:\*"\]/);
+  await send('AUTH watcher pw');
+  for (const reply of await send('TORC.DB LIST', 'TORC.DB CLEARUSES 0', 'TORC.DB UNCACHE 0')) {
+    assert.match(String(reply), /"command":"RENAME"/);
+    assert.doesNotMatch(String(reply), /secret/);
+  }
+});
+
+test('after RESTORE, growth leaves database 0 unsharded, and its plan moves whole copies or nothing', async () => {
+  const { world } = await SimRing.start({ partitionBits: 3 });
+  const [n1] = world.members as [SimMember];
+  const [, payload = ''] = await runPipeline(world, n1, 0, `SET a ${'v'.repeat(20_000)}`, 'DUMP a');
+  assert.deepEqual(await runPipeline(world, n1, 0, ['RESTORE', 'b', '0', payload]), ['OK']);
+  await world.pass(500);
+  const { rack = '', dc = '', weight = 1 } = world.topology.members[0] ?? {};
+  const node = { id: 'n4', host: 'n4', address: 'n4', rack, dc, weight };
+  const growth = new MembershipApi(n1.running, n1.clock);
+  const plan = await world.settle(growth.plan({ kind: 'add', node }));
+  assert.ok('members' in plan, JSON.stringify(plan));
+  assert.deepEqual(plan.shards, []);
+  assert.match(plan.warnings.join(), /database 0 stays unsharded.*restored or imported/);
+  const copyBytes = plan.members[0]?.bytesBefore ?? 0;
+  assert.deepEqual(
+    plan.members.map(({ bytesAfter }) => bytesAfter / copyBytes).sort((a, b) => a - b),
+    [0, 1, 1, 1],
+  );
+
+  await runPipeline(world, n1, 5, 'SET a 1');
+  assert.match(JSON.stringify(await world.settle(growth.plan({ kind: 'add', node }))), /"database 5 stays unsharded/);
+});
+
+test('TORC.STATUS names the latest command that got CROSSSLOT', async () => {
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const after = async (...commands: CommandArgs[]): Promise<string | undefined> => {
+    await runPipeline(world, world.members[0] as SimMember, SHARDED, ...commands);
+    const [json = ''] = await runPipeline(world, world.members[0] as SimMember, SHARDED, 'TORC.STATUS');
+    return (JSON.parse(json) as NodeStatus).crossSlotError?.command;
+  };
+  assert.equal(await after('MGET a b', 'RENAME {a}1 {a}2'), undefined);
+  assert.equal(await after('RENAME a b'), 'RENAME');
+  assert.equal(await after('BLMOVE a b LEFT LEFT 1'), 'BLMOVE');
+  assert.equal(await after(['EVAL', setting('a', 'b'), '0']), 'EVAL');
+  assert.equal(await after('MULTI', ['EVAL', setting('b'), '1', 'a'], 'EXEC'), 'EXEC');
 });

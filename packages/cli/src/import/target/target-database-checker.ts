@@ -19,6 +19,7 @@ export class TargetDatabaseChecker {
       throw new ImportError(`database ${db} of the target already has keys: ${this.#advice}`);
     }
     await this.#target.open(db);
+    await this.#target.markUsesUnknown(db);
     this.claimed.add(db);
   }
 }

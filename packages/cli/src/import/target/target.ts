@@ -93,6 +93,15 @@ export class ImportTarget {
     return reply instanceof Uint8Array ? reply : undefined;
   }
 
+  /** Keeps the target from sharding the database by itself, since it has not seen how programs use the keys. */
+  async markUsesUnknown(db: number): Promise<void> {
+    const error = await this.errorOf(db, 'TORC.DB', 'MARKUNKNOWN', String(db));
+    if (error === '') return;
+    this.#note(
+      `note: database ${db} could not be marked as imported, so torc db may wrongly call it safe to shard (${stripControlCharacters(error)}): send TORC.DB MARKUNKNOWN ${db} as an administrator, to a node of release 0.4 or later`,
+    );
+  }
+
   /** Counts the keys of a database, but stops early once it has found `enough`. */
   async countKeys(db: number, enough: number = Number.POSITIVE_INFINITY): Promise<number> {
     let [cursor, count] = ['0', 0];

@@ -1,5 +1,7 @@
 /** TORC.DB: the server side of `torc db`. */
-import { SHARDING_LAYOUTS, standaloneDatabases } from '@torc/node/status/database-status';
+import { usageWithoutKeys } from '@torc/node/databases/multi-slot-usage-record';
+import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
+import { type DatabaseStatus, SHARDING_LAYOUTS, standaloneDatabases } from '@torc/node/status/database-status';
 import { type Budget, EVICTION_POLICIES, evictionPolicyNamed, parseRedisSize } from '@torc/node/eviction/budget';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
@@ -20,10 +22,10 @@ export const torcDb: AdminContainerCommand = {
   subcommands: {
     list: {
       summary: 'Returns the databases with their layouts, sizes, leaders and recorded uses, as JSON.',
-      run: ({ node, reply }) => jsonOrErrorReply(standaloneDatabases(node))(reply),
-      async onRing({ node }, ring) {
-        await node.member?.uses.readMajority();
-        return jsonOrErrorReply(await ring.databases.list());
+      run: (call) => databasesReply(call, standaloneDatabases(call.node))(call.reply),
+      async onRing(call) {
+        await call.node.member?.uses.readMajority();
+        return listDatabases(call);
       },
     },
     clearuses: {
@@ -32,7 +34,17 @@ export const torcDb: AdminContainerCommand = {
         'Discards the recorded uses that sharding would affect, in databases such as 3 or 1-15, and returns all databases as JSON.',
       syntax: 'databases',
       comesAfterAll: true,
-      begin: (call) => withDatabases(call, (databases) => clearUses(call, databases)),
+      begin: (call) => withDatabases(call, (databases) => editUses(call, () => call.node.uses.clear(databases))),
+      run: ({ reply, result }) => (result as ReplyRenderer)(reply),
+    },
+    markunknown: {
+      since: '0.4.0',
+      summary:
+        'Records that databases, such as 3 or 1-15, have data whose uses are unknown, so that they are not sharded automatically, and returns all databases as JSON.',
+      syntax: 'databases',
+      comesAfterAll: true,
+      begin: (call) =>
+        withDatabases(call, (databases) => editUses(call, () => call.node.uses.markUnrecorded(databases))),
       run: ({ reply, result }) => (result as ReplyRenderer)(reply),
     },
     cache: {
@@ -66,7 +78,7 @@ export const torcDb: AdminContainerCommand = {
         const layout = SHARDING_LAYOUTS.find((word) => call.isWord(3, word));
         if (layout === undefined) return renderError(SYNTAX_ERROR);
         return withDatabases(call, async (databases) =>
-          jsonOrErrorReply(await ring.databases.setLayout(databases, layout)),
+          databasesReply(call, await ring.databases.setLayout(databases, layout)),
         );
       },
     },
@@ -76,7 +88,7 @@ export const torcDb: AdminContainerCommand = {
       syntax: 'databases',
       run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
       onRing: (call, ring) =>
-        withDatabases(call, async (databases) => jsonOrErrorReply(await ring.databases.cancel(databases))),
+        withDatabases(call, async (databases) => databasesReply(call, await ring.databases.cancel(databases))),
     },
   },
 };
@@ -91,22 +103,34 @@ async function withDatabases(
 }
 
 async function setBudgets(
-  { node, ringHost }: AdminCall,
+  call: AdminCall,
   databases: readonly number[],
   budget: Budget | undefined,
 ): Promise<ReplyRenderer> {
-  const message = await node.evictor.change({ caches: databases.map((db) => ({ db, budget })) });
+  const message = await call.node.evictor.change({ caches: databases.map((db) => ({ db, budget })) });
   if (message !== undefined) return jsonOrErrorReply({ refused: 'unavailable', message });
-  return jsonOrErrorReply((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
+  return listDatabases(call);
 }
 
-async function clearUses({ node, ringHost }: AdminCall, databases: readonly number[]): Promise<ReplyRenderer> {
-  const { member, uses } = node;
-  // The clearing must be dated after the entries of members whose clocks are ahead.
+async function editUses(call: AdminCall, edit: () => Promise<void>): Promise<ReplyRenderer> {
+  const { member } = call.node;
+  // The edit must be dated after the entries of members whose clocks are ahead.
   await member?.uses.exchangeWithAll();
-  await uses.clear(databases);
+  await edit();
   const isStored = (await member?.uses.exchangeWithAll()) ?? true;
-  if (isStored) return jsonOrErrorReply((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
-  const message = 'the record was cleared on too few members: the others follow when they can be reached';
+  if (isStored) return listDatabases(call);
+  const message = 'the record was changed on too few members: the others follow when they can be reached';
   return jsonOrErrorReply({ refused: 'unavailable', message });
+}
+
+async function listDatabases(call: AdminCall): Promise<ReplyRenderer> {
+  return databasesReply(call, (await call.ringHost?.ring.databases.list()) ?? standaloneDatabases(call.node));
+}
+
+/** Recorded keys are truncated, so they cannot be checked one by one against the user's key patterns. */
+function databasesReply({ session }: AdminCall, all: readonly DatabaseStatus[] | RefusedTopologyChange): ReplyRenderer {
+  if ('refused' in all) return jsonOrErrorReply(all);
+  return jsonOrErrorReply(
+    all.map((one) => (one.use && session.visibleKeys(one.db) ? { ...one, use: usageWithoutKeys(one.use) } : one)),
+  );
 }
