@@ -14,6 +14,8 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
   readonly nodes: number;
   /** The number of members that did not report their load. The load figures are computed from the remaining members. */
   readonly silent: number;
+  /** The replication factor, below which the ring cannot shrink. Releases before 0.4 do not report it. */
+  readonly replicas?: number;
   /** The hottest partition's share of all accesses. */
   readonly hotPartition: number;
   /** Whether a member is being added, removed or replaced, a layout is changing, or replicas are moving. */
@@ -145,7 +147,10 @@ function decisionOf(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMe
   if (!hasMajority(seen)) return hold('no-majority', `${silent} of ${nodes} members did not report their load`);
   if (nodes < minNodes) return { action: 'add', reason: 'below-min', text: `min-nodes is ${minNodes}` };
   if (nodes > maxNodes)
-    return degraded(seen) ?? { action: 'remove', reason: 'above-max', text: `max-nodes is ${maxNodes}` };
+    return (
+      neededForReplicas(seen, `max-nodes is ${maxNodes}`) ??
+      degraded(seen) ?? { action: 'remove', reason: 'above-max', text: `max-nodes is ${maxNodes}` }
+    );
   if (Object.keys(memory.highSinceMs).length > 0) return growth(policy, memory, seen);
   if (memory.lowSinceMs !== undefined) return shrinking(policy, memory, seen, memory.lookedMs - memory.lowSinceMs);
   return hold('steady', 'the load is between the thresholds');
@@ -204,12 +209,18 @@ function shrinking(
 ): ScalingDecision {
   const text = 'the load is below all thresholds';
   if (seen.nodes <= minNodes) return hold('at-min', `${text}, and min-nodes is ${minNodes}`);
+  const needed = neededForReplicas(seen, text);
+  if (needed !== undefined) return needed;
   if (lowMs < shrink.forMs) return hold('falling', `${text}, but for less than ${timeText(shrink.forMs)}`);
   const after = (signal: LoadSignal): number => (seen[signal] * seen.nodes) / (seen.nodes - 1);
   const tight = LOAD_SIGNALS.find((signal) => after(signal) > HEADROOM * (grow.thresholds[signal] ?? Infinity));
   if (tight !== undefined)
     return hold('no-headroom', `removing a node would raise the load to ${formatLoadSignal(tight, after(tight))}`);
   return degraded(seen) ?? paused(memory, shrink.pauseMs, text) ?? { action: 'remove', reason: 'low', text };
+}
+
+function neededForReplicas({ nodes, replicas = 0 }: ClusterLoadMetrics, text: string): ScalingDecision | undefined {
+  return nodes > replicas ? undefined : hold('at-min', `${text}, but each of the ${replicas} replicas needs a node`);
 }
 
 function degraded({ isReplicated, silent }: ClusterLoadMetrics): ScalingDecision | undefined {

@@ -176,3 +176,17 @@ test('high disk usage adds a node, unless an unsharded database alone exceeds th
   assert.equal(decisionFor({}, 0.75, 'pinned'), 'hold unsharded');
   assert.equal(decisionFor({ eventLoop: 0.9 }, 0.75, 'pinned'), 'add high');
 });
+
+test('the ring does not shrink below its replication factor, whatever the policy allows', () => {
+  const decisionFor = (nodes: number, policy = DEFAULT_POLICY): ScalingDecision => {
+    const nowMs = 24 * HOUR_MS;
+    const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, lowSinceMs: 0 };
+    return decideScaling(policy, memory, { ...CALM, nodes, replicas: 5 }, nowMs).decision;
+  };
+  assert.equal(decisionFor(6).action, 'remove');
+  assert.equal(decisionFor(5).reason, 'at-min');
+  assert.match(
+    decisionFor(5, { ...DEFAULT_POLICY, maxNodes: 4 }).text,
+    /is 4, but each of the 5 replicas needs a node/,
+  );
+});

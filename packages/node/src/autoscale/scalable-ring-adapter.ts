@@ -2,6 +2,7 @@
 import type { ClusterLoadMetrics, UnshardedDatabaseLoad } from '@torc/cluster/autoscale/decide';
 import { replicaSpreadViolationOnRemoval } from '@torc/cluster/autoscale/spread-violation';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { replicationFactorOf } from '@torc/cluster/topology/replication-factor';
 import { isShardingLayoutChangeManualOnly } from '@torc/cluster/layout/shard-on-growth';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import type { MemberDatabaseStatsReport, MissingMemberReportReason } from '../databases/database-survey.ts';
@@ -69,6 +70,7 @@ export class ScalableRingAdapter implements ScalableRing {
     return {
       observation: {
         ...loadObservation(members.length, loads),
+        replicas: replicationFactorOf({ classes }).replicaCount,
         isChanging,
         isReplicated,
         ...(unsharded.length > 0 && { unsharded }),
