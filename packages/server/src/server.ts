@@ -10,7 +10,7 @@ import type { RefusedTopologyChange } from '@torc/node/membership/change-results
 import type { RingApi } from '@torc/node/ring-api';
 import { composeNode } from '@torc/node/compose';
 import type { JoinRingOptions } from '@torc/node/member';
-import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
+import type { ReplicationFactor } from '@torc/node/membership/initial-replicas';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
@@ -45,7 +45,7 @@ import { MemberStart } from './join/member-start.ts';
 import { writeMembers } from './directory/members-file.ts';
 import type { AddressOptions } from './settings/own-address.ts';
 import { applyRuntimeConfig, type RuntimeConfig } from './settings/runtime-config.ts';
-import type { PeerListEntry } from './settings/peer-list.ts';
+import type { PeerListEntry, RingCreationSettings } from './settings/peer-list.ts';
 import { resolveOwnAddress, type PeerSettings, PeerNetwork } from './join/peer-network.ts';
 import { NodeStateLogger } from './log/node-state-logger.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
@@ -83,6 +83,10 @@ export interface ServeOptions
    * waits until an operator or the autoscaler adds it.
    */
   readonly admit?: 'any' | 'added';
+  /** The replication factor of the ring that a standalone node becomes. A member only compares it with its ring's. */
+  readonly replicas?: ReplicationFactor | undefined;
+  /** The zone that a member records as its rack. */
+  readonly zone?: string;
   /** Allows this member to run the autoscaler. */
   readonly autoscale?: AutoscaleSettings;
   readonly logger?: Logger;
@@ -293,12 +297,13 @@ export class TorcServer {
       users: this.#resp.info.access.users,
       credentials: this.#credentials.peers,
       admitsAny: this.#options.admit !== 'added',
+      replicas: this.#options.replicas,
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
       asMember: () => {
         const peering = peerSettingsForOneMemberRing(this.#options, this.port, this.#credentials);
         return 'refused' in peering ? peering : (peering.members[0] as PeerListEntry);
       },
-      becomeRing: (layouts) => (this.#conversion = this.#becomeRing(layouts)),
+      becomeRing: (settings) => (this.#conversion = this.#becomeRing(settings)),
     });
   }
 
@@ -306,14 +311,14 @@ export class TorcServer {
    * Converts this standalone node into a one-member ring. If the process crashes after the member list is durable, the
    * conversion is completed at the next start.
    */
-  async #becomeRing(layouts: InitialShardingLayouts): Promise<MembershipChangeHandler | RefusedTopologyChange> {
+  async #becomeRing(settings: RingCreationSettings): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
     const peering = peerSettingsForOneMemberRing(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
     const [{ users }, { libraries }] = [resp.info.access, resp.info.scripts];
     const documents = { users: users.document, functions: libraries.document };
-    const peers = new PeerNetwork({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);
+    const peers = new PeerNetwork({ ...peering, ...settings }, peering.address, this.#credentials.peers, runtime.log);
     let isDecided = false;
     try {
       await peers.port.bound;

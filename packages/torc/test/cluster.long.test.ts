@@ -186,3 +186,12 @@ describe('cluster', () => {
     });
   });
 });
+
+test('the option replicas must be valid, and fit the nodes and their data centres', async () => {
+  for (const [replicas, message] of [
+    [2.5, /expected a number from 1 to 15/],
+    [5, /the ring has 4 of 5/],
+    ['east=2,wset=1', /data centre wset has 0 of 1/],
+  ] as const)
+    await assert.rejects(cluster({ nodes: 4, dcs: ['east', 'west'], replicas }), { code: 'invalid', message });
+});

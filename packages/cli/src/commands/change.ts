@@ -5,12 +5,14 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { addressText, parseAddress } from '@torc/server/settings/node-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
+import { formatReplicationFactor, parseReplicas } from '@torc/server/settings/replicas';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
 import { type MembershipChangeFlags, runMembershipChange } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions } from '../flags/node-flags.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
+import { rethrowAsArgumentError } from '../settings/member-settings.ts';
 import { type CommandHelp, addExamples } from '../command-help.ts';
 
 const ADDRESS = 'host:port of a node that was started with --standby; append @peer-port if it uses a custom peer port';
@@ -22,6 +24,11 @@ export function addMemberCommand(): Command {
       'Add a standby node to the ring, and move its share of the replicas to it. Adding a node to a standalone node creates a ring.',
     )
     .argument('<address>', ADDRESS, address)
+    .option(
+      '--replicas <n>',
+      'when a standalone node becomes a ring: the replicas of each key (default: its own --replicas, or 3)',
+      (text) => formatReplicationFactor(rethrowAsArgumentError(() => parseReplicas(text))),
+    )
     .option(
       '--sharded <list>',
       'when a standalone node becomes a ring: the databases to shard at once',
@@ -38,12 +45,12 @@ export function addMemberCommand(): Command {
   ];
   const notes = [
     'Start the new node first: torc start --standby --node n4 --port 7382 --data data/n4. A node that is started with --join instead of --standby adds itself, without showing a plan.',
-    'The fourth node also shards database 0, unless its layout is pinned, or programs have used it in a way that needs one partition. The plan says which applies.',
+    'The first node beyond the number of replicas, normally the fourth, also shards database 0, unless its layout is pinned, or programs have used it in a way that needs one partition. The plan says which applies.',
   ];
   return changing(command, { examples, notes }, ([at]) => {
-    const pins = ['sharded', 'unsharded'].flatMap((layout) => {
-      const list = command.getOptionValue(layout) as string | undefined;
-      return list === undefined ? [] : [layout.toUpperCase(), list];
+    const pins = ['sharded', 'unsharded', 'replicas'].flatMap((option) => {
+      const value = command.getOptionValue(option) as string | undefined;
+      return value === undefined ? [] : [option.toUpperCase(), value];
     });
     return ['ADD', String(at), ...pins];
   });

@@ -1,5 +1,6 @@
 /** Passes the settings of `torc start` on to the nodes of `torc dev`. A new setting is passed on by default. */
 import { memoryLimitBytes } from '@torc/server/process/memory-limit';
+import { replicaShortage } from '@torc/server/settings/replicas';
 import type { Command } from 'commander';
 import { readConfigFile } from '../settings/config-file.ts';
 import { resolveWithinMemoryLimit } from '../settings/memory-budget.ts';
@@ -14,10 +15,17 @@ const OWN_FLAGS = ['port', 'http-port', 'data', 'log-level', 'sharded', 'unshard
 
 /** These settings identify one process, or form a ring in another way. */
 export const UNSUPPORTED_SETTINGS: readonly string[] = `node peers bootstrap expect join join-unlisted standby peer-port
-  dc rack host-label weight tls-cluster tls-cluster-ca-cert-file daemonize pidfile`.split(/\s+/);
+  dc rack zone host-label weight tls-cluster tls-cluster-ca-cert-file daemonize pidfile`.split(/\s+/);
 
 const CONSECUTIVE_PORTS = ['tls-port', 'metrics-port', 'sentinel-port'];
-const SHOWN_IN_HELP = ['cluster-enabled', 'maxmemory', 'maxmemory-policy', 'memory', 'notify-keyspace-events'];
+const SHOWN_IN_HELP = [
+  'cluster-enabled',
+  'maxmemory',
+  'maxmemory-policy',
+  'memory',
+  'notify-keyspace-events',
+  'replicas',
+];
 const PASSED_ON = ALL_SETTINGS.filter(({ name }) => !OWN_FLAGS.includes(name) && !UNSUPPORTED_SETTINGS.includes(name));
 
 export interface DevNodeSettings {
@@ -35,11 +43,15 @@ export function addSettingOptions(command: Command): void {
 
 /** Call this once `command` has parsed its arguments. Throws a `SettingsError`. */
 export function readDevNodeSettings(command: Command, environment: NodeJS.ProcessEnv): DevNodeSettings {
-  const { config, nodes } = command.opts<{ readonly config?: string; readonly nodes: number }>();
+  const { config, nodes, shards } = command.opts<{ config?: string; nodes: number; shards: number }>();
   const sources = { flags: givenFlags(command, PASSED_ON), environment, file: readConfigFile(config, ALL_SETTINGS) };
   const { resolved, options } = resolveWithinMemoryLimit(PASSED_ON, sources, memoryLimitBytes() / nodes);
   if (nodes > 1 && (options.advertise?.respPort ?? options.advertise?.peerPort) !== undefined)
     throw new SettingsError(['the nodes cannot advertise the same port: give --advertise only a host']);
+  const hosts = Array.from({ length: nodes / shards }, (_, at) => ({ host: `h${at + 1}`, dc: 'dc1' }));
+  const shortage = options.replicas && replicaShortage(hosts, options.replicas);
+  if (shortage !== undefined)
+    throw new SettingsError([`${shortage}: set --replicas to a number up to ${hosts.length}, or raise --nodes`]);
   const plain = resolved.filter(({ setting, source }) => source !== 'default' && setting.isSecret !== true);
   const secrets = resolved.filter(({ setting, source }) => source === 'flag' && setting.isSecret === true);
   // A daemon would outlive `torc dev`.

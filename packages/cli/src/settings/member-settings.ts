@@ -2,7 +2,14 @@
 import { parseBucketList } from '@torc/server/settings/bucket-list';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { parseAddress } from '@torc/server/settings/node-address';
-import { DEFAULT_PARTITION_COUNT, MAX_MEMBERS, parsePeerList, PeerListError } from '@torc/server/settings/peer-list';
+import {
+  DEFAULT_PARTITION_COUNT,
+  MAX_MEMBERS,
+  MEMBER_NAME_PATTERN,
+  parsePeerList,
+  PeerListError,
+} from '@torc/server/settings/peer-list';
+import { parseReplicas } from '@torc/server/settings/replicas';
 import { InvalidArgumentError } from 'commander';
 import {
   choiceSetting,
@@ -32,6 +39,27 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'create the ring given by --peers or --expect if the data directory is new; has no effect otherwise',
     mapSettingToServerOption('mayFound'),
   ),
+  {
+    ...textSetting(
+      'replicas',
+      'n',
+      'replicas of each key in a new ring, such as 5, or east=3,west=2 for each data centre; with --peers, it must be the same on all nodes; torc replicas changes it later',
+      '3',
+      (text) => ({ replicas: rethrowAsArgumentError(() => parseReplicas(text)) }),
+    ),
+    tomlType: 'number',
+    hasImplicitDefault: true,
+  },
+  textSetting(
+    'zone',
+    'name',
+    'availability zone, which becomes the rack of this member; unlike --rack, it works with --peers and may change between starts; once all members have one, replicas move to spread over the zones',
+    undefined,
+    (zone) => {
+      if (MEMBER_NAME_PATTERN.test(zone)) return { zone };
+      throw new InvalidArgumentError('expected at most 64 letters, digits, dots, dashes and underscores.');
+    },
+  ),
   listSetting(
     'bucket',
     'how each database (bucket) of a new ring handles concurrent writes; for example, db1:siblings keeps all concurrent values in database 1; requires --peers, and must be the same on all nodes',
@@ -44,7 +72,7 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
   ),
   listSetting(
     'sharded',
-    'databases of a new ring that are sharded from the start; by default only database 0 is, once the ring has more than three nodes; with --peers, it must be the same on all nodes',
+    'databases of a new ring that are sharded from the start; by default only database 0 is, once the ring has more nodes than replicas; with --peers, it must be the same on all nodes',
     (databases) => ({ sharded: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
   ),
   {

@@ -1,7 +1,7 @@
 /** Validates the settings with which one node creates a ring and other nodes join it. */
 import type { FormClusterOptions } from '@torc/server/join/form-cluster';
 import { addressText } from '@torc/server/settings/node-address';
-import type { OperatorPinnedShardingLayouts } from '@torc/server/settings/database-list';
+import type { NewRingChoices } from '@torc/server/settings/database-list';
 import type { PeerListEntry } from '@torc/server/settings/peer-list';
 import { SettingsError } from './settings-error.ts';
 
@@ -17,12 +17,13 @@ export interface RingFormationSettings {
   readonly weight?: number;
 }
 
-interface RelatedSettings extends RingFormationSettings, OperatorPinnedShardingLayouts {
+interface RelatedSettings extends RingFormationSettings, NewRingChoices {
   readonly node?: string;
   readonly members?: readonly PeerListEntry[];
   readonly mayFound?: boolean;
   readonly buckets?: unknown;
   readonly partitions?: number;
+  readonly zone?: string;
 }
 
 export type RingCreateOrJoinOptions = Pick<FormClusterOptions, 'how' | 'own'>;
@@ -34,6 +35,7 @@ export type RingCreateOrJoinOptions = Pick<FormClusterOptions, 'how' | 'own'>;
 export function ringCreateOrJoinOptionsOf(settings: RelatedSettings): RingCreateOrJoinOptions | undefined {
   const { node, members, mayFound = false, expect, join, standby = false, dc, rack, hostLabel, weight } = settings;
   const given = Object.entries({ node, dc, rack, hostLabel, weight }).filter(([, value]) => value !== undefined);
+  if (settings.zone !== undefined && rack !== undefined) return refuse('--zone sets the rack: remove it, or --rack');
   if (settings.joinsUnlisted === true && (members === undefined || node === undefined))
     return refuse('--join-unlisted requires --peers and --node');
   if (expect === undefined && join === undefined && !standby) {
@@ -62,8 +64,11 @@ export function ringCreateOrJoinOptionsOf(settings: RelatedSettings): RingCreate
   }
   if (!mayFound || expect === undefined)
     return refuse('--expect requires --bootstrap: one node creates the ring, and the others use --join');
-  const { sharded, unsharded } = settings;
-  return { how: { expect, ...(sharded && { sharded }), ...(unsharded && { unsharded }) }, own };
+  const { sharded, unsharded, replicas } = settings;
+  return {
+    how: { expect, ...(sharded && { sharded }), ...(unsharded && { unsharded }), ...(replicas && { replicas }) },
+    own,
+  };
 }
 
 function refuse(why: string): never {

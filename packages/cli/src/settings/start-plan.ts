@@ -73,14 +73,17 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
       ? { ...one, text: advertised, source: 'ring', where: 'from advertise' }
       : one;
   if (forming !== undefined) return { resolved: resolved.map(withBind), start: { options: common, forming } };
-  const { node, members, buckets, partitions, mayFound = false } = options;
+  const { node, members, buckets, partitions, replicas, mayFound = false } = options;
   if (node === undefined && members === undefined && !mayFound) {
     if (buckets !== undefined) throw new SettingsError(['--bucket requires --peers: it only applies to rings']);
     if (partitions !== undefined) throw new SettingsError(['--partitions requires --peers: it only applies to rings']);
     // The command line describes a standalone node. But the node may have become a ring member since its first start,
     // without its command line being changed. Its data directory shows whether that happened.
     const founder = readNodeNameIfSoleRingFounder(common.dataDirectory);
-    const grown = founder === undefined ? {} : { forming: { how: { expect: 1 }, own: { node: founder } } };
+    const grown =
+      founder === undefined
+        ? {}
+        : { forming: { how: { expect: 1, ...(replicas && { replicas }) }, own: { node: founder } } };
     return { resolved, start: { options: common, ...grown } };
   }
   if (node === undefined || members === undefined) {
@@ -104,7 +107,12 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
     ]);
   }
   const layouts = initialShardingLayouts(options, members.length, buckets);
-  const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }), ...layouts };
+  const founded = {
+    ...(buckets && { buckets }),
+    ...(partitions && { partitions }),
+    ...(replicas && { replicas }),
+    ...layouts,
+  };
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);
   return {

@@ -53,3 +53,11 @@ test("the nodes divide the container's memory limit among them", ({ mock }) => {
   assert.equal(optionOfNodes('engine', '--nodes 2')[1]?.memoryBytes, 208 * MIB);
   assert.equal(optionOfNodes('engine', '--memory 300mb')[1]?.memoryBytes, 300 * MIB);
 });
+
+test('--replicas reaches every node, and needs a host for each replica', () => {
+  const counts = optionOfNodes('replicas', '--nodes 4 --replicas 4').map((one) => one?.replicaCount);
+  assert.deepEqual(counts, [4, 4, 4, 4]);
+  assert.throws(() => optionOfNodes('replicas', '--nodes 6 --shards 2 --replicas 5'), /has 3 of 5: .*raise --nodes/);
+  assert.throws(() => optionOfNodes('replicas', '--replicas east=3'), /data centre east has 0 of 3/);
+  assert.throws(() => optionOfNodes('replicas', '--replicas 0'), /expected a number from 1 to 15/);
+});

@@ -15,6 +15,7 @@ import { allowsMembershipChanges, memberOf, TopologyError, type Topology } from 
 import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
 import { OWN_BOOT_HISTORY_FILE } from './cluster-files.ts';
+import { type ReplicationFactor, unknownDcProblem } from './initial-replicas.ts';
 import type { InitialShardingLayouts } from './initial-sharding-layouts.ts';
 import { firstTopology } from './first-topology.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity, type DirectoryIdentity } from './identity-file.ts';
@@ -53,6 +54,7 @@ export interface EnrolOptions extends Partial<InitialShardingLayouts> {
   /** The databases to create if a new cluster is formed. Default: `DEFAULT_BUCKETS`. */
   readonly buckets?: readonly Bucket[];
   readonly partitionBits?: number;
+  readonly replicas?: ReplicationFactor | undefined;
 }
 
 export interface EnrolResult {
@@ -148,6 +150,8 @@ async function enrolNew(disk: Disk, expected: EnrolOptions): Promise<EnrolResult
 }
 
 function bootstrapTopology(expected: EnrolOptions): Topology {
+  const problem = unknownDcProblem(expected.members, expected.replicas);
+  if (problem !== undefined) throw new MembershipError(`cannot create the cluster: ${problem}`);
   try {
     return firstTopology(expected.clusterId, expected.members, expected);
   } catch (error) {

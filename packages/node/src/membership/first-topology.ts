@@ -4,8 +4,10 @@
  * topology, and form a single cluster.
  */
 import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
+import { chooseVoters } from '@torc/cluster/moves/voters';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
+import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import {
   addMember,
@@ -20,6 +22,7 @@ import { DEFAULT_REPLICAS, type ReplicationFactor } from '@torc/cluster/topology
 import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
 import { DEFAULT_PLACEMENT_CLASS, type Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
+import { isDefaultReplicationFactor } from './initial-replicas.ts';
 
 export { encodeTopology } from '@torc/cluster/topology/codec';
 export { UNSHARDED_PARTITION_COUNT } from '@torc/cluster/topology/topology';
@@ -34,6 +37,8 @@ export const DEFAULT_PARTITION_COUNT: number = 2 ** PARTITION_BITS;
  */
 const FORMAT_NUMBER = 1;
 export const DEFAULT_REPLICATION_FACTOR: number = DEFAULT_REPLICAS.replicaCount;
+/** The rack of a member that was given none. */
+export const DEFAULT_RACK = 'rack1';
 
 export interface FirstTopologyOptions {
   readonly buckets?: readonly Bucket[];
@@ -50,8 +55,9 @@ export interface FirstTopologyOptions {
 }
 
 /**
- * `members` must not be empty. Their addresses are stored only if there are unsharded databases, because the oldest
- * format has no addresses. Throws a `TopologyError` for invalid input, such as a duplicate or malformed name.
+ * `members` must not be empty. Their addresses are stored unless all databases are sharded and have the default
+ * replication factor: such a ring starts in the oldest format, which has no addresses. Throws a `TopologyError` for
+ * invalid input, such as a duplicate or malformed name.
  */
 export function firstTopology(
   clusterId: string,
@@ -80,12 +86,16 @@ export function firstTopology(
     const actor = topology.nextActor;
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
-  topology = setVoters(topology, pickOddNumberOfVoters(topology.members.map(({ actor }) => actor)));
+  const actors = topology.members.map(({ actor }) => actor);
+  // Earlier releases also compute the default topology, and do not spread its voters over data centres.
+  const isDefault = isDefaultReplicationFactor(replicas);
+  topology = setVoters(topology, isDefault ? pickOddNumberOfVoters(actors) : chooseVoters(topology, new Set(actors)));
   topology = changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
   // A sole founder may bring collections from its time as a standalone node.
   if (isOneRelease || others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
-  if (unsharded.length === 0) return topology;
+  if (unsharded.length === 0 && isDefault) return topology;
   const addressed = topology.members.map((member) => ({ ...member, ...members.find(({ id }) => id === member.id) }));
+  if (unsharded.length === 0) return { ...withTargetPlacement(topology), members: addressed, allowsCollections: true };
   const labelled = shardsOnGrowth && { labels: [SHARD_ON_GROWTH_LABEL] };
   return withShardingLayout(
     { ...withUnshardedPlacementClass(topology), members: addressed, ...labelled },

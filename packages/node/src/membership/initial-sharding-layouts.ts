@@ -4,13 +4,18 @@
  */
 import { AUTO_SHARDED_DATABASE } from '@torc/cluster/layout/shard-on-growth';
 import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
-import { DEFAULT_REPLICATION_FACTOR } from './first-topology.ts';
+import { DEFAULT_REPLICAS, type ReplicationFactor } from './initial-replicas.ts';
 
 /** The layouts that an operator has chosen, as database numbers. */
 export interface OperatorPinnedShardingLayouts {
   readonly sharded?: readonly number[];
   /** If this is set, all other databases are sharded. */
   readonly unsharded?: readonly number[];
+}
+
+/** An operator's choices for a new ring. */
+export interface NewRingChoices extends OperatorPinnedShardingLayouts {
+  readonly replicas?: ReplicationFactor | undefined;
 }
 
 export interface InitialShardingLayouts {
@@ -21,7 +26,7 @@ export interface InitialShardingLayouts {
 }
 
 export function initialShardingLayouts(
-  { sharded = [], unsharded }: OperatorPinnedShardingLayouts,
+  { sharded = [], unsharded, replicas = DEFAULT_REPLICAS }: NewRingChoices,
   memberCount: number,
   buckets: readonly Bucket[] = DEFAULT_BUCKETS,
 ): InitialShardingLayouts {
@@ -29,7 +34,7 @@ export function initialShardingLayouts(
   const isSharded = ({ db, conflict }: Bucket): boolean =>
     sharded.includes(db) ||
     conflict === 'siblings' ||
-    (db === AUTO_SHARDED_DATABASE && memberCount > DEFAULT_REPLICATION_FACTOR);
+    (db === AUTO_SHARDED_DATABASE && memberCount > replicas.replicaCount);
   const rest = buckets.filter((bucket) => !isSharded(bucket)).map(({ db }) => db);
   return { unsharded: rest, shardsOnGrowth: rest.includes(AUTO_SHARDED_DATABASE) };
 }

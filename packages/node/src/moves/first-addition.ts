@@ -5,6 +5,7 @@
 import { planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import { firstTopology } from '../membership/first-topology.ts';
+import type { ReplicationFactor } from '../membership/initial-replicas.ts';
 import {
   type MemberChangePlan,
   type JoiningNode,
@@ -16,6 +17,7 @@ import {
 export function planAddingNodeToStandalone(
   founder: NewMember & DiskUsage,
   joiner: JoiningNode & Pick<DiskUsage, 'freeBytes'>,
+  replicas?: ReplicationFactor,
 ): Promise<MemberChangePlan | RefusedTopologyChange> {
   return catchTopologyError(() => {
     const { id, host, rack, dc, weight, storedBytes, freeBytes } = founder;
@@ -24,7 +26,7 @@ export function planAddingNodeToStandalone(
       [id, { storedBytes, freeBytes }],
       [node.id, { storedBytes: 0, freeBytes: joinerFreeBytes }],
     ]);
-    const topology = firstTopology('planned', [{ id, host, rack, dc, weight }]);
+    const topology = firstTopology('planned', [{ id, host, rack, dc, weight }], { replicas });
     return Promise.resolve(planMemberChange(topology, { kind: 'add', node }, diskUsages));
   });
 }

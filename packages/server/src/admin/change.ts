@@ -5,13 +5,10 @@ import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import { SHARDING_LAYOUTS } from '@torc/node/status/database-status';
 import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
-import {
-  type OperatorPinnedShardingLayouts,
-  parseDatabaseList,
-  pinnedShardingLayoutConflict,
-} from '../settings/database-list.ts';
+import { type NewRingChoices, parseDatabaseList, pinnedShardingLayoutConflict } from '../settings/database-list.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { PeerListError } from '../settings/peer-list.ts';
+import { parseReplicas } from '../settings/replicas.ts';
 import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
 /** Maximum length of an argument. It fits an address with the longest valid host name. */
@@ -19,7 +16,7 @@ const MAX_CHARS = 300;
 const MAX_WEIGHT = 65_535;
 
 const CHANGE_SYNTAX =
-  '<ADD address [SHARDED databases] [UNSHARDED databases] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
+  '<ADD address [SHARDED databases] [UNSHARDED databases] [REPLICAS factor] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
 
 export const torcMembershipChangeCommand: ServerContainerCommand = {
   name: 'torc.change',
@@ -81,7 +78,7 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
   const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
   const text = (arg: number): string => call.text(arg, MAX_CHARS);
   try {
-    if (is('add', 1) || is('add', 3) || is('add', 5)) return parseAddition(call);
+    if ([1, 3, 5, 7].some((count) => is('add', count))) return parseAddition(call);
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
@@ -98,8 +95,12 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
 
 function parseAddition(call: ServerCommandCall): MembershipChangeCommand | string {
   const at = parseAddress(call.text(3, MAX_CHARS));
-  let pins: OperatorPinnedShardingLayouts | undefined;
+  let pins: NewRingChoices | undefined;
   for (let arg = 4; arg < call.args.count; arg += 2) {
+    if (call.isWord(arg, 'replicas') && pins?.replicas === undefined) {
+      pins = { ...pins, replicas: parseReplicas(call.text(arg + 1, MAX_CHARS)) };
+      continue;
+    }
     const layout = SHARDING_LAYOUTS.find((one) => call.isWord(arg, one));
     if (layout === undefined || pins?.[layout] !== undefined) return SYNTAX_ERROR;
     pins = { ...pins, [layout]: parseDatabaseList(call.text(arg + 1, MAX_CHARS)) };

@@ -18,16 +18,14 @@ import {
   enrolAdmittedNode,
   requireNotRemovedFromRing,
 } from '@torc/node/membership/enrol';
-import {
-  initialShardingLayouts,
-  type OperatorPinnedShardingLayouts,
-} from '@torc/node/membership/initial-sharding-layouts';
+import { initialShardingLayouts, type NewRingChoices } from '@torc/node/membership/initial-sharding-layouts';
 import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology, decodeTopologyFile } from '@torc/node/membership/topology-file';
 import { FRAME_KIND_HELLO } from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
+import { isDefaultReplicationFactor, unknownDcProblem } from '@torc/node/membership/initial-replicas';
 import { DirectoryLock } from '../directory/directory-lock.ts';
 import { describeHolder } from '../directory/lock-holder.ts';
 import type { NodeLog } from '../log/node-log.ts';
@@ -54,7 +52,7 @@ import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './
 
 const IDLE_TIMEOUT_MS = 3000;
 
-interface Bootstrap extends OperatorPinnedShardingLayouts {
+interface Bootstrap extends NewRingChoices {
   readonly expect: number;
 }
 
@@ -126,20 +124,21 @@ export async function formCluster(
   }
 }
 
-/** Several founders start from a member list without a topology only if all databases are sharded (`newRing`). */
+/** Several founders start from a member list without a topology only if it describes their ring (`newRing`). */
 function peeringOf(
   { node, members }: KnownMembers,
   address: OwnAddress,
   how: FormationMode,
 ): Omit<PeerSettings, 'mayFound'> {
   const isSoleFounder = members.length === 1;
+  const choices: NewRingChoices = 'expect' in how ? how : {};
   return {
     node,
     members,
     address,
     isSoleFounder,
     role: 'expect' in how ? 'bootstrap' : 'join',
-    ...(isSoleFounder && initialShardingLayouts('expect' in how ? how : {}, 1)),
+    ...(isSoleFounder && { ...initialShardingLayouts(choices, 1), replicas: choices.replicas }),
   };
 }
 
@@ -214,7 +213,10 @@ function found(own: PeerListEntry, how: Bootstrap, { server, peerPort }: Ports, 
   const founding = new BootstrapNodeRegistry(own, expect);
   return new Promise((resolve, reject) => {
     const look = (): void => {
-      if (founding.list !== undefined) resolve(newRing(founding.list, how));
+      if (founding.list === undefined) return;
+      const problem = unknownDcProblem(founding.list, how.replicas);
+      if (problem === undefined) resolve(newRing(founding.list, how));
+      else reject(new MembershipError(`cannot create the cluster: ${problem}`));
     };
     server.node = {
       answer: (asker) => {
@@ -242,13 +244,14 @@ function found(own: PeerListEntry, how: Bootstrap, { server, peerPort }: Ports, 
 
 /**
  * Describes a new ring as its founder stores it, and later sends it to the other members. The member list suffices if
- * there are no others, or if all databases are sharded. Otherwise the founder computes the first topology, with the
- * addresses of all members.
+ * there are no others, or if all databases are sharded and have the default replication factor. Otherwise the founder
+ * computes the first topology, with the addresses of all members.
  */
-function newRing(members: readonly PeerListEntry[], pins: OperatorPinnedShardingLayouts): JoinSuccess {
-  const layouts = initialShardingLayouts(pins, members.length);
-  if (members.length === 1 || layouts.unsharded.length === 0) return { state: 'formed', members };
-  return joinAdmittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), layouts)));
+function newRing(members: readonly PeerListEntry[], choices: NewRingChoices): JoinSuccess {
+  const settings = { ...initialShardingLayouts(choices, members.length), replicas: choices.replicas };
+  const isListEnough = settings.unsharded.length === 0 && isDefaultReplicationFactor(settings.replicas);
+  if (members.length === 1 || isListEnough) return { state: 'formed', members };
+  return joinAdmittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), settings)));
 }
 
 interface Ports {
@@ -263,7 +266,7 @@ interface Ports {
  * register with the same address.
  */
 async function openPorts(options: FormClusterOptions, { certificates, peers }: NodeCredentials): Promise<Ports> {
-  const { port, log } = options;
+  const { port, log, zone } = options;
   const host = hostToAdvertise(options);
   const { bind } = ownAddress(options, { host, respPort: port, peerPort: 0 });
   requireSecureBind(options, { bind, port, isMember: true });
@@ -275,7 +278,7 @@ async function openPorts(options: FormClusterOptions, { certificates, peers }: N
     try {
       const respPort = server.port;
       const address = ownAddress(options, { host, respPort, peerPort: options.peerPort ?? defaultPeerPort(respPort) });
-      const own = ownMemberEntry(options.own, address);
+      const own = ownMemberEntry({ ...options.own, ...(zone !== undefined && { rack: zone }) }, address);
       const keeper = { node: own.node, credentials: peers, refused };
       const peerPort = new PeerPort({ host: bind, port: address.peerPort }, keeper);
       await peerPort.bound;

@@ -6,16 +6,18 @@
  * 2. A node in `--peers` cannot tell from its flags whether it is creating the ring. It withholds its settings until a
  *    peer has confirmed that the member has never run before.
  */
-import type { JoinRingOptions } from '@torc/node/member';
+import type { JoinRingOptions, RingMember } from '@torc/node/member';
 import type { DiskHistoryListener } from '@torc/node/membership/stale-disk-check';
 import type { TorcNode } from '@torc/node/node';
 import { sleep } from '@torc/node/time/sleep';
 import { runInBackground } from '@torc/storage/background-errors';
+import { formatReplicationFactor, replicaShortage, replicationFactorOf } from '@torc/node/membership/initial-replicas';
+import { adoptZone } from '@torc/node/moves/own-zone';
 import type { Users } from '../acl/users.ts';
 import type { NodeRuntime } from '../runtime.ts';
 import { joinSettingsOf, type JoinSettingsSource } from './own-join-settings.ts';
 import type { PeerNetwork } from './peer-network.ts';
-import { type JoinSettings, settingDifferences } from './setting-differences.ts';
+import { type JoinSettings, replicaDifferences, settingDifferences } from './setting-differences.ts';
 
 const RETRY_MS = 1000;
 
@@ -38,6 +40,9 @@ export class MemberStart implements DiskHistoryListener {
     const { runtime, enrolled, options } = this.#deps;
     if (enrolled.withholdsFlags === true)
       void runInBackground(runtime.ports.clock, this.#logDifferences(node, joinSettingsOf(options)));
+    this.#checkReplicas();
+    if (node.member !== undefined && options.zone !== undefined)
+      void runInBackground(runtime.ports.clock, this.#adoptZone(node.member, options.zone));
   }
 
   async onFirstAccepted(node: TorcNode): Promise<void> {
@@ -53,6 +58,26 @@ export class MemberStart implements DiskHistoryListener {
   onOutdated(node: TorcNode): void {
     const { runtime, enrolled } = this.#deps;
     if (enrolled.topology.members.length === 1) runtime.log.emit('writes-discarded', { keys: node.keyCount });
+  }
+
+  #checkReplicas(): void {
+    const { runtime, peers, enrolled, options } = this.#deps;
+    if (options.replicas === undefined) return;
+    const kept = replicationFactorOf(enrolled.topology);
+    for (const difference of replicaDifferences(
+      peers.node,
+      { replicas: formatReplicationFactor(options.replicas) },
+      kept,
+    ))
+      runtime.log.emit('setting-differs', { difference });
+    const shortage = replicaShortage(enrolled.topology.members, kept);
+    if (shortage !== undefined) runtime.log.emit('too-few-hosts', { shortage });
+  }
+
+  async #adoptZone(member: RingMember, zone: string): Promise<void> {
+    const { ports, log } = this.#deps.runtime;
+    const refusal = await adoptZone(member, ports.clock, zone);
+    if (refusal !== undefined) log.emit('zones-not-applied', { why: refusal.message });
   }
 
   /** Waits until a new member has the ring's settings, and logs those of its own that differ. */

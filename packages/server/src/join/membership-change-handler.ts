@@ -13,12 +13,12 @@ import type {
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { queryJoinCandidate } from './query-join-candidate.ts';
-import type { OperatorPinnedShardingLayouts } from '../settings/database-list.ts';
+import type { NewRingChoices } from '../settings/database-list.ts';
 import type { JoinCandidate, SupportedPeerFeatures } from './peer-requests.ts';
 
 export type MembershipChangeCommand =
-  /** `pins` sets the database layouts. It is allowed only when a standalone node becomes a ring. */
-  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: OperatorPinnedShardingLayouts }
+  /** `pins` sets the layouts and the replication factor. It is allowed only when a standalone node becomes a ring. */
+  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: NewRingChoices }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
   | Exclude<MemberChangeRequest, { readonly kind: 'add' | 'replace' }>;
 

@@ -1,5 +1,6 @@
 /** Extracts the settings that a joining node reports to the ring from its options. */
 import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
+import { formatReplicationFactor, type ReplicationFactor } from '@torc/node/membership/initial-replicas';
 import { hashPassword } from '../acl/passwords.ts';
 import type { AutoscaleSettings } from '../autoscale/autoscale-settings.ts';
 import { configuredUserLines, type UserSettings } from '../open-users.ts';
@@ -8,6 +9,8 @@ import { digestOf, type JoinSettings } from './setting-differences.ts';
 
 export interface JoinSettingsSource extends UserSettings, NodeRuntimeOptions {
   readonly autoscale?: AutoscaleSettings;
+  readonly replicas?: ReplicationFactor | undefined;
+  readonly zone?: string;
 }
 
 export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
@@ -20,5 +23,7 @@ export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
     requirepass: requirepass === undefined ? undefined : digestOf(`#${hashPassword(Buffer.from(requirepass))}`),
     users: hasUsers ? digestOf(...configuredUserLines(options)) : undefined,
     autoscale: options.autoscale && 'yes',
+    replicas: options.replicas && formatReplicationFactor(options.replicas),
+    zone: options.zone,
   };
 }

@@ -227,9 +227,13 @@ export class PeerNetwork {
   #noteRunning(peer: string, clusterId: string): void {
     this.choice.noteRunning(clusterId);
     const topology = this.#serving?.member.ring.topology;
-    if (this.#hasLoggedOtherRing || topology?.members.length !== 1 || topology.clusterId === clusterId) return;
+    if (this.#hasLoggedOtherRing || topology === undefined || topology.clusterId === clusterId) return;
+    const isAlone = topology.members.length === 1;
+    const { role, members } = this.#peering;
+    const isListed = role === undefined && members.some(({ node }) => node === peer);
+    if (!isAlone && !isListed) return;
     this.#hasLoggedOtherRing = true;
-    this.#log.emit('expected-by-other-ring', { peer });
+    this.#log.emit(isAlone ? 'expected-by-other-ring' : 'founders-disagree', { peer });
   }
 
   readonly #onAuthFailure = (node: string, why: string): void => this.#refused({ node }, why);

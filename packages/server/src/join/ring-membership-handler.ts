@@ -18,6 +18,7 @@ import { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES } from '@torc/node/status/databa
 import type { RingApi } from '@torc/node/ring-api';
 import { mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
+import { isDefaultReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {
@@ -61,7 +62,7 @@ interface ResolvedChange {
 const ALREADY_RING: RefusedTopologyChange = {
   refused: 'invalid',
   message:
-    '--sharded and --unsharded apply only when a standalone node becomes a ring: use torc db shard or torc db unshard instead',
+    '--replicas, --sharded and --unsharded apply only when a standalone node becomes a ring: use torc replicas, torc db shard or torc db unshard instead',
 };
 
 export class RingMembershipHandler implements MembershipChangeHandler {
@@ -85,19 +86,27 @@ export class RingMembershipHandler implements MembershipChangeHandler {
 
   /**
    * Answers the join request of a node that is already a member but has restarted with an empty data directory. Throws
-   * a `JoinRefusal` if the request is rejected, for example because the node is not a member.
+   * a `JoinRefusal` if the request is rejected, for example because the node is not a member. A node with `--zone`
+   * may return in another rack, which it records after its start.
    */
-  answerJoin(asker: PeerListEntry): JoinAnswer {
+  answerJoin(asker: PeerListEntry, description?: JoinerDescription): JoinAnswer {
     const { ring, view, addressExchange, founders } = this.#deps;
     const { addresses, members } = addressExchange;
-    if (!this.#isMember(asker.node))
+    const isListEnough =
+      !allMembersHaveAddresses(view.topology) &&
+      ring.databases.isAlwaysSharded &&
+      isDefaultReplicationFactor(replicationFactorOf(view.topology));
+    const list = isListEnough ? founders : members;
+    const { rack } = list.find(({ node }) => node === asker.node) ?? asker;
+    // Only a request on the peer port has a description.
+    if (!this.#isMember(asker.node) || (rack !== asker.rack && description === undefined))
       throw redirectToPeerPortError(asker.node, addresses.of(ring.nameOf(ring.actor))?.peerPort ?? 0);
     const mayReturn = addresses.mayRejoin(asker.node, asker, ring.monotonicMs());
-    const isListEnough = !allMembersHaveAddresses(view.topology) && ring.databases.isAlwaysSharded;
-    if (isListEnough) return joinAnswerWithMemberList(founders, asker, mayReturn);
-    joinAnswerWithMemberList(members, asker, mayReturn);
+    const hasZone = description?.settings?.zone !== undefined;
+    const answer = joinAnswerWithMemberList(list, hasZone ? { ...asker, rack } : asker, mayReturn);
+    if (isListEnough) return answer;
     if (allMembersHaveAddresses(view.topology)) return joinAdmittedAnswer(view.bytes);
-    // The member list does not say which databases are unsharded, so the asker needs the topology, with addresses.
+    // The member list lacks the layouts or the replication factor, so the asker needs the topology, with addresses.
     void ring.growth.storeAddresses({ addresses: this.#addresses() });
     return { state: 'waiting', here: 0, expected: 0, ask: [], why: "the ring is storing its members' addresses" };
   }
@@ -111,7 +120,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     freeBytes: number | undefined,
     description: JoinerDescription,
   ): Promise<JoinAnswer> {
-    if (this.#isMember(asker.node)) return this.answerJoin(asker);
+    if (this.#isMember(asker.node)) return this.answerJoin(asker, description);
     if (freeBytes === undefined)
       throw new JoinRefusal(
         'refused',

@@ -2,10 +2,24 @@
 import { DEFAULT_USER } from '@torc/commands/acl/user';
 import type { TorcNode } from '@torc/node/node';
 import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
+import {
+  formatReplicationFactor,
+  type ReplicationFactor,
+  replicationFactorOf,
+} from '@torc/node/membership/initial-replicas';
 import { hashPassword } from '../acl/passwords.ts';
 import type { Users } from '../acl/users.ts';
 
-const NAMES = ['maxmemory', 'maxmemory-policy', 'notify-keyspace-events', 'requirepass', 'users', 'autoscale'] as const;
+const NAMES = [
+  'maxmemory',
+  'maxmemory-policy',
+  'notify-keyspace-events',
+  'requirepass',
+  'users',
+  'autoscale',
+  'replicas',
+  'zone',
+] as const;
 
 /** The settings that were given to a node and concern the whole ring. `requirepass` and `users` are digests. */
 export type JoinSettings = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
@@ -33,7 +47,19 @@ export function joinSettingNotes(name: string, own: JoinSettings | undefined, ri
   if (own === undefined)
     return [`${name} runs an older release, whose eviction flags and users can change those of the ring: compare them`];
   const autoscaler = `${name} has --autoscale: it scales the ring by its own policy whenever no other member does`;
-  return [...settingDifferences(name, own, ring), ...(own.autoscale === undefined ? [] : [autoscaler])];
+  const topology = ring.node.member?.ring.topology;
+  return [
+    ...settingDifferences(name, own, ring),
+    ...(topology === undefined ? [] : replicaDifferences(name, own, replicationFactorOf(topology))),
+    ...(own.autoscale === undefined ? [] : [autoscaler]),
+  ];
+}
+
+/** Unlike the other settings, `--replicas` has no effect on a restart either, so it is compared at every start. */
+export function replicaDifferences(name: string, { replicas }: JoinSettings, ring: ReplicationFactor): string[] {
+  const kept = formatReplicationFactor(ring);
+  if (replicas === undefined || replicas === kept) return [];
+  return [`${name} has --replicas ${replicas}, but the ring keeps ${kept}: use torc replicas to change it`];
 }
 
 function budgetDifferences(own: JoinSettings, { evictor }: TorcNode): string[] {

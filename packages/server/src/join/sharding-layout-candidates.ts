@@ -1,9 +1,11 @@
 /**
  * Finds the layouts with which a listed ring was created. They are part of its cluster id, and their default has
  * changed between releases. A member on an empty disk therefore cannot tell from its own settings which ring it belongs
- * to, and asks the other members.
+ * to, and asks the other members. It also asks for the default replication factor, because `--replicas` may have been
+ * added to its flags after the ring was created.
  */
 import { type InitialShardingLayouts, initialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
+import { DEFAULT_REPLICAS } from '@torc/node/membership/initial-replicas';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestMemberAddresses } from './member-requests.ts';
 import { parseDatabaseList } from '../settings/database-list.ts';
@@ -35,10 +37,16 @@ export function shardingLayoutCandidates(
     clusterId: membershipFromPeerList(members, '', false, settings).clusterId,
     settings,
   });
+  const ranked = [configured.replicas, DEFAULT_REPLICAS].flatMap((replicas) => {
+    const usual = initialShardingLayouts({ replicas }, members.length, configured.buckets);
+    return [configured, usual, ...LEGACY_SHARDING_LAYOUTS].map((layouts) =>
+      candidateOf({ ...configured, ...layouts, replicas }),
+    );
+  });
+  const rankOf = ({ clusterId }: ShardingLayoutCandidate): number =>
+    ranked.findLastIndex((one) => one.clusterId === clusterId);
   const own = candidateOf(configured);
-  const usual = [initialShardingLayouts({}, members.length, configured.buckets), ...LEGACY_SHARDING_LAYOUTS];
-  const ranked = usual.map((layouts) => candidateOf({ ...configured, ...layouts }));
-  return [own, ...ranked.slice(ranked.findLastIndex(({ clusterId }) => clusterId === own.clusterId) + 1)];
+  return [own, ...ranked.filter((one, at) => at > rankOf(own) && at === rankOf(one))];
 }
 
 /** Returns the last of the candidates whose ring one of `others` is running. */

@@ -5,15 +5,25 @@
 import type { MemberAddress } from '@torc/base/address';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import { planAddingNodeToStandalone } from '@torc/node/moves/first-addition';
-import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/membership/change-results';
+import type {
+  MemberChangePlan,
+  MembershipChangeStatus,
+  RefusedTopologyChange,
+} from '@torc/node/membership/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 import {
   type InitialShardingLayouts,
   initialShardingLayouts,
-  type OperatorPinnedShardingLayouts,
+  type NewRingChoices,
 } from '@torc/node/membership/initial-sharding-layouts';
 import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
+import {
+  DEFAULT_REPLICAS,
+  formatReplicationFactor,
+  type ReplicationFactor,
+  unknownDcProblem,
+} from '@torc/node/membership/initial-replicas';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from '../settings/database-list.ts';
@@ -27,13 +37,27 @@ import {
 } from './membership-change-handler.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { JoinCandidate } from './peer-requests.ts';
-import { joinSettingNotes, type RingSettingsSource } from './setting-differences.ts';
+import { joinSettingNotes, replicaDifferences, type RingSettingsSource } from './setting-differences.ts';
 import { toJoiningNode } from './topology-members.ts';
+
+interface NewRing extends InitialShardingLayouts {
+  readonly replicas: ReplicationFactor;
+}
+
+interface CheckedAddition extends JoinCandidate {
+  /** This node's name as a member, and the size of its data. */
+  readonly name: string;
+  readonly bytes: number;
+  /** Assumes that all databases are sharded. */
+  readonly plan: MemberChangePlan;
+}
 
 export interface StandaloneMembershipHandlerDeps extends RingSettingsSource {
   readonly credentials: PeerCredentials;
   /** Whether a node may join on its own request, without `torc add`. */
   readonly admitsAny: boolean;
+  /** The node's own `--replicas`, which that of `torc add` overrides. */
+  readonly replicas: ReplicationFactor | undefined;
   readonly freeBytes: () => number;
   /**
    * Returns the entry that this standalone node would have in a ring's member list. Returns a refusal if the node's
@@ -41,7 +65,7 @@ export interface StandaloneMembershipHandlerDeps extends RingSettingsSource {
    */
   readonly asMember: () => PeerListEntry | RefusedTopologyChange;
   /** Converts the node into a one-member ring, and returns the handler for that ring's membership changes. */
-  readonly becomeRing: (layouts: InitialShardingLayouts) => Promise<MembershipChangeHandler | RefusedTopologyChange>;
+  readonly becomeRing: (settings: NewRing) => Promise<MembershipChangeHandler | RefusedTopologyChange>;
 }
 
 /**
@@ -59,15 +83,21 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
   }
 
   async plan(order: MembershipChangeCommand): Promise<ChangePlanWithDuration | RefusedTopologyChange> {
-    const checked = order.kind === 'add' ? await this.#check(order.at) : STANDALONE_REFUSAL;
+    if (order.kind !== 'add') return STANDALONE_REFUSAL;
+    const ring = this.#newRing(order.pins);
+    const checked = await this.#check(order.at, ring);
     if ('refused' in checked) return checked;
-    const { name, member, freeBytes, bytes } = checked;
-    const { unsharded } = this.#layouts(order.kind === 'add' ? order.pins : undefined);
+    const { name, member, freeBytes, bytes, plan } = checked;
+    const { unsharded } = ring;
+    const copiesAll = plan.members.every(({ replicasAfter }) => replicasAfter === DEFAULT_PARTITION_COUNT);
     const warnings = [
-      ...conversionWarnings(this.#deps.node, unsharded),
+      ...conversionWarnings(this.#deps.node, ring),
+      replicasWarning(ring.replicas, copiesAll),
+      ...replicaDifferences(member.node, checked.settings ?? {}, ring.replicas),
       ...joinSettingNotes(member.node, checked.settings, this.#deps),
       soleFounderNote(name),
     ];
+    if (!copiesAll) return withDurationEstimate({ ...plan, epoch: 0, warnings }, []);
     const replicas = DEFAULT_PARTITION_COUNT + (unsharded.length === 0 ? 0 : UNSHARDED_PARTITION_COUNT);
     const after = { replicasAfter: replicas, bytesAfter: bytes };
     const members = [
@@ -106,29 +136,28 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
   }
 
   /** Converts this node into a ring, if a suitable second member is waiting at this address. */
-  async #ringFor(
-    at: MemberAddress,
-    pins?: OperatorPinnedShardingLayouts,
-  ): Promise<MembershipChangeHandler | RefusedTopologyChange> {
-    const checked = await this.#check(at);
+  async #ringFor(at: MemberAddress, pins?: NewRingChoices): Promise<MembershipChangeHandler | RefusedTopologyChange> {
+    const settings = this.#newRing(pins);
+    const checked = await this.#check(at, settings);
     if ('refused' in checked) return checked;
-    this.#conversion ??= this.#deps.becomeRing(this.#layouts(pins));
+    this.#conversion ??= this.#deps.becomeRing(settings);
     const ring = await this.#conversion;
     if ('refused' in ring) this.#conversion = undefined;
     return ring;
   }
 
-  #layouts(pins: OperatorPinnedShardingLayouts = {}): InitialShardingLayouts {
-    return initialShardingLayouts(pins, 1, this.#deps.node.buckets);
+  #newRing(pins: NewRingChoices = {}): NewRing {
+    const replicas = pins.replicas ?? this.#deps.replicas ?? DEFAULT_REPLICAS;
+    return { ...initialShardingLayouts(pins, 1, this.#deps.node.buckets), replicas };
   }
 
-  async #check(
-    at: MemberAddress,
-  ): Promise<(JoinCandidate & { readonly name: string; readonly bytes: number }) | RefusedTopologyChange> {
+  async #check(at: MemberAddress, { replicas }: NewRing): Promise<CheckedAddition | RefusedTopologyChange> {
     const { node, credentials } = this.#deps;
     if (this.#conversion === undefined && node.wasMember) return COPIED_DIRECTORY;
     const own = this.#deps.asMember();
     if ('refused' in own) return own;
+    const problem = unknownDcProblem([own], replicas);
+    if (problem !== undefined) return { refused: 'invalid', message: problem };
     const name = own.node;
     const candidate = await fetchJoinCandidateOrRefusal(new PeerDialer(name, credentials), at);
     if ('refused' in candidate) return candidate;
@@ -150,26 +179,38 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const { tableBytes, memtableUsedBytes } = node.figures().engine;
     const bytes = tableBytes + memtableUsedBytes;
     const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#deps.freeBytes() };
-    const plan = await planAddingNodeToStandalone(founder, { ...toJoiningNode(member), freeBytes });
-    return 'refused' in plan ? plan : { ...candidate, name, bytes };
+    const plan = await planAddingNodeToStandalone(founder, { ...toJoiningNode(member), freeBytes }, replicas);
+    return 'refused' in plan ? plan : { ...candidate, name, bytes, plan };
   }
 }
 
 /** Tells the operator what changes for clients when this standalone node becomes a ring. */
-function conversionWarnings(node: TorcNode, unsharded: readonly number[]): string[] {
+function conversionWarnings(node: TorcNode, { unsharded, shardsOnGrowth, replicas }: NewRing): string[] {
   const sharded = node.buckets.map(({ db }) => db).filter((db) => !unsharded.includes(db));
   const affected = sharded.filter((db) => node.uses.of(db).fails !== null);
   const layouts =
     sharded.length === 0
       ? 'Every database stays unsharded, so a transaction or script may use any keys of one database'
       : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`;
+  const exception =
+    shardsOnGrowth && replicas.replicaCount === 1
+      ? '. The exception is database 0: this addition shards it if that is safe, unless you list it in --unsharded'
+      : '';
   return [
-    `the node permanently becomes a ring member. ${layouts}`,
+    `the node permanently becomes a ring member. ${layouts}${exception}`,
     'a ring has no SWAPDB, and no MOVE, COPY, transaction or script can span an unsharded database and another one',
     ...multiSlotUsageWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
     ...(affected.length === 0 ? [] : [`to keep these commands working, do not shard ${databaseListText(affected)}`]),
-    'a ring of two members needs both for a majority: add a third to tolerate a failure',
   ];
+}
+
+function replicasWarning(replicas: ReplicationFactor, copiesAll: boolean): string {
+  if (!copiesAll) return 'each key will have only one replica, and is lost with the disk that holds it';
+  const remedy =
+    replicas.replicaCount > 2
+      ? 'add a third to tolerate a failure'
+      : `with --replicas ${formatReplicationFactor(replicas)}, a larger ring tolerates no failure either`;
+  return `a ring of two members needs both for a majority: ${remedy}`;
 }
 
 const STANDALONE_REFUSAL: RefusedTopologyChange = {

@@ -184,8 +184,23 @@ export const EVENTS = {
   },
   'setting-differs': {
     level: 'warn',
-    text: "a setting of this new member differs from the ring's, and has not changed the ring",
+    text: "a setting of this member differs from the ring's, and has not changed the ring",
     fields: { difference: 'the setting, the value that applies, and how to change it' },
+  },
+  'founders-disagree': {
+    level: 'warn',
+    text: 'a listed member has created another ring. --peers, --replicas, --partitions, --bucket and the layouts must be those with which this ring was created: correct the node that differs, and start it on an empty directory',
+    fields: { peer: 'member of the other ring' },
+  },
+  'too-few-hosts': {
+    level: 'warn',
+    text: 'keys have fewer replicas than the replication factor until more nodes join',
+    fields: { shortage: 'the number of hosts, and the number needed' },
+  },
+  'zones-not-applied': {
+    level: 'warn',
+    text: 'cannot spread the replicas over the zones: remove the cause, and restart this node',
+    fields: { why: 'the reason' },
   },
   'writes-discarded': {
     level: 'error',

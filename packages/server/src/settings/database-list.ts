@@ -4,6 +4,7 @@ import { PeerListError } from './peer-list.ts';
 
 export {
   initialShardingLayouts,
+  type NewRingChoices,
   type OperatorPinnedShardingLayouts,
   pinnedShardingLayoutConflict,
 } from '@torc/node/membership/initial-sharding-layouts';

@@ -8,6 +8,13 @@ import { type MemberAddress, endpointText } from '@torc/base/address';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
 import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
+import { DEFAULT_RACK } from '@torc/node/membership/first-topology';
+import {
+  DEFAULT_REPLICAS,
+  formatReplicationFactor,
+  isDefaultReplicationFactor,
+  type ReplicationFactor,
+} from '@torc/node/membership/initial-replicas';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 
 export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
@@ -65,30 +72,39 @@ export interface RingCreationSettings extends Partial<InitialShardingLayouts> {
   readonly buckets?: readonly Bucket[];
   /** The partition count, if lower than the default. Must be a power of two. */
   readonly partitions?: number;
+  readonly replicas?: ReplicationFactor | undefined;
 }
 
 /**
  * Builds the membership that this node expects its data directory to have. `enrol` stores it in a new directory, or
  * compares it with an existing one.
  *
- * The cluster id is a hash of the member list, plus any non-default database settings and partition count. Nodes that
- * were configured differently therefore get different ids, and cannot form one cluster.
+ * The cluster id is a hash of the member list, plus any settings that differ from the default. Nodes that were
+ * configured differently therefore get different ids, and cannot form one cluster.
  */
 export function membershipFromPeerList(
   list: readonly PeerListEntry[],
   node: string,
   mayFound: boolean,
-  { buckets = DEFAULT_BUCKETS, partitions, unsharded = [], shardsOnGrowth = false }: RingCreationSettings = {},
+  {
+    buckets = DEFAULT_BUCKETS,
+    partitions,
+    replicas = DEFAULT_REPLICAS,
+    unsharded = [],
+    shardsOnGrowth = false,
+  }: RingCreationSettings = {},
 ): EnrolOptions {
   const others = [
     bucketText(buckets),
     partitions === undefined ? '' : `partitions=${partitions}`,
     unsharded.length === 0 ? '' : `unsharded=${unsharded.join()}`,
     shardsOnGrowth ? 'shard-on-growth' : '',
+    isDefaultReplicationFactor(replicas) ? '' : `replicas=${formatReplicationFactor(replicas)}`,
   ];
   const text = [...list.map(memberText), ...others.filter((other) => other !== '')].join('\n');
   return {
     buckets,
+    replicas,
     unsharded,
     shardsOnGrowth,
     ...(partitions !== undefined && { partitionBits: Math.log2(partitions) }),
@@ -141,7 +157,7 @@ export function parseMember(text: string): PeerListEntry {
     peerPort,
     respPort: parsePort(take('resp', String(peerPort - PEER_PORT_OFFSET)), node),
     dc: take('dc', 'dc1'),
-    rack: take('rack', 'rack1'),
+    rack: take('rack', DEFAULT_RACK),
     hostLabel: take('host', node),
     weight: parseWeight(take('weight', '1'), node),
   };

@@ -19,6 +19,12 @@ import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { FsDisk } from '@torc/server/ports/disk-fs';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
 import { MemoryNetwork } from '@torc/server/ports/transport-memory';
+import {
+  parseReplicationFactor,
+  replicaShortage,
+  type ReplicationFactor,
+  TopologyError,
+} from '@torc/node/membership/initial-replicas';
 import { resolveBucketOptions, type BucketOptions } from '../embedded/buckets.ts';
 import type { Listening } from '../embedded/listening.ts';
 import { ClusterNode, type ClusterNodeDeps } from './cluster-node.ts';
@@ -26,6 +32,11 @@ import { ClusterNode, type ClusterNodeDeps } from './cluster-node.ts';
 export interface ClusterOptions {
   /** Number of nodes, from 1 to 32. */
   readonly nodes: number;
+  /**
+   * Replicas of each key: a number, or a count for each of `dcs`, such as `'east=3,west=2'`. Default: 3, or one on each
+   * node if there are fewer. A cluster that is reopened from a directory keeps its number.
+   */
+  readonly replicas?: number | string;
   /** Data directory, with a subdirectory for each node. By default, data is kept in memory. */
   readonly directory?: string;
   /**
@@ -35,7 +46,7 @@ export interface ClusterOptions {
   readonly buckets?: readonly BucketOptions[];
   /**
    * The numbers of the databases to shard. By default these are the databases with siblings, and database 0 if there
-   * are more than three nodes. A cluster that is reopened from a directory keeps its layouts.
+   * are more nodes than replicas. A cluster that is reopened from a directory keeps its layouts.
    */
   readonly sharded?: readonly number[];
   /** The numbers of the unsharded databases, in which a script may use any key. If set, all others are sharded. */
@@ -224,11 +235,26 @@ function expectedOf(
   });
   // A cluster that stores its data on disk needs a fixed cluster id, so that the same directory can be reopened later.
   const clusterId = directory === undefined ? randomUUID() : 'embedded';
-  const layouts = initialShardingLayouts(options, names.length, buckets);
+  const replicas = replicasOf(options, members);
+  const settings = { ...initialShardingLayouts({ ...options, replicas }, names.length, buckets), replicas };
   const first =
     (directory === undefined ? undefined : storedTopologyIn(directory, names)) ??
-    firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...layouts, isOneRelease: true });
+    firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...settings, isOneRelease: true });
   return { members, clusterId, first, mayFound: true };
+}
+
+/** A cluster cannot grow, so it must have a node for every replica from the start. */
+function replicasOf({ replicas }: ClusterOptions, members: EnrolOptions['members']): ReplicationFactor | undefined {
+  if (replicas === undefined) return undefined;
+  try {
+    const factor = parseReplicationFactor(String(replicas));
+    const shortage = replicaShortage(members, factor);
+    if (shortage === undefined) return factor;
+    throw new TorcError('invalid', `the option replicas does not fit the options nodes and dcs: ${shortage}`);
+  } catch (error) {
+    if (!(error instanceof TopologyError)) throw error;
+    throw new TorcError('invalid', `the option replicas is invalid: ${error.message}`);
+  }
 }
 
 /** A node whose subdirectory was deleted must rejoin with the cluster's layouts, which the options may not describe. */

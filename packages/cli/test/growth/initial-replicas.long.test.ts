@@ -1,0 +1,65 @@
+/** `--replicas` and `--zone` in each way to create a ring of processes, and operators' mistakes with them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { fetchTorcProcessStatus, planRing, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+
+const LIMIT = { timeout: 300_000 };
+
+async function replicaCountsOf(node: TorcProcess): Promise<number[] | undefined> {
+  return (await fetchTorcProcessStatus(node)).ring?.classes.map(({ copies }) => copies);
+}
+
+async function waitForRacks(node: TorcProcess, racks: string): Promise<void> {
+  await until(`the racks are ${racks}`, 60_000, async () => {
+    const { ring } = await fetchTorcProcessStatus(node);
+    return ring?.members.map(({ rack }) => rack).join() === racks;
+  });
+}
+
+test('listed founders form a ring once they agree on --replicas, and record their zones', LIMIT, async () => {
+  const flagsOf = ({ number }: { number: number }): string[] => ['--partitions', '32', '--zone', `z${number}`];
+  const [first = [], second = []] = (await planRing({ nodes: 2, flagsOf })).founders.map(({ flags }) => flags);
+  await using n1 = await TorcProcess.begin(...first, '--replicas', '5');
+  await using n2 = await TorcProcess.begin(...second, '--replicas', '4');
+  await n1.waitForOutput(/"too-few-hosts".*the ring has 2 of 5/);
+  await n2.waitForOutput(/"founders-disagree".*--replicas/);
+
+  await n2.wipe();
+  await n2.restartWith(...second, '--replicas', '5');
+  await waitForRacks(n2, 'z1,z2');
+  await n2.restartWith(...second, '--replicas', '3');
+  await n2.waitForOutput(/n2 has --replicas 3, but the ring keeps 5: use torc replicas/);
+  assert.deepEqual(await replicaCountsOf(n2), [5, 5]);
+});
+
+test("nodes that join get the founder's replicas, even on a new disk in another zone", LIMIT, async () => {
+  const port = await freePortRange(2);
+  const founding = `--node n1 --port ${port} --bootstrap --expect 2 --dc east --unsharded none`.split(' ');
+  const joining = `--node n2 --port ${port + 1} --join 127.0.0.1:${port} --dc west`.split(' ');
+  await using n2 = await TorcProcess.begin(...joining, '--replicas', '5', '--zone', 'a');
+  await using typo = await TorcProcess.begin(...founding, '--replicas', 'east=1,wset=1');
+  assert.equal(await typo.ended(), 1);
+  assert.match(typo.output, /--replicas names wset, but the ring starts with members only in east, west/);
+
+  await using n1 = await TorcProcess.start(...founding, '--replicas', 'west=1,east=1');
+  await waitUntilJoined(n2);
+  await n2.waitForOutput(/n2 has --replicas 5, but the ring keeps east=1,west=1/);
+  await n2.wipe();
+  await n2.restartWith(...joining, '--zone', 'b');
+  await waitForRacks(n1, 'rack1,b');
+  assert.deepEqual(await replicaCountsOf(n2), [2]);
+});
+
+test('a standalone node grows with its own --replicas, unless torc add has one', LIMIT, async () => {
+  await using ring = new TorcRing();
+  const first = await ring.startStandalone('--replicas', '1');
+  const add = `torc add 127.0.0.1:${(await ring.standby('n2', '--replicas', '2')).port}`;
+  const { text: plan } = await ring.run(`${add} --dry-run`);
+  assert.match(plan, /only one replica.*n2 has --replicas 2, but the ring keeps 1/s);
+  assert.match((await ring.run(`${add} --replicas east=3 --yes`, 1)).err, /names east, but .* only in dc1/);
+  await ring.run(`${add} --replicas 5 --yes --no-wait`);
+  assert.deepEqual(await replicaCountsOf(first), [5, 5]);
+});

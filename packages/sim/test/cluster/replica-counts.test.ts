@@ -1,0 +1,104 @@
+/** The claims of "N, W and R" in `docs/using/consistency.md`, under the failures that tell the cases apart. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimRing } from '@torc/testkit/sim-ring';
+
+const FAILOVER_MS = 5000;
+
+/** Starts a ring in which the key `k` is `old` on all replicas. Returns three nodes: the leader, followers, then others. */
+async function startRing(replicaCount: number): Promise<[SimRing, string, string, string]> {
+  const ring = await SimRing.start({
+    nodes: Math.max(3, replicaCount),
+    replicaCount,
+    partitionBits: 0,
+    partitionsPerMember: 0,
+  });
+  assert.equal(await ask(ring, 'n1', 'all', 'SET k old'), 'OK');
+  assert.equal(ring.replicas('k').length, replicaCount);
+  const [first = '', second = '', third = ''] = new Set([ring.leader('k'), ...ring.replicas('k'), 'n1', 'n2', 'n3']);
+  return [ring, first, second, third];
+}
+
+/** Returns the reply, or only the code of an error. */
+async function ask(ring: SimRing, node: string, level: string, command: string): Promise<string> {
+  const [, reply] = await ring.pipeline(node)(`TORC.LEVEL READ ${level} WRITE ${level}`, command);
+  return String(reply).replace(/^-(\w+).*/, '$1');
+}
+
+async function cutOff(ring: SimRing, ...nodes: readonly string[]): Promise<() => Promise<void>> {
+  const cut = ring.cutOff(...nodes);
+  await ring.world.pass(FAILOVER_MS);
+  return () => {
+    cut.heal();
+    return ring.world.pass(2 * FAILOVER_MS);
+  };
+}
+
+test('W = N, R = 1: a lone replica has the latest write, and one failure stops writes', async () => {
+  const [ring, leader, follower] = await startRing(3);
+  await cutOff(ring, follower);
+  assert.equal(await ask(ring, leader, 'all', 'SET k new'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, follower, 'one', 'GET k'), 'old');
+});
+
+test('W = 1, R = N: a lone node accepts the write, and a read at all misses it until it is delivered', async () => {
+  const [ring, leader, follower] = await startRing(3);
+  const heal = await cutOff(ring, follower);
+  assert.equal(await ask(ring, follower, 'one', 'SET k new'), 'OK');
+  assert.equal(await ask(ring, leader, 'all', 'GET k'), 'old');
+  await heal();
+  assert.equal(await ask(ring, leader, 'all', 'GET k'), 'new');
+});
+
+test('W + R > N gives the latest write or an error, and W + R <= N may give a stale value', async () => {
+  const [ring, leader, second, third] = await startRing(3);
+  await cutOff(ring, leader);
+  assert.equal(await ask(ring, second, 'two', 'SET k new'), 'OK');
+  assert.equal(await ask(ring, third, 'two', 'GET k'), 'new');
+  assert.equal(await ask(ring, leader, 'two', 'GET k'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, leader, 'one', 'GET k'), 'old');
+  assert.equal(await ask(ring, leader, 'quorum', 'GET k'), 'old');
+});
+
+test('N = 5 tolerates two failures, WAIT counts four followers, and the level two needs three replicas', async () => {
+  const [ring, leader, second, third] = await startRing(5);
+  assert.deepEqual(await ring.pipeline(third)('SET k v', 'WAIT 4 1000'), ['OK', 4]);
+  await cutOff(ring, leader, second);
+  assert.equal(await ask(ring, third, 'strict', 'SET k new'), 'OK');
+  assert.deepEqual(await ring.pipeline(third)('SET k v', 'WAIT 4 100'), ['OK', 2]);
+  assert.equal(await ask(ring, second, 'two', 'SET k minority'), 'UNAVAILABLE');
+});
+
+test('N = 2 has no leader while a replica is down, but loses nothing with one disk', async () => {
+  const [ring, leader, follower] = await startRing(2);
+  assert.equal(await ask(ring, leader, 'three', 'SET k new'), 'LEVEL');
+  await ring.stopNode(leader);
+  await ring.world.pass(FAILOVER_MS);
+  assert.equal(await ask(ring, follower, 'strict', 'GET k'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, follower, 'quorum', 'INCR {k}n'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, follower, 'quorum', 'GET k'), 'old');
+  assert.equal(await ask(ring, follower, 'quorum', 'SET {k}2 hint'), 'OK');
+  ring.sim(leader).loseDisk();
+  await ring.startNode(leader);
+  await ring.world.pass(2 * FAILOVER_MS);
+  assert.equal(await ask(ring, leader, 'strict', 'MGET k {k}2'), 'old,hint');
+});
+
+test('N = 1 keeps only hints while the replica is down, and loses its keys with its disk', async () => {
+  const [ring, only, other] = await startRing(1);
+  assert.deepEqual(await ring.pipeline(other)('SET k old', 'WAIT 1 0'), ['OK', 0]);
+  await ring.stopNode(only);
+  await ring.world.pass(FAILOVER_MS);
+  assert.equal(await ask(ring, other, 'quorum', 'GET k'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, other, 'quorum', 'SET {k}2 hint'), 'OK');
+  await ring.startNode(only);
+  await ring.world.pass(FAILOVER_MS);
+  assert.equal(await ask(ring, other, 'strict', 'MGET k {k}2'), 'old,hint');
+
+  await ring.stopNode(only);
+  ring.sim(only).loseDisk();
+  await ring.startNode(only);
+  await ring.world.pass(2 * FAILOVER_MS);
+  assert.equal(await ask(ring, other, 'strict', 'GET k'), 'null');
+  assert.equal(await ask(ring, other, 'strict', 'INCR k'), '1');
+});
