@@ -57,9 +57,13 @@ export interface Pod {
 /** Returns the variables of a container, except those that come from secrets. */
 export function environmentOf(
   { env }: Container,
-  { name: pod, namespace }: { readonly name: string; readonly namespace: string },
+  { name: pod, namespace, zone = '' }: { readonly name: string; readonly namespace: string; readonly zone?: string },
 ): Record<string, string> {
-  const fields: Readonly<Record<string, string>> = { 'metadata.name': pod, 'metadata.namespace': namespace };
+  const fields: Readonly<Record<string, string>> = {
+    'metadata.name': pod,
+    'metadata.namespace': namespace,
+    "metadata.labels['topology.kubernetes.io/zone']": zone,
+  };
   const variables: Record<string, string> = {};
   for (const { name, value, valueFrom } of env) {
     const expanded = value?.replaceAll(/\$\((\w+)\)/g, (whole, earlier: string) => variables[earlier] ?? whole);

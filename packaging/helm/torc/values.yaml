@@ -14,6 +14,9 @@ fullnameOverride: ''
 
 # The number of nodes, at least 3. Run `torc remove` before you lower it. Ignored with autoscaling.
 replicaCount: 3
+# The number of nodes that store each key when the ring is created. To change it later, run `torc replicas`, and leave
+# this value as it is.
+replicationFactor: 3
 # With "any", a new pod joins the ring by itself. With "added", it waits for `torc add`.
 admit: any
 
@@ -119,6 +122,10 @@ podAntiAffinity: required
 nodeAffinity: {}
 nodeSelector: {}
 tolerations: []
+# Spreads the pods over zones, and each key's replicas too. The latter needs the label topology.kubernetes.io/zone on
+# the pods, which Kubernetes sets from 1.35 on.
+zoneAware: true
+# These replace the constraint that `zoneAware` adds.
 topologySpreadConstraints: []
 priorityClassName: ''
 podAnnotations: {}

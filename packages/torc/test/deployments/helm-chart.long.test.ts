@@ -25,7 +25,7 @@ type Strings = Readonly<Record<string, string>>;
 
 interface PodTemplate {
   readonly metadata: { readonly labels: Strings; readonly annotations?: Strings };
-  readonly spec: Pod['spec'];
+  readonly spec: Pod['spec'] & { readonly topologySpreadConstraints?: readonly object[] };
 }
 
 interface Resource {
@@ -52,7 +52,7 @@ function find(resources: readonly Resource[], kind: string, name = 'torc'): Reso
 }
 
 /** Runs `torc start --print-config` through the image's entry point, with the first pod's files and environment. */
-async function settingsOfFirstPod(resources: readonly Resource[]): Promise<string> {
+async function settingsOfFirstPod(resources: readonly Resource[], zone = ''): Promise<string> {
   const { metadata, spec } = find(resources, 'StatefulSet').spec.template;
   const { containers, volumes } = spec;
   const folder = mkdtempSync(join(tmpdir(), 'torc-chart-'));
@@ -70,7 +70,7 @@ async function settingsOfFirstPod(resources: readonly Resource[]): Promise<strin
       else if (configMap !== undefined) mount(mountPath, find(resources, 'ConfigMap', configMap.name).data);
       else mount(mountPath, annotationFiles(volume, metadata));
     }
-    const variables = environmentOf(containers[0], { name: 'torc-0', namespace: 'shop' });
+    const variables = environmentOf(containers[0], { name: 'torc-0', namespace: 'shop', zone });
     const env = Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, localized(value)]));
     const program = `#!/bin/sh\nexec ${[process.execPath, ...TORC_NODE_ARGS].map((word) => `'${word}'`).join(' ')} "$@"\n`;
     writeFileSync(join(folder, 'torc'), program, { mode: 0o755 });
@@ -91,6 +91,9 @@ const MISTAKES: readonly (readonly [values: object, message: RegExp])[] = [
   [{ replicas: 5 }, /[Aa]dditional propert.*replicas/],
   [{ tls: { enable: true } }, /tls.*[Aa]dditional propert.*enable/],
   [{ replicaCount: 1 }, /replicaCount.* 3/],
+  [{ replicationFactor: 5 }, /replicaCount \(3\) must be at least replicationFactor \(5\)/],
+  [{ replicationFactor: 5, autoscaling: { enabled: true } }, /autoscaling\.minNodes \(3\) must be at least/],
+  [{ settings: { replicas: 5 } }, /settings\.replicas cannot be set/],
   [{ persistence: { size: '20GB' } }, /persistence.size.*Gi/],
   [{ memory: '4gb' }, /memory \(4gb\) must be below resources\.limits\.memory \(2Gi\)/],
   [{ cache: { policy: 'lru' } }, /cache.policy.*allkeys-lru/],
@@ -184,6 +187,28 @@ describe('the Helm chart', { skip: helmMissing }, () => {
     for (const { kind, metadata } of resources) {
       if (kind === 'Secret') assert.equal(metadata.annotations?.['helm.sh/resource-policy'], 'keep');
     }
+  });
+
+  test('spreads the pods over zones, and passes the zone and the replication factor to each node', async () => {
+    const resources = await render({ replicaCount: 6, replicationFactor: 5 });
+    assert.match(await settingsOfFirstPod(resources, 'eu-west-1a'), /^replicas = 5.*^zone = "eu-west-1a"/ms);
+    const { selector, template } = find(resources, 'StatefulSet').spec;
+    assert.deepEqual(template.spec.topologySpreadConstraints, [
+      {
+        topologyKey: 'topology.kubernetes.io/zone',
+        maxSkew: 1,
+        whenUnsatisfiable: 'ScheduleAnyway',
+        labelSelector: selector,
+      },
+    ]);
+  });
+
+  test("renders the values of release 0.3, and keeps the user's own spread constraints", async () => {
+    const reused = await render({ replicationFactor: null, zoneAware: null });
+    assert.doesNotMatch(JSON.stringify(reused), /TORC_REPLICAS|TORC_ZONE|topologySpread/);
+    const topologySpreadConstraints = [{ topologyKey: 'room', maxSkew: 2, whenUnsatisfiable: 'DoNotSchedule' }];
+    const { spec } = find(await render({ topologySpreadConstraints }), 'StatefulSet').spec.template;
+    assert.deepEqual(spec.topologySpreadConstraints, topologySpreadConstraints);
   });
 
   test('offers every eviction policy', () => {

@@ -74,7 +74,7 @@
 {{- range include "torc.environment" . | fromYamlArray -}}
   {{- $variables = append $variables .name -}}
 {{- end -}}
-{{- $reserved := "^(port|peer-port|metrics-port|requirepass.*|users|daemonize|maxmemory|maxmemory-policy|autoscale|http-port|tls-port|tls-cluster)$" -}}
+{{- $reserved := "^(port|peer-port|metrics-port|requirepass.*|users|daemonize|maxmemory|maxmemory-policy|replicas|autoscale|http-port|tls-port|tls-cluster)$" -}}
 {{- range keys .Values.settings -}}
   {{- if or (regexMatch $reserved .) (has (print "TORC_" (upper . | replace "-" "_")) $variables) -}}
     {{- fail (print "settings." . " cannot be set, because the chart manages it: helm show values lists the value to use") -}}
@@ -87,6 +87,16 @@
 {{- $claimed := include "torc.claimedPods" . | atoi -}}
 {{- if gt $claimed (include "torc.replicas" . | atoi) -}}
   {{- fail (print "the volumes of a ring of " $claimed " nodes exist: set replicaCount=" $claimed ", or, if the last node was removed from the ring, delete the volume claim data-" (include "torc.name" .) "-" (sub $claimed 1)) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Rejects a new ring with fewer nodes than replicas. An existing ring may have lowered its replication factor. */}}
+{{- define "torc.checkNewRing" -}}
+{{- $factor := include "torc.replicationFactor" . | atoi -}}
+{{- $scales := .Values.autoscaling.enabled -}}
+{{- $nodes := ternary .Values.autoscaling.minNodes .Values.replicaCount $scales | int -}}
+{{- if and (lt $nodes $factor) (eq (include "torc.claimedPods" .) "0") -}}
+  {{- fail (print (ternary "autoscaling.minNodes" "replicaCount" $scales) " (" $nodes ") must be at least replicationFactor (" $factor "), because each replica needs its own node") -}}
 {{- end -}}
 {{- end -}}
 
@@ -108,8 +118,15 @@
 {{- end -}}
 
 {{- $hasTls := false -}}
+{{- $factor := "3" -}}
 {{- range (first $live.spec.template.spec.containers).env -}}
   {{- $hasTls = or $hasTls (eq .name "TORC_TLS_CLUSTER") -}}
+  {{- if eq .name "TORC_REPLICAS" -}}
+    {{- $factor = .value -}}
+  {{- end -}}
+{{- end -}}
+{{- if ne $factor (include "torc.replicationFactor" $root) -}}
+  {{- fail (print "replicationFactor applies only to a new ring: leave it at " $factor ", and run " $kubectl " exec " $name "-0 -- torc replicas " (include "torc.replicationFactor" $root) " --yes") -}}
 {{- end -}}
 {{- if ne $hasTls $root.Values.tls.enabled -}}
   {{- fail "tls.enabled cannot change while the ring runs, because old and new pods would reject each other: uninstall the release, which keeps the data, and install it again" -}}

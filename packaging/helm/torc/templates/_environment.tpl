@@ -15,6 +15,14 @@
   value: {{ range until 3 }}{{ if . }},{{ end }}{{ $name }}-{{ . }}={{ $name }}-{{ . }}.$(DOMAIN):17379{{ end }}
 - { name: TORC_BOOTSTRAP, value: 'true' }
 - { name: TORC_JOIN_UNLISTED, value: 'true' }
+{{- if ne (include "torc.replicationFactor" .) "3" }}
+- { name: TORC_REPLICAS, value: '{{ include "torc.replicationFactor" . }}' }
+{{- end }}
+{{- if .Values.zoneAware }}
+# Kubernetes copies this label from the pod's machine, from 1.35 on. Without it, the variable is empty and ignored.
+- name: TORC_ZONE
+  valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+{{- end }}
 - { name: TORC_ADMIT, value: {{ .Values.admit }} }
 {{- if .Values.plainManifest }}
 # On an IPv6 cluster, use '::' for both addresses, and [::1] in the preStop hook.

@@ -87,3 +87,8 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
 {{- end -}}
+
+{{/* `helm upgrade --reuse-values` from a chart before 0.4 leaves this value unset. */}}
+{{- define "torc.replicationFactor" -}}
+{{ .Values.replicationFactor | default 3 | int }}
+{{- end -}}

@@ -4,6 +4,7 @@
   {{- include "torc.checkUpgrade" (list $ .) -}}
 {{- else -}}
   {{- include "torc.checkKeptVolumes" . -}}
+  {{- include "torc.checkNewRing" . -}}
 {{- end -}}
 
 {{- $hasAuthVolume := ne (include "torc.authSecret" .) (include "torc.peerSecret" .) -}}
@@ -60,9 +61,17 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
-      {{- with .Values.topologySpreadConstraints }}
+      {{- if .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
-        {{- toYaml . | nindent 8 }}
+        {{- toYaml .Values.topologySpreadConstraints | nindent 8 }}
+      {{- else if .Values.zoneAware }}
+      # DoNotSchedule would exclude machines without a zone, and could strand a pod whose volume is bound to one.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{ include "torc.selector" . }}
       {{- end }}
       affinity:
         {{- with .Values.nodeAffinity }}
