@@ -15,6 +15,7 @@ kind: PodDisruptionBudget
 metadata:
   name: torc
 spec:
+  # Five replicas would tolerate two, but `torc replicas` can lower their number without Kubernetes knowing.
   maxUnavailable: 1
   selector:
     matchLabels: { app.kubernetes.io/name: torc }
@@ -130,6 +131,13 @@ spec:
         runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
+      # DoNotSchedule would exclude machines without a zone, and could strand a pod whose volume is bound to one.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: torc }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -156,6 +164,9 @@ spec:
               value: torc-0=torc-0.$(DOMAIN):17379,torc-1=torc-1.$(DOMAIN):17379,torc-2=torc-2.$(DOMAIN):17379
             - { name: TORC_BOOTSTRAP, value: 'true' }
             - { name: TORC_JOIN_UNLISTED, value: 'true' }
+            # Kubernetes copies this label from the pod's machine, from 1.35 on. Without it, the variable is empty and ignored.
+            - name: TORC_ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: TORC_ADMIT, value: added }
             # On an IPv6 cluster, use '::' for both addresses, and [::1] in the preStop hook.
             - { name: TORC_BIND, value: 0.0.0.0 }

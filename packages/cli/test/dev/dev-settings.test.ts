@@ -59,5 +59,5 @@ test('--replicas reaches every node, and needs a host for each replica', () => {
   assert.deepEqual(counts, [4, 4, 4, 4]);
   assert.throws(() => optionOfNodes('replicas', '--nodes 6 --shards 2 --replicas 5'), /has 3 of 5: .*raise --nodes/);
   assert.throws(() => optionOfNodes('replicas', '--replicas east=3'), /data centre east has 0 of 3/);
-  assert.throws(() => optionOfNodes('replicas', '--replicas 0'), /expected a number from 1 to 15/);
+  assert.throws(() => optionOfNodes('replicas', '', { TORC_REPLICAS: '0' }), /expected a number from 1 to 15/);
 });

@@ -10,6 +10,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { replicaSpreadPenalty, targetPlacementOf } from '@torc/cluster/placement/target-placement';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
+import { replicationFactorOf } from '@torc/cluster/topology/replication-factor';
 import { memberOf, type Topology } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
 import type { RefusedTopologyChange } from '../membership/change-results.ts';
@@ -18,6 +19,7 @@ import { sleep } from '../time/sleep.ts';
 import { MembershipApi } from './membership-api.ts';
 
 const RETRY_MS = 1000;
+const REBALANCE_NOTE = 'started automatically, to spread the replicas over the zones';
 
 /** Retries while the ring is unavailable. Resolves to any other refusal, such as a lack of disk space. */
 export async function adoptZone(
@@ -25,28 +27,23 @@ export async function adoptZone(
   clock: Clock,
   zone: string,
 ): Promise<RefusedTopologyChange | undefined> {
+  const { ring } = member;
   const membership = new MembershipApi(member, clock);
+  // A member on a new disk must first learn the current topology.
+  while (member.recoveryStatus.state !== 'sound') await sleep(clock, RETRY_MS);
+  const isNew = ring.self?.rack !== zone;
+  const attempt = async (): Promise<RefusedTopologyChange | undefined> => {
+    const refusal = isNew ? await membership.edit((now) => withRack(now, ring.actor, zone)) : undefined;
+    if (refusal !== undefined || !needsRebalance(ring.topology, isNew)) return refusal;
+    const change = await membership.apply({ kind: 'rebalance', goal: 'few-moves' }, { notes: [REBALANCE_NOTE] });
+    return 'refused' in change ? change : undefined;
+  };
   while (!membership.isRemoved) {
-    if (member.recoveryStatus.state === 'sound') {
-      const refusal = await attempt(member, membership, zone);
-      if (refusal?.refused !== 'unavailable') return refusal;
-    }
+    const refusal = await attempt();
+    if (refusal?.refused !== 'unavailable') return refusal;
     await sleep(clock, RETRY_MS);
   }
   return undefined;
-}
-
-async function attempt(
-  { ring }: RingMember,
-  membership: MembershipApi,
-  zone: string,
-): Promise<RefusedTopologyChange | undefined> {
-  const refusal =
-    ring.self?.rack === zone ? undefined : await membership.edit((now) => withRack(now, ring.actor, zone));
-  if (refusal !== undefined || !needsRebalance(ring.topology)) return refusal;
-  const notes = ['started automatically, to spread the replicas over the zones'];
-  const change = await membership.apply({ kind: 'rebalance', goal: 'few-moves' }, { notes });
-  return 'refused' in change ? change : undefined;
 }
 
 /** Changes all members on the host of `actor`, because a host is in one rack. */
@@ -57,8 +54,10 @@ function withRack(topology: Topology, actor: number, rack: string): Topology | u
   return withNextEpoch(topology, { members });
 }
 
-function needsRebalance(topology: Topology): boolean {
+function needsRebalance(topology: Topology, hasRackChanged: boolean): boolean {
   if (topology.members.some(({ rack, state }) => rack === DEFAULT_RACK && state === 'active')) return false;
+  // Replicas that were placed for the former racks may be well spread, but still uneven.
+  if (hasRackChanged) return topology.members.length > replicationFactorOf(topology).replicaCount;
   return [...targetPlacementOf(topology).values()].some((targets) =>
     targets.replicas.some((actors) => {
       const holders = actors.flatMap((actor) => memberOf(topology, actor) ?? []);

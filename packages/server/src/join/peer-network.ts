@@ -233,7 +233,8 @@ export class PeerNetwork {
     const isListed = role === undefined && members.some(({ node }) => node === peer);
     if (!isAlone && !isListed) return;
     this.#hasLoggedOtherRing = true;
-    this.#log.emit(isAlone ? 'expected-by-other-ring' : 'founders-disagree', { peer });
+    if (isAlone) this.#log.emit('expected-by-other-ring', { peer });
+    else this.#log.emit('founders-disagree', { peer });
   }
 
   readonly #onAuthFailure = (node: string, why: string): void => this.#refused({ node }, why);

@@ -1,16 +1,18 @@
 /** Members that were listed without racks record their zones, as the pods of a StatefulSet do. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { changeMember } from '@torc/cluster/topology/edits';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { DEFAULT_RACK } from '@torc/node/membership/first-topology';
+import { MembershipApi } from '@torc/node/moves/membership-api';
 import { adoptZone } from '@torc/node/moves/own-zone';
 import { SimRing, SMALL_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key${n}`);
 
 /** The first letter of a name is the member's zone. */
-function startRing(names: readonly string[]): Promise<SimRing> {
-  const members = names.map((id) => ({ id, host: id, rack: DEFAULT_RACK, dc: 'dc1', weight: 1 }));
+function startRing(names: readonly string[], rackOf = (_: string) => DEFAULT_RACK): Promise<SimRing> {
+  const members = names.map((id) => ({ id, host: id, rack: rackOf(id), dc: 'dc1', weight: 1 }));
   return SimRing.start({ ...SMALL_SHARDED, members, partitionBits: 4 });
 }
 
@@ -51,4 +53,12 @@ test('a member that is cut off records its zone when the network heals', async (
   ring.sim('a1').clock.setTimer(15_000, () => cut.heal());
   await adopt(ring, 'c1');
   assert.equal(ring.node('c1').ring.self?.rack, 'c');
+});
+
+test('the next start rebalances if the last member stopped after it had recorded its zone', async () => {
+  const ring = await startRing(['a1', 'a2', 'b1', 'c1'], (id) => (id === 'a1' ? DEFAULT_RACK : id.charAt(0)));
+  const { actor, clock, running } = ring.sim('a1');
+  await ring.world.settle(new MembershipApi(running, clock).edit((now) => changeMember(now, actor, { rack: 'a' })));
+  await adopt(ring, 'a1');
+  assert.equal(running.ring.topology.changes?.[0]?.kind, 'rebalance');
 });

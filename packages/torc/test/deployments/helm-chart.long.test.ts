@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -209,6 +209,21 @@ describe('the Helm chart', { skip: helmMissing }, () => {
     const topologySpreadConstraints = [{ topologyKey: 'room', maxSkew: 2, whenUnsatisfiable: 'DoNotSchedule' }];
     const { spec } = find(await render({ topologySpreadConstraints }), 'StatefulSet').spec.template;
     assert.deepEqual(spec.topologySpreadConstraints, topologySpreadConstraints);
+  });
+
+  test('refuses an upgrade that changes replicationFactor', async (context) => {
+    const chart = mkdtempSync(join(tmpdir(), 'torc-chart-'));
+    context.after(() => rmSync(chart, { recursive: true }));
+    cpSync(CHART, chart, { recursive: true });
+    const check = '{{ include "torc.checkUpgrade" (list . (.Files.Get "live.json" | fromJson)) }}';
+    writeFileSync(join(chart, 'templates/upgrade.yaml'), check);
+    const values = (replicationFactor: number): object => ({ ...IMAGE, replicaCount: 5, replicationFactor });
+    for (const factor of [3, 5]) {
+      writeFileSync(join(chart, 'live.json'), JSON.stringify(find(await render(values(factor)), 'StatefulSet')));
+      await helmOffline(['template', 'torc', chart], values(factor));
+      const stderr = new RegExp(`leave it at ${factor}, and run .* torc replicas 4`);
+      await assert.rejects(helmOffline(['template', 'torc', chart], values(4)), { stderr });
+    }
   });
 
   test('offers every eviction policy', () => {
