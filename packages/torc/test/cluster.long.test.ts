@@ -187,7 +187,7 @@ describe('cluster', () => {
   });
 });
 
-test('the option replicas must be valid, and fit the nodes and their data centres', async () => {
+it('the option replicas must be valid, and fit the nodes and their data centres', async () => {
   for (const [replicas, message] of [
     [2.5, /expected a number from 1 to 15/],
     [5, /the ring has 4 of 5/],

@@ -80,10 +80,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
     // The command line describes a standalone node. But the node may have become a ring member since its first start,
     // without its command line being changed. Its data directory shows whether that happened.
     const founder = readNodeNameIfSoleRingFounder(common.dataDirectory);
-    const grown =
-      founder === undefined
-        ? {}
-        : { forming: { how: { expect: 1, ...(replicas && { replicas }) }, own: { node: founder } } };
+    const grown = founder === undefined ? {} : { forming: { how: { expect: 1, replicas }, own: { node: founder } } };
     return { resolved, start: { options: common, ...grown } };
   }
   if (node === undefined || members === undefined) {
@@ -107,12 +104,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
     ]);
   }
   const layouts = initialShardingLayouts(options, members.length, buckets);
-  const founded = {
-    ...(buckets && { buckets }),
-    ...(partitions && { partitions }),
-    ...(replicas && { replicas }),
-    ...layouts,
-  };
+  const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }), replicas, ...layouts };
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);
   return {

@@ -5,7 +5,9 @@ import { SimRing } from '@torc/testkit/sim-ring';
 
 const FAILOVER_MS = 5000;
 
-/** Starts a ring in which the key `k` is `old` on all replicas. Returns three nodes: the leader, followers, then others. */
+/**
+ * Starts a ring in which the key `k` is `old` on all replicas. Returns three nodes: the leader, followers, then others.
+ */
 async function startRing(replicaCount: number): Promise<[SimRing, string, string, string]> {
   const ring = await SimRing.start({
     nodes: Math.max(3, replicaCount),
