@@ -179,7 +179,7 @@ export const EVENTS = {
   },
   'other-ring-found': {
     level: 'info',
-    text: 'the listed peers run a ring that was created with other layouts: restarting to join it',
+    text: 'the listed peers run a ring that was created with other layouts or replicas: restarting to join it',
     fields: {},
   },
   'setting-differs': {
