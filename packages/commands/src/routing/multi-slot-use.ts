@@ -22,6 +22,9 @@ import type { Transaction } from '../transaction.ts';
 import { isUnshardedDatabase } from './shared-hash-range.ts';
 import { type KeyBytes, quoted, UseDescription } from './use-description.ts';
 
+/** Building a name for each call would cost more than counting the call. */
+const DISPLAY_NAMES = new WeakMap<Command, string>();
+
 interface RunningScript {
   readonly program: { readonly sha: string };
   readonly functionName?: string | undefined;
@@ -218,6 +221,8 @@ function slotAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
   return slotOf(ringPositionOf(bytes, starts[arg] as number, ends[arg] as number));
 }
 
-function nameOf({ name }: Command): string {
-  return name.toUpperCase().replace('|', ' ');
+function nameOf(command: Command): string {
+  let name = DISPLAY_NAMES.get(command);
+  if (name === undefined) DISPLAY_NAMES.set(command, (name = command.name.toUpperCase().replace('|', ' ')));
+  return name;
 }
