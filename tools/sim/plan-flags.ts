@@ -1,6 +1,7 @@
 /** The flags with which `npm run sim` and `npm run sim:soak` shape the plan of each seed. */
 import {
   type generatePlan,
+  shouldSeedChangeReplicas,
   shouldSeedChangeShardingLayout,
   shouldSeedEvict,
   shouldSeedTrack,
@@ -18,6 +19,7 @@ export const PLAN_FLAGS = {
   changes: optionalFlag('--changes <n>', 'membership changes per run (default: up to 0.4 per fault)', integer(0)),
   eviction: booleanFlag('--eviction', 'add clients that overfill a cache to every run (default: to one of three)'),
   layouts: booleanFlag('--layouts', 'keep changing the layout of database 0 in every run (default: in one of four)'),
+  replicas: booleanFlag('--replicas', 'keep changing the replication factor in every run (default: in one of five)'),
   tracking: booleanFlag('--tracking', 'add clients with client-side caches to every run (default: to one of three)'),
   pace: optionalFlag(
     '--pace <name>',
@@ -28,12 +30,13 @@ export const PLAN_FLAGS = {
 
 export function planOptions(
   seed: number,
-  { faults, changes, eviction, layouts, pace, tracking }: Values<typeof PLAN_FLAGS>,
+  { faults, changes, eviction, layouts, pace, replicas, tracking }: Values<typeof PLAN_FLAGS>,
 ): Parameters<typeof generatePlan>[0] {
   return {
     seed,
     hasEviction: eviction || shouldSeedEvict(seed),
     changesLayout: layouts || shouldSeedChangeShardingLayout(seed),
+    changesReplicas: replicas || shouldSeedChangeReplicas(seed),
     hasTracking: tracking || shouldSeedTrack(seed),
     ...(faults === undefined ? {} : { faults }),
     ...(changes === undefined ? {} : { changes }),

@@ -119,6 +119,14 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
     ],
   },
   {
+    commands: ['replicas'],
+    means: [
+      'the factor or the plan was shown, or the change finished, or it started (with --no-wait)',
+      'the change was refused or cancelled, or you did not confirm it',
+      NO_RING,
+    ],
+  },
+  {
     commands: ['add', 'remove', 'replace', 'weight', 'rebalance'],
     means: [
       'the change finished, or it started (with --no-wait), or its plan was shown (with --dry-run)',

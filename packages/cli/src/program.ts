@@ -49,6 +49,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'replace', group: MEMBERS, load: async () => (await import('./commands/change.ts')).replaceMemberCommand() },
   { name: 'weight', group: MEMBERS, load: async () => (await import('./commands/change.ts')).setMemberWeightCommand() },
   { name: 'rebalance', group: MEMBERS, load: async () => (await import('./commands/change.ts')).rebalanceCommand() },
+  { name: 'replicas', group: MEMBERS, load: async () => (await import('./commands/replicas.ts')).replicasCommand() },
   { name: 'moves', group: MEMBERS, load: async () => (await import('./commands/moves.ts')).replicaMovesCommand() },
   { name: 'quiesce', group: MEMBERS, load: async () => (await import('./commands/quiesce.ts')).quiesceCommand() },
   { name: 'dc', group: MEMBERS, load: async () => (await import('./commands/dc.ts')).dcCommand() },

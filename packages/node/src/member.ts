@@ -10,7 +10,7 @@ import {
   FEATURE_ACL_USERS,
 } from '@torc/base/ports/transport';
 import { PeerSilenceDetector } from '@torc/cluster/failure/detector';
-import { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES, type Topology } from '@torc/cluster/topology/topology';
+import { MIN_FORMAT_FOR_REPLICATION_CHANGES, type Topology } from '@torc/cluster/topology/topology';
 import { isShardingRequested } from '@torc/cluster/layout/change-state';
 import { isShardingLayoutChangeManualOnly } from '@torc/cluster/layout/shard-on-growth';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
@@ -66,7 +66,7 @@ import type { PeerBootIds } from './membership/peer-boot-ids.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
-const FORMAT_NUMBER = MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES;
+const FORMAT_NUMBER = MIN_FORMAT_FOR_REPLICATION_CHANGES;
 
 export interface JoinRingOptions {
   readonly actor: number;

@@ -18,6 +18,7 @@ export {
 } from '@torc/node/status/database-status';
 export { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 export type { DcEvacuateFenceOrFailbackAction, DatacenterChangePlan, DcStatus } from '@torc/node/moves/dc-api';
+export type { ReplicationStatus } from '@torc/node/membership/change-results';
 export type { QuiesceStatus } from '@torc/node/balancing/quiesce-api';
 export type { TopologyHistory, VoterRecoveryReport } from '@torc/node/membership/topology-api';
 

@@ -86,6 +86,7 @@ export const PLANTED_BUGS = [
   'move-before-last-in-force',
   'move-removed-still-counts',
   'move-two-steps-at-once',
+  'move-drops-all-surplus',
   'member-removed-acknowledges',
   'collections-ignore-absent-member',
   'hint-carries-head',

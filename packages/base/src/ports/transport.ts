@@ -167,6 +167,9 @@ export const FEATURE_SENTINEL = 'sentinel';
 /** Feature: the node evicts as a leader, answers `merge-eviction`, and accepts `sizes`. */
 export const FEATURE_EVICTION = 'eviction';
 
+/** Feature: the node reads topologies in which the replication factor changes. */
+export const FEATURE_REPLICATION_CHANGES = 'replication-changes';
+
 /** Feature: the node stores function libraries. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
 export const FEATURE_LUA_FUNCTIONS = 'functions';
 
@@ -205,6 +208,7 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_TRACKING,
   FEATURE_SENTINEL,
   FEATURE_EVICTION,
+  FEATURE_REPLICATION_CHANGES,
 ];
 
 export function isReplicationModeMismatch(a: PeerIdentity, b: PeerIdentity): boolean {

@@ -17,7 +17,8 @@ export function changeProgressText(change: MembershipChangeStatus): string {
 /** A one-line summary of a change in progress. */
 export function changeStateText(change: MembershipChangeStatus): string {
   const { id, state, bytesLeft, waitsFor } = change;
-  const left = `${movedText(change)} replicas moved, ${sizeText(bytesLeft)} remaining`;
+  const verb = change.kind === 'replicas' ? 'copied or dropped' : 'moved';
+  const left = `${movedText(change)} replicas ${verb}, ${sizeText(bytesLeft)} remaining`;
   return `change ${id} (${membershipChangeText(change)}) is ${state}: ${left}${waitsFor === null ? '' : `; waiting for ${waitsFor}`}`;
 }
 

@@ -6,6 +6,7 @@ import { durationText } from '@torc/base/quantity-text';
 import { countWithNounText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { utcTimeText } from './change-text.ts';
+import { replicationPlanLines } from './replication-text.ts';
 
 export function changePlanText(plan: ChangePlanWithDuration, nowMs: number): string {
   const { replicas, bytes, estimatedMs, violations, warnings } = plan;
@@ -22,10 +23,14 @@ export function changePlanText(plan: ChangePlanWithDuration, nowMs: number): str
     'FREE DISK AFTER': sizeCell(freeBytes === null ? undefined : Math.max(0, freeBytes + bytesBefore - bytesAfter)),
   }));
   const end = `estimated time ${durationText(Math.ceil(estimatedMs / 1000))}, until ${utcTimeText(nowMs + estimatedMs)} UTC`;
+  const drops = plan.replication?.drops ?? 0;
+  const work = [
+    ...(replicas > 0 ? [`To move: ${countWithNounText(replicas, 'replica')}, ${sizeText(bytes)}`] : []),
+    ...(drops > 0 ? [`To drop: ${countWithNounText(drops, 'replica')}`] : []),
+  ];
   const lines = [
-    replicas === 0
-      ? 'No replicas need to move.'
-      : `To move: ${countWithNounText(replicas, 'replica')}, ${sizeText(bytes)}; ${end}.`,
+    ...replicationPlanLines(plan),
+    work.length === 0 ? 'No replicas need to move.' : `${work.join('. ')}; ${end}.`,
     `The fullest member is ${percent(plan.imbalanceBefore)} above its fair share now, and ${percent(plan.imbalanceAfter)} afterwards.`,
     ...violations.map((text) => `${colourText('red', 'placement rule violated:')} ${text}`),
     ...warnings.map((text) => `${colourText('yellow', 'note:')} ${text}`),

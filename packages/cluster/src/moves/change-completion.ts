@@ -5,6 +5,7 @@
  * 2. The leaving member is removed once it has no replicas and has reported that it has delivered all its hinted writes
  *    and accepts no new ones. A dead member is removed without that report.
  * 3. The change ends when all its partitions have reached their target placement. The voters are then chosen anew.
+ *    A change of the replication factor waits for the voters of its plan, which has promised the failures they survive.
  */
 import { withNextEpoch, removeMember, setVoters } from '../topology/edits.ts';
 import type { MemberChange } from '../topology/member-change.ts';
@@ -16,7 +17,7 @@ import {
   unfinishedMemberChanges,
   remainingMovesOf,
 } from './unfinished-member-changes.ts';
-import { chooseVoters } from './voters.ts';
+import { awaitedVoters, chooseVoters, plannedVoters } from './voters.ts';
 
 export interface MemberStatesForChangeCompletion {
   readonly down: ReadonlySet<number>;
@@ -74,7 +75,10 @@ function completionStepOf(
   if (leaver === undefined) {
     if (remainingMovesOf(topology, change, down).partitions > 0) return undefined;
     const state = change.state === 'cancelling' ? 'cancelled' : 'done';
-    return noted(withNextEpoch(topology, { voters }), state, state);
+    if (change.kind !== 'replicas' || state === 'cancelled')
+      return noted(withNextEpoch(topology, { voters }), state, state);
+    if (awaitedVoters(topology, (actor) => up.has(actor)).length > 0) return undefined;
+    return noted(setVoters(topology, plannedVoters(topology)), state, state);
   }
   const { actor, id } = leaver;
   if (topology.voters.includes(actor)) {

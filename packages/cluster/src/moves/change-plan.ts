@@ -4,6 +4,7 @@
  * names of the resulting plan are part of Torc's public interface.
  */
 import { replicaPartnerCountsByNode, maxReplicaPartnersPerNode } from '../placement/copysets.ts';
+import { countedRows, type ReplicationSummary, replicationSummaryOf } from '../placement/fault-tolerance.ts';
 import { planReplicas } from '../placement/plan.ts';
 import { outOfServiceDcs } from '../topology/out-of-service.ts';
 import {
@@ -15,6 +16,7 @@ import {
 } from '../topology/topology.ts';
 import { planTargetReplicas } from '../placement/target-placement.ts';
 import { MemberChangeRefusal, type MemberChangeRequest, placementGoalOf, startMemberChange } from './requests.ts';
+import { plannedVoters } from './voters.ts';
 
 /**
  * The free disk space that a member needs in order to receive replicas: at least `bytes`, and at least the fraction
@@ -50,6 +52,13 @@ export interface MemberDiskUsageForecast {
   readonly freeBytes: number | null;
 }
 
+export interface ReplicationChangePlan {
+  readonly before: ReplicationSummary;
+  readonly after: ReplicationSummary;
+  /** The number of replicas that are dropped without a replacement. */
+  readonly drops: number;
+}
+
 export interface MemberChangePlan {
   readonly epoch: number;
   /** The number of replicas to copy, including the unfinished work of earlier changes. */
@@ -69,6 +78,8 @@ export interface MemberChangePlan {
   readonly isDead: boolean;
   /** Whether all members are reachable now, and every partition has its target number of complete replicas. */
   readonly isFullyReplicated: boolean;
+  /** Present if the replication factor changes. */
+  readonly replication?: ReplicationChangePlan;
 }
 
 /** Returns the free space that a member needs in order to receive more replicas. */
@@ -117,6 +128,7 @@ export function planMemberChange(
   for (const member of members) requireFreeSpace(member, transfers);
   const replicas = transfers.reduce((sum, one) => sum + one.replicas, 0);
   const { isDead = false, node = '' } = next.changes?.at(-1) ?? {};
+  const replication = request.kind === 'replicas' ? replicationPlanOf(topology, next, { rows, homes }) : undefined;
   return {
     epoch: topology.epoch,
     replicas,
@@ -126,10 +138,36 @@ export function planMemberChange(
     imbalanceBefore: imbalanceOf(topology.members, before),
     imbalanceAfter: imbalanceOf(next.members, after),
     violations: violationTexts(next),
-    warnings: [...warningsOf(next, silent, isDead ? node : undefined), ...partnerNotes(topology, next, request)],
+    warnings: [
+      ...(replication === undefined ? [] : replicationWarnings(replication)),
+      ...warningsOf(next, silent, isDead ? node : undefined),
+      ...partnerNotes(topology, next, request),
+    ],
     isDead,
     isFullyReplicated: silent.length === 0 && hasAllReplicas(topology),
+    ...(replication && { replication }),
   };
+}
+
+function replicationPlanOf(
+  last: Topology,
+  next: Topology,
+  { rows, homes }: Omit<Partitions, 'sizes'>,
+): ReplicationChangePlan {
+  return {
+    before: replicationSummaryOf(last, rows),
+    after: replicationSummaryOf({ ...next, voters: plannedVoters(next) }, homes),
+    drops: rows.reduce((sum, row, at) => sum + Math.max(row.length - (homes[at]?.length ?? 0), 0), 0),
+  };
+}
+
+function replicationWarnings({ before, after }: ReplicationChangePlan): readonly string[] {
+  const count = after.minReplicas;
+  if (count >= before.minReplicas) return after.warnings;
+  return [
+    ...after.warnings,
+    `consistency levels above ${count} will be rejected, and WAIT will return at most ${count - 1}`,
+  ];
 }
 
 /**
@@ -143,12 +181,6 @@ function violationTexts(topology: Topology): string[] {
 }
 
 type Rows = readonly (readonly number[])[];
-
-function countedRows({ classes }: Pick<Topology, 'classes'>): Rows {
-  return classes.flatMap(({ placements }) =>
-    placements.map(({ replicas }) => replicas.filter(({ counted }) => counted).map(({ actor }) => actor)),
-  );
-}
 
 function countsOf(rows: Rows): Map<number, number> {
   const counts = new Map<number, number>();

@@ -13,7 +13,8 @@
  *    set. Two replica sets that are in use at the same time therefore differ by only one replica, so their majorities
  *    overlap.
  * 2. A new replica counts towards majorities only once it has caught up with that leader.
- * 3. A caught-up replica is dropped only if all remaining replicas are caught up.
+ * 3. A caught-up replica is dropped only if all remaining replicas are caught up, and any other voting replica only if
+ *    a majority of them is.
  * 4. Each step decides afresh which replica to drop. This undoes a move that is no longer needed or whose destination
  *    has failed.
  * 5. If one of only two replicas is dead, it is dropped without waiting for a leader. The surviving replica must
@@ -24,6 +25,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { pendingShardingLayoutSwitchOf, hasShardingLayoutStagingClass } from '../layout/change-state.ts';
+import type { MemberChange } from '../topology/member-change.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { needsUnanimousVote, type Member, type PartitionPlacement, type Topology } from '../topology/topology.ts';
 import {
@@ -32,7 +34,12 @@ import {
   type TargetPlacement,
   MIN_REPLICAS_TO_USE_SPARE_NODE,
 } from '../placement/target-placement.ts';
-import { deadLeavingMembers, unfinishedMemberChanges, affectedMembersOf } from './unfinished-member-changes.ts';
+import {
+  deadLeavingMembers,
+  unfinishedMemberChanges,
+  unfinishedReplicationChange,
+  affectedMembersOf,
+} from './unfinished-member-changes.ts';
 import type { MemberAvailability } from './availability-tracker.ts';
 
 /** Maximum number of replicas that are being copied at the same time in the whole ring. */
@@ -76,6 +83,7 @@ export interface SimulatorPlantedReplicaMoveBugs {
   readonly countsUnfilled?: boolean;
   readonly stepsUnserved?: boolean;
   readonly stepsTwice?: boolean;
+  readonly dropsAllSurplus?: boolean;
 }
 
 export interface ReplicaMovePlanningInputs extends MemberAvailability {
@@ -100,6 +108,8 @@ interface MoveContext extends ReplicaMovePlanningInputs {
   readonly dead: readonly number[];
   /** Whether a paused membership change blocks replica moves to or from this member. */
   readonly isPaused: (actor: number) => boolean;
+  /** The state of the open change of the replication factor, if there is one. */
+  readonly factorChange: MemberChange['state'] | undefined;
 }
 
 interface Unsettled {
@@ -145,10 +155,15 @@ export function nextReplicaMoveSteps(
     else if (served?.placement === one.placement.number || situation.flaws?.stepsUnserved === true)
       reported.push({ ...one, caughtUp: served?.caughtUp ?? [] });
   }
-  edits.push(...reported.filter(isMoving).flatMap((one) => continueMove(one, outlook, reports)));
+  const { maxRebuilds = MAX_CONCURRENT_REPLICA_REBUILDS } = situation;
+  const steps = reported
+    .filter(isMoving)
+    .map((one) => continueMove(one, outlook, reports))
+    .filter(({ length }) => length > 0);
+  // When the replication factor falls, all partitions have a surplus at once, and each drop costs an election.
+  edits.push(...(outlook.factorChange === undefined ? steps : steps.slice(0, maxRebuilds)).flat());
   // Compute how many more replica transfers may start. An existing transfer counts against the limit only if its
   // partition's leader has sent a report, because no data is transferred without a leader.
-  const { maxRebuilds = MAX_CONCURRENT_REPLICA_REBUILDS } = situation;
   let free = maxRebuilds - reported.filter(({ added }) => added !== undefined).length;
   const lacksReplica = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
   const resting = reported.filter((one) => !isMoving(one));
@@ -171,7 +186,7 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
   const open = unfinishedMemberChanges(topology);
   const paused = open.filter(({ state }) => state === 'paused');
   const subjects = new Set(paused.flatMap((change) => affectedMembersOf(topology, change)));
-  const isAllPaused = paused.some(({ kind }) => kind === 'rebalance');
+  const isAllPaused = paused.some(({ kind }) => kind === 'rebalance' || kind === 'replicas');
   const dead = deadLeavingMembers(topology, down);
   // Normally a member must have been up for a while before it receives replicas. While an operator's change of members
   // or of a layout is running, every member that is currently up may receive them.
@@ -183,6 +198,7 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
     away: new Set([...away, ...dead]),
     steady: open.length > paused.length || hasShardingLayoutStagingClass(topology) ? new Set(up) : steady,
     isPaused: (actor) => isAllPaused || subjects.has(actor),
+    factorChange: unfinishedReplicationChange(topology)?.state,
   };
 }
 
@@ -217,6 +233,7 @@ function mayStep(one: Unsettled, outlook: MoveContext): boolean {
   const { actors, home } = one;
   if (actors.some((actor) => outlook.dead.includes(actor)) || wantsSpare(one, outlook)) return true;
   if (one.added !== undefined || isMisordered(one) || needsUnanimousVote(one.placement)) return true;
+  if (outlook.factorChange === 'paused') return false;
   const going = actors.filter((actor) => !home.includes(actor));
   if (one.hasSurplus) return actors.length > home.length + 1 || !isShrinkPaused(one, outlook);
   const comes = (actor: number): boolean =>
@@ -283,10 +300,21 @@ function continueMove(one: Reported, outlook: MoveContext, { rooms }: MemberDisk
   // member that replied. The leader's report alone is not enough, because an idle leader does not notice that a
   // follower has failed.
   const isCaughtUp = (actor: number): boolean => caughtUp.includes(actor) && rooms.has(actor);
-  const surplus = one.hasSurplus ? surplusOf(one, actors, outlook) : undefined;
   const drop = (from: number): ReplicaEdit[] => [{ ...at, kind: 'drop', from }];
-  if (added === undefined)
-    return surplus !== undefined && (!isCaughtUp(surplus) || actors.every(isCaughtUp)) ? drop(surplus) : [];
+  if (added === undefined) {
+    if (outlook.flaws?.dropsAllSurplus === true && home.every(isCaughtUp))
+      return actors.filter((actor) => !home.includes(actor)).flatMap(drop);
+    // Among equally good choices, a lagging replica goes first, because it would block the drop of any other.
+    const from = surplusOf(
+      one,
+      actors.toSorted((a, b) => Number(isCaughtUp(a)) - Number(isCaughtUp(b))),
+      outlook,
+    );
+    const rest = actors.filter((actor) => actor !== from);
+    const isSafe = isCaughtUp(from) ? rest.every(isCaughtUp) : 2 * rest.filter(isCaughtUp).length > rest.length;
+    return isSafe ? drop(from) : [];
+  }
+  const surplus = one.hasSurplus ? surplusOf(one, actors, outlook) : undefined;
   const isUnwanted =
     surplus === undefined ? isAway(one, added, outlook) || !one.classTargets.nodeOf.has(added) : added === surplus;
   if (isUnwanted || rooms.get(added) === 'none') return drop(added);

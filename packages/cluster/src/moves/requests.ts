@@ -9,6 +9,11 @@ import { requireValidTopology } from '../topology/validation.ts';
 import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
 import { isMemberChangeUnfinished, type MemberChange } from '../topology/member-change.ts';
 import {
+  formatReplicationFactor,
+  type ReplicationFactor,
+  replicationFactorOf,
+} from '../topology/replication-factor.ts';
+import {
   prefixMessageWithPlacementClass,
   type Member,
   memberNamed,
@@ -17,11 +22,13 @@ import {
   TopologyError,
 } from '../topology/topology.ts';
 import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
+import { hostShortageOf, placeableReplicaCount, withReplicationFactor } from './replication-change.ts';
 import {
   mergeMemberChanges,
   leavingMemberOf,
   appendToMemberChangeLog,
   unfinishedMemberChanges,
+  unfinishedReplicationChange,
   remainingMovesOf,
 } from './unfinished-member-changes.ts';
 
@@ -34,7 +41,8 @@ export type MemberChangeRequest =
   | { readonly kind: 'remove'; readonly node: string; readonly allowsFewerCopies?: boolean }
   | { readonly kind: 'replace'; readonly node: string; readonly by: JoiningNode }
   | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
-  | { readonly kind: 'rebalance'; readonly goal?: PlacementGoal };
+  | { readonly kind: 'rebalance'; readonly goal?: PlacementGoal }
+  | { readonly kind: 'replicas'; readonly factor: ReplicationFactor };
 
 /**
  * The reason why a membership request was rejected. `unknown` means that the named node or change does not exist.
@@ -71,21 +79,22 @@ export function startMemberChange(
 ): Topology {
   const topology = withTargetPlacement(last);
   const change = changeOf(topology, request, origin);
-  const next = replanned(topology, membersAfter(topology, request), placementGoalOf(request));
-  requireReplicaCount(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);
+  const next = withRequestApplied(topology, request);
   if (change.isDead) requireOtherReplica(topology, change.node);
   // A new membership change cancels earlier changes that concern the same node. An earlier change is kept if it also
   // removes a different member, as a replacement does, because cancelling it would leave that member in the ring.
+  // A rebalance does not undo a change of the replication factor, so these two run side by side.
   const superseded = unfinishedMemberChanges(topology)
+    .filter((old) => (old.kind === 'replicas') === (change.kind === 'replicas'))
     .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
     .filter((old) => (leavingMemberOf(topology, old)?.id ?? change.node) === change.node)
     .map((old) =>
       appendToMemberChangeLog({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`),
     );
   const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, change]) };
-  const { replicas } = remainingMovesOf(listed, change, new Set());
-  const sized = { ...change, replicas, bytes: Math.round(replicas * replicaBytes) };
-  const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy`;
+  const { replicas, drops } = remainingMovesOf(listed, change, new Set());
+  const sized = { ...change, replicas: replicas + drops, bytes: Math.round(replicas * replicaBytes) };
+  const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy${dropsText(drops)}`;
   let logged: MemberChange = sized;
   for (const text of [line, ...(origin.notes ?? [])]) logged = appendToMemberChangeLog(logged, origin.wallMs, text);
   return withNextEpoch(listed, { changes: mergeMemberChanges(listed, [logged]) });
@@ -97,6 +106,12 @@ export function startMemberChange(
  */
 export function placementGoalOf(request: MemberChangeRequest): PlacementGoal {
   return request.kind === 'rebalance' ? (request.goal ?? 'few-partners') : 'few-moves';
+}
+
+/** Returns the name of the member that a request is about, or an empty string if it concerns the whole ring. */
+export function subjectOf(request: MemberChangeRequest): string {
+  if (request.kind === 'add') return request.node.id;
+  return 'node' in request ? request.node : '';
 }
 
 /** Pauses or resumes the moves of a change. Returns `undefined` if it is already in that state. */
@@ -117,40 +132,34 @@ export function setMemberChangePaused(
 }
 
 /**
- * Cancels a membership change by restoring the members' former states and weights, which makes the replicas move back.
- * Returns `undefined` if the change is already cancelled.
+ * Cancels a membership change by restoring the members' former states and weights, or the former replication factor,
+ * which makes the replicas move back. Returns `undefined` if the change is already cancelled. `replicaBytes` is the
+ * average replica size.
  */
 export function cancelMemberChange(
   topology: Topology,
   id: number,
   origin: MemberChangeRequestOrigin,
+  replicaBytes = 0,
 ): Topology | undefined {
   const state = topology.changes?.find((one) => one.id === id)?.state;
   if (state === 'cancelling' || state === 'cancelled') return undefined;
   const change = openChange(topology, id);
   const joiner = change.kind === 'add' ? change.node : change.replacement;
-  const next =
-    change.kind === 'rebalance'
-      ? { ...topology, classes: keptInPlace(topology) }
-      : replanned(topology, { members: membersBefore(topology, change, joiner) }, 'few-moves');
-  // Cancelling removes the member that this change added. That may leave too few hosts for the current number of
-  // replicas per partition. Such a shortage is not allowed if there is a later change other than an `add`, because the
-  // later change may rely on the removed member.
-  const isCountedOn = topology.changes?.some((later) => later.id > id && later.kind !== 'add') === true;
-  requireReplicaCount(topology, next, !isCountedOn);
+  const next = withChangeUndone(topology, change, joiner);
   const isDead = origin.silent.includes(joiner);
   if (isDead) requireOtherReplica(topology, joiner);
   const cancelling = { ...change, state: 'cancelling', isDead } as const;
-  const { replicas } = remainingMovesOf(
+  const { replicas, drops } = remainingMovesOf(
     { ...next, changes: mergeMemberChanges(next, [cancelling]) },
     cancelling,
     new Set(),
   );
-  const bytes = Math.round((replicas * change.bytes) / Math.max(change.replicas, 1));
-  const line = `cancelled via ${origin.by}: ${replicas} replicas to copy back`;
+  const bytes = Math.round(replicas * replicaBytes);
+  const line = `cancelled via ${origin.by}: ${replicas} replicas to copy back${dropsText(drops)}`;
   return withNextEpoch(next, {
     changes: mergeMemberChanges(next, [
-      appendToMemberChangeLog({ ...cancelling, replicas, bytes }, origin.wallMs, line),
+      appendToMemberChangeLog({ ...cancelling, replicas: replicas + drops, bytes }, origin.wallMs, line),
     ]),
   });
 }
@@ -169,7 +178,9 @@ function changeOf(
   { by, silent }: MemberChangeRequestOrigin,
 ): MemberChange {
   const { kind } = request;
-  const node = kind === 'rebalance' ? '' : kind === 'add' ? request.node.id : request.node;
+  const node = subjectOf(request);
+  // If this change supersedes another one, cancelling it must not resume that one.
+  const from = unfinishedReplicationChange(topology)?.factors?.from ?? replicationFactorOf(topology);
   return {
     id: (topology.changes?.at(-1)?.id ?? 0) + 1,
     kind,
@@ -178,6 +189,7 @@ function changeOf(
     replacement: kind === 'replace' ? request.by.id : '',
     weight: kind === 'weight' ? request.weight : 0,
     formerWeight: kind === 'weight' ? requireMember(topology, node).weight : 0,
+    ...(kind === 'replicas' && { factors: { from, to: request.factor } }),
     isDead: (kind === 'remove' || kind === 'replace') && silent.includes(node),
     replicas: 0,
     bytes: 0,
@@ -186,14 +198,53 @@ function changeOf(
   };
 }
 
-function requestText({ kind, node, replacement, weight, formerWeight }: MemberChange): string {
+function requestText({ kind, node, replacement, weight, formerWeight, factors }: MemberChange): string {
+  if (factors !== undefined)
+    return `replicas from ${formatReplicationFactor(factors.from)} to ${formatReplicationFactor(factors.to)}`;
   if (kind === 'replace') return `replace ${node} by ${replacement}`;
   return kind === 'weight' ? `weight of ${node} from ${formerWeight} to ${weight}` : `${kind} ${node}`.trim();
 }
 
+function dropsText(drops: number): string {
+  return drops === 0 ? '' : `, ${drops} to drop`;
+}
+
+function withRequestApplied(topology: Topology, request: MemberChangeRequest): Topology {
+  if (request.kind === 'replicas') {
+    requireHosts(topology, request.factor);
+    return withReplicationFactor(topology, request.factor);
+  }
+  const next = replanned(topology, membersAfter(topology, request), placementGoalOf(request));
+  requireReplicaCount(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);
+  return next;
+}
+
+function withChangeUndone(topology: Topology, change: MemberChange, joiner: string): Topology {
+  const { id, kind, factors } = change;
+  if (factors !== undefined) {
+    // Members may have left since the request. A shortage of hosts is accepted only if it costs no replica.
+    if (placeableReplicaCount(topology, factors.from) < placeableReplicaCount(topology, factors.to))
+      requireHosts(topology, factors.from);
+    return withReplicationFactor(topology, factors.from);
+  }
+  if (kind === 'rebalance') {
+    // During a change of the replication factor, the current replicas may be in the wrong data centres.
+    return unfinishedReplicationChange(topology) === undefined
+      ? { ...topology, classes: keptInPlace(topology) }
+      : topology;
+  }
+  const next = replanned(topology, { members: membersBefore(topology, change, joiner) }, 'few-moves');
+  // Cancelling removes the member that this change added. That may leave too few hosts for the current number of
+  // replicas per partition. Such a shortage is not allowed if there is a later change other than an `add`, because the
+  // later change may rely on the removed member.
+  const isCountedOn = topology.changes?.some((later) => later.id > id && later.kind !== 'add') === true;
+  requireReplicaCount(topology, next, !isCountedOn);
+  return next;
+}
+
 type Members = Pick<Topology, 'members'> & Partial<Pick<Topology, 'nextActor'>>;
 
-function membersAfter(topology: Topology, request: MemberChangeRequest): Members {
+function membersAfter(topology: Topology, request: Exclude<MemberChangeRequest, { kind: 'replicas' }>): Members {
   switch (request.kind) {
     case 'add':
       return joined(topology, request.node);
@@ -276,6 +327,11 @@ function keptInPlace({ classes, members }: Topology): PlacementClassWithReplicas
     });
     return { ...placed, homes };
   });
+}
+
+function requireHosts(topology: Topology, factor: ReplicationFactor): void {
+  const shortage = hostShortageOf(topology, factor);
+  if (shortage !== undefined) throw new MemberChangeRefusal('copies', shortage);
 }
 
 function requireReplicaCount(last: Topology, next: Topology, allowsFewer: boolean): void {

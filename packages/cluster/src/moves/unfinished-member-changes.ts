@@ -3,14 +3,20 @@
  * remains.
  *
  * The topology stores one combined target placement, and does not record which change causes which replica move. A
- * pending move is attributed to a change if it adds or removes a replica on a member that the change names.
+ * pending move is attributed to a change if it adds or removes a replica on a member that the change names. A
+ * change of the replication factor also owns every partition whose replica counts differ from those of its target.
  */
 import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
 import { isMemberChangeUnfinished, type MemberChange } from '../topology/member-change.ts';
-import { type Member, memberNamed, type Topology } from '../topology/topology.ts';
+import { type Member, memberNamed, memberOf, type Topology } from '../topology/topology.ts';
 
 export function unfinishedMemberChanges({ changes = [] }: Topology): MemberChange[] {
   return changes.filter(isMemberChangeUnfinished);
+}
+
+/** Returns the open change of the replication factor. There is at most one, because a later one supersedes it. */
+export function unfinishedReplicationChange(topology: Topology): MemberChange | undefined {
+  return unfinishedMemberChanges(topology).find(({ kind }) => kind === 'replicas');
 }
 
 /**
@@ -46,6 +52,8 @@ export interface RemainingMoves {
   readonly partitions: number;
   /** The number of replicas that remain to be copied. */
   readonly replicas: number;
+  /** The number of replicas that remain to be dropped because the replication factor has fallen. */
+  readonly drops: number;
   /** The ids of the members that will receive the replicas that remain to be copied. */
   readonly receivers: ReadonlySet<number>;
 }
@@ -60,7 +68,12 @@ export function remainingMovesOf(topology: Topology, change: MemberChange, down:
   const others = unfinishedMemberChanges(topology).flatMap((other) =>
     other.id === change.id ? [] : affectedMembersOf(topology, other),
   );
-  const remainder = { partitions: 0, replicas: 0, receivers: new Set<number>() };
+  const remainder = { partitions: 0, replicas: 0, drops: 0, receivers: new Set<number>() };
+  const dcsOf = (actors: readonly number[]): string =>
+    actors
+      .map((actor) => memberOf(topology, actor)?.dc ?? '')
+      .sort()
+      .join(' ');
   for (const { homes = [], placements } of topology.classes) {
     for (const [partition, { replicas }] of placements.entries()) {
       const home = homes[partition] ?? [];
@@ -70,7 +83,9 @@ export function remainingMovesOf(topology: Topology, change: MemberChange, down:
       const moving = [...missing, ...replicas.map(({ actor }) => actor).filter((actor) => !home.includes(actor))];
       const isSpared = missing.length > 0 && missing.every((actor) => down.has(actor));
       const isOthers = isSpared || moving.some((actor) => others.includes(actor));
-      if (isOthers && !moving.some((actor) => own.includes(actor))) continue;
+      const hasWrongCounts = change.kind === 'replicas' && dcsOf(counted) !== dcsOf(home);
+      if (hasWrongCounts) remainder.drops += Math.max(counted.length - home.length, 0);
+      else if (isOthers && !moving.some((actor) => own.includes(actor))) continue;
       const receivers = missing.some((actor) => own.includes(actor))
         ? missing.filter((actor) => !others.includes(actor) || own.includes(actor))
         : missing;

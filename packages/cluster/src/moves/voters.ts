@@ -4,6 +4,7 @@
  */
 import { pickOddNumberOfVoters } from '../topology/edits.ts';
 import { membersInService } from '../topology/out-of-service.ts';
+import { replicationFactorOf } from '../topology/replication-factor.ts';
 import type { Member, Topology } from '../topology/topology.ts';
 
 /**
@@ -20,11 +21,15 @@ export function chooseVoters(topology: Topology, up: ReadonlySet<number>): reado
   const chosen: Member[] = [];
   const inDc = ({ dc }: Member): number => chosen.filter((one) => one.dc === dc).length;
   const inRack = ({ dc, rack }: Member): number => chosen.filter((one) => one.dc === dc && one.rack === rack).length;
+  // An odd voter goes to the data centre with the most replicas, so that both majorities survive the same losses.
+  const { replicaCountByDc } = replicationFactorOf(topology);
+  const replicasIn = ({ dc }: Member): number => replicaCountByDc.find((one) => one.dc === dc)?.replicaCount ?? 0;
   while (chosen.length < count) {
     left.sort(
       (a, b) =>
         Number(up.has(b.actor)) - Number(up.has(a.actor)) ||
         inDc(a) - inDc(b) ||
+        replicasIn(b) - replicasIn(a) ||
         inRack(a) - inRack(b) ||
         Number(voters.includes(b.actor)) - Number(voters.includes(a.actor)) ||
         a.actor - b.actor,
@@ -33,4 +38,16 @@ export function chooseVoters(topology: Topology, up: ReadonlySet<number>): reado
   }
   const actors = chosen.map(({ actor }) => actor).sort((a, b) => a - b);
   return 2 * actors.filter((actor) => up.has(actor)).length > count ? actors : voters;
+}
+
+/** The voters that are chosen if all members are up. A change of the replication factor ends with these. */
+export function plannedVoters(topology: Topology): readonly number[] {
+  return chooseVoters(topology, new Set(topology.members.map(({ actor }) => actor)));
+}
+
+/** Returns the members whose absence keeps the planned voters from taking over. */
+export function awaitedVoters(topology: Topology, isUp: (actor: number) => boolean): readonly number[] {
+  const planned = plannedVoters(topology);
+  const absent = planned.filter((actor) => !isUp(actor));
+  return 2 * absent.length < planned.length ? absent.filter((actor) => !topology.voters.includes(actor)) : absent;
 }

@@ -2,6 +2,7 @@
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { TOPOLOGY_LIMITS } from './limits.ts';
+import type { ReplicationFactor } from './replication-factor.ts';
 
 /**
  * Every item takes at least one byte, so a count above the remaining bytes is rejected before anything is allocated.
@@ -35,4 +36,20 @@ export function writeAscii(writer: ByteWriter, text: string): void {
  */
 export function readAscii(reader: ByteReader, length: number): string {
   return Reflect.apply(String.fromCharCode, undefined, reader.raw(length)) as string;
+}
+
+export function writeReplicationFactor(writer: ByteWriter, factor: ReplicationFactor): void {
+  writer.u8(factor.replicaCount);
+  writer.u8(factor.replicaCountByDc.length);
+  for (const { dc, replicaCount } of factor.replicaCountByDc) {
+    writeName(writer, dc);
+    writer.u8(replicaCount);
+  }
+}
+
+export function readReplicationFactor(reader: ByteReader): ReplicationFactor {
+  return {
+    replicaCount: reader.u8(),
+    replicaCountByDc: readList(reader, reader.u8(), () => ({ dc: readName(reader), replicaCount: reader.u8() })),
+  };
 }

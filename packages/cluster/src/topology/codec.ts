@@ -9,18 +9,25 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
-import { readAscii, readList, readName, writeName } from './codec-fields.ts';
+import {
+  readAscii,
+  readList,
+  readName,
+  readReplicationFactor,
+  writeName,
+  writeReplicationFactor,
+} from './codec-fields.ts';
 import { validationErrorsOf } from './validation.ts';
 import { readTopologyV3Fields, writeTopologyV3Fields } from './membership-codec.ts';
 import { TOPOLOGY_LIMITS } from './limits.ts';
 import {
   allowsMembershipChanges,
   usesTopologyVoting,
+  MIN_FORMAT_FOR_REPLICATION_CHANGES,
   MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
   partitionCountOf,
   MIN_FORMAT_FOR_UNSHARDED_DBS,
   type Bucket,
-  type DcReplicaCount,
   type Member,
   type MemberState,
   type TopologyHistoryEntry,
@@ -35,9 +42,10 @@ const MAGIC = 'TORCTOPO';
  * The latest version of the topology encoding. Version 2 added the history of topology changes. Version 3 added
  * membership changes. Version 4 added unsharded databases. Version 5 adds no bytes: it says that collections are
  * allowed, and is used with format numbers up to 5. Version 6 adds none either: it keeps releases that ignore the
- * labels of layout changes out of the ring.
+ * labels of layout changes out of the ring. Version 7 added changes of the replication factor.
  */
-const VERSION = 6;
+const VERSION = 7;
+const LAYOUT_CHANGES_VERSION = 6;
 const COLLECTIONS_VERSION = 5;
 const CRC_BYTES = 4;
 /** A state is encoded as its index in this list. */
@@ -103,8 +111,12 @@ export function decodeTopology(bytes: Uint8Array): Topology {
 }
 
 function versionOf(topology: Topology): number {
-  if (topology.allowsCollections === true)
-    return topology.formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES ? VERSION : COLLECTIONS_VERSION;
+  if (topology.allowsCollections === true) {
+    if (topology.formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES) return VERSION;
+    return topology.formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES
+      ? LAYOUT_CHANGES_VERSION
+      : COLLECTIONS_VERSION;
+  }
   if (topology.formatNumber >= MIN_FORMAT_FOR_UNSHARDED_DBS) return 4;
   return allowsMembershipChanges(topology) ? 3 : usesTopologyVoting(topology) ? 2 : 1;
 }
@@ -156,12 +168,7 @@ function readMember(reader: ByteReader): Member {
 
 function writeClass(writer: ByteWriter, placed: PlacementClassWithReplicas, places: ReadonlyMap<number, number>): void {
   writeName(writer, placed.name);
-  writer.u8(placed.replicaCount);
-  writer.u8(placed.replicaCountByDc.length);
-  for (const { dc, replicaCount } of placed.replicaCountByDc) {
-    writeName(writer, dc);
-    writer.u8(replicaCount);
-  }
+  writeReplicationFactor(writer, placed);
   for (const { number, replicas } of placed.placements) {
     writer.u32(number);
     writer.u8(replicas.length);
@@ -171,15 +178,10 @@ function writeClass(writer: ByteWriter, placed: PlacementClassWithReplicas, plac
 
 function readClass(reader: ByteReader, partitionBits: number, members: readonly Member[]): PlacementClassWithReplicas {
   const name = readName(reader);
-  const replicaCount = reader.u8();
-  const replicaCountByDc = readList(
-    reader,
-    reader.u8(),
-    (): DcReplicaCount => ({ dc: readName(reader), replicaCount: reader.u8() }),
-  );
+  const factor = readReplicationFactor(reader);
   // `readList` checks the count against the remaining bytes before allocating; a placement takes at least five bytes.
   const placements = readList(reader, partitionCountOf({ partitionBits }, name), () => readPlacement(reader, members));
-  return { name, replicaCount, replicaCountByDc, placements };
+  return { name, ...factor, placements };
 }
 
 function stateOf({ rebuilding, counted, survivor }: PlacedReplica): number {

@@ -1,9 +1,10 @@
 /** The record of a membership change in the topology, from request to completion: `docs/internals/moves.md`. */
+import type { ReplicationFactor } from './replication-factor.ts';
 
 /**
  * The kinds and (below) the states of a membership change. The topology encoding stores each as its index in the list.
  */
-export const MEMBER_CHANGE_KINDS = ['add', 'remove', 'replace', 'weight', 'rebalance'] as const;
+export const MEMBER_CHANGE_KINDS = ['add', 'remove', 'replace', 'weight', 'rebalance', 'replicas'] as const;
 export const MEMBER_CHANGE_STATES = ['running', 'paused', 'cancelling', 'done', 'cancelled'] as const;
 
 export interface MemberChangeLogLine {
@@ -19,7 +20,7 @@ export interface MemberChange {
   readonly id: number;
   readonly kind: (typeof MEMBER_CHANGE_KINDS)[number];
   readonly state: (typeof MEMBER_CHANGE_STATES)[number];
-  /** The name of the affected member; empty for a rebalance. */
+  /** The name of the affected member; empty if the change concerns the whole ring. */
   readonly node: string;
   /** The name of the member that replaces `node`; empty for other kinds of change. */
   readonly replacement: string;
@@ -29,12 +30,17 @@ export interface MemberChange {
    */
   readonly weight: number;
   readonly formerWeight: number;
+  /** Only for the kind `replicas`: the new replication factor, and the one that cancelling restores. */
+  readonly factors?: { readonly from: ReplicationFactor; readonly to: ReplicationFactor };
   /**
    * Whether the leaving member was unreachable at the time of the request. If so, it is removed without waiting for it
    * to deliver the hints that it holds.
    */
   readonly isDead: boolean;
-  /** `replicas` is the number of replicas that the change is planned to copy, and `bytes` is their total size. */
+  /**
+   * `replicas` is the number of replicas that the change is planned to copy, and `bytes` is their total size. If the
+   * replication factor falls, `replicas` also includes those to drop.
+   */
   readonly replicas: number;
   readonly bytes: number;
   /** The name of the member that received the request. */

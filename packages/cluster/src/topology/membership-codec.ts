@@ -4,7 +4,15 @@
  */
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { readAscii, readList, readName, writeAscii, writeName } from './codec-fields.ts';
+import {
+  readAscii,
+  readList,
+  readName,
+  readReplicationFactor,
+  writeAscii,
+  writeName,
+  writeReplicationFactor,
+} from './codec-fields.ts';
 import { TOPOLOGY_LIMITS } from './limits.ts';
 import { MEMBER_CHANGE_KINDS, MEMBER_CHANGE_STATES, type MemberChange } from './member-change.ts';
 import type { Topology } from './topology.ts';
@@ -71,10 +79,13 @@ function writeChange(writer: ByteWriter, change: MemberChange): void {
     writer.u53(wallMs);
     writeText(writer, text);
   }
+  if (change.factors === undefined) return;
+  writeReplicationFactor(writer, change.factors.from);
+  writeReplicationFactor(writer, change.factors.to);
 }
 
 function readChange(reader: ByteReader): MemberChange {
-  return {
+  const change: MemberChange = {
     id: reader.u32(),
     kind: reader.choice(MEMBER_CHANGE_KINDS, 'kind of change'),
     state: reader.choice(MEMBER_CHANGE_STATES, 'state of a change'),
@@ -88,6 +99,8 @@ function readChange(reader: ByteReader): MemberChange {
     by: readName(reader),
     log: readList(reader, reader.u8(), () => ({ wallMs: reader.u53(), text: readText(reader) })),
   };
+  if (change.kind !== 'replicas') return change;
+  return { ...change, factors: { from: readReplicationFactor(reader), to: readReplicationFactor(reader) } };
 }
 
 function writeText(writer: ByteWriter, text: string): void {

@@ -205,6 +205,9 @@ export const MIN_FORMAT_FOR_UNSHARDED_DBS = 5;
 /** The first value of `Topology.formatNumber` in which a database with data may change its layout. */
 export const MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES = 6;
 
+/** The first value of `Topology.formatNumber` in which the replication factor may change. */
+export const MIN_FORMAT_FOR_REPLICATION_CHANGES = 7;
+
 /** Thrown for an invalid topology or edit. Nothing was changed. */
 export class TopologyError extends Error {
   override readonly name = 'TopologyError';

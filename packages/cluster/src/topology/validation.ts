@@ -2,6 +2,7 @@
 import { MAX_PARTITION_BITS } from '../ring/partitions.ts';
 import { isValidName, isPrintableText, TOPOLOGY_LIMITS } from './limits.ts';
 import { isMemberChangeUnfinished } from './member-change.ts';
+import type { ReplicationFactor } from './replication-factor.ts';
 import {
   allowsMembershipChanges,
   usesTopologyVoting,
@@ -9,6 +10,7 @@ import {
   partitionCountOf,
   TopologyError,
   UNSHARDED_PLACEMENT_CLASS,
+  MIN_FORMAT_FOR_REPLICATION_CHANGES,
   MIN_FORMAT_FOR_UNSHARDED_DBS,
   UNSHARDED_PARTITION_COUNT,
   type Member,
@@ -175,7 +177,7 @@ function checkGrowth(topology: Topology, byActor: ReadonlyMap<number, Member>, f
   checkChanges(topology, fault);
 }
 
-function checkChanges({ changes = [] }: Topology, fault: Fault): void {
+function checkChanges({ changes = [], formatNumber }: Topology, fault: Fault): void {
   const open = changes.filter(isMemberChangeUnfinished).length;
   fault(
     open > TOPOLOGY_LIMITS.openChanges,
@@ -186,9 +188,10 @@ function checkChanges({ changes = [] }: Topology, fault: Fault): void {
     () => `more than ${TOPOLOGY_LIMITS.endedChanges} ended changes`,
   );
   checkSorted('changes', changes, ({ id }) => id, fault);
-  for (const { id, node, replacement, by, weight, formerWeight, replicas, bytes, log } of changes) {
+  for (const { id, kind, factors, node, replacement, by, weight, formerWeight, replicas, bytes, log } of changes) {
     const isSound =
       isIntegerBetween(id, 1, 0xffffffff) &&
+      (kind === 'replicas') === (factors !== undefined) &&
       isValidName(by) &&
       [node, replacement].every((name) => name === '' || isValidName(name)) &&
       [weight, formerWeight].every((one) => isIntegerBetween(one, 0, TOPOLOGY_LIMITS.weight)) &&
@@ -200,7 +203,38 @@ function checkChanges({ changes = [] }: Topology, fault: Fault): void {
           isIntegerBetween(wallMs, 0, Number.MAX_SAFE_INTEGER) && isPrintableText(text, TOPOLOGY_LIMITS.changeBytes),
       );
     fault(!isSound, () => `change ${id} is malformed`);
+    if (factors === undefined) continue;
+    fault(
+      formatNumber < MIN_FORMAT_FOR_REPLICATION_CHANGES,
+      () => `topology format ${formatNumber} is too old for a change of the replication factor`,
+    );
+    for (const factor of [factors.from, factors.to]) checkReplicationFactor(`change ${id}`, factor, fault);
   }
+}
+
+function checkReplicationFactor(
+  owner: string,
+  { replicaCount, replicaCountByDc }: ReplicationFactor,
+  fault: Fault,
+): void {
+  fault(
+    !isIntegerBetween(replicaCount, 1, TOPOLOGY_LIMITS.replicationFactor),
+    () => `${owner} requests ${replicaCount} replicas; expected 1 to ${TOPOLOGY_LIMITS.replicationFactor}`,
+  );
+  checkSorted(`data centres of ${owner}`, replicaCountByDc, ({ dc }) => dc, fault);
+  for (const { dc, replicaCount: count } of replicaCountByDc) {
+    fault(!isValidName(dc), () => `"${dc}" is not a valid data centre name`);
+    fault(
+      !isIntegerBetween(count, 1, TOPOLOGY_LIMITS.replicationFactor),
+      () =>
+        `${owner} requests ${count} replicas in data centre ${dc}; expected 1 to ${TOPOLOGY_LIMITS.replicationFactor}`,
+    );
+  }
+  const sum = replicaCountByDc.reduce((total, { replicaCount: count }) => total + count, 0);
+  fault(
+    replicaCountByDc.length > 0 && sum !== replicaCount,
+    () => `${owner}: the replicas per data centre add up to ${sum} instead of ${replicaCount}`,
+  );
 }
 
 function checkClass(
@@ -209,27 +243,9 @@ function checkClass(
   byActor: ReadonlyMap<number, Member>,
   fault: Fault,
 ): void {
-  const { name, replicaCount, replicaCountByDc, placements } = placed;
+  const { name, placements } = placed;
   fault(!isValidName(name), () => `"${name}" is not a valid name for a replication group of databases`);
-  fault(
-    !isIntegerBetween(replicaCount, 1, TOPOLOGY_LIMITS.replicationFactor),
-    () =>
-      `replication group ${name} requests ${replicaCount} replicas; expected 1 to ${TOPOLOGY_LIMITS.replicationFactor}`,
-  );
-  checkSorted(`data centres of replication group ${name}`, replicaCountByDc, ({ dc }) => dc, fault);
-  for (const { dc, replicaCount: count } of replicaCountByDc) {
-    fault(!isValidName(dc), () => `"${dc}" is not a valid data centre name`);
-    fault(
-      !isIntegerBetween(count, 1, TOPOLOGY_LIMITS.replicationFactor),
-      () =>
-        `replication group ${name} requests ${count} replicas in data centre ${dc}; expected 1 to ${TOPOLOGY_LIMITS.replicationFactor}`,
-    );
-  }
-  const sum = replicaCountByDc.reduce((total, { replicaCount: count }) => total + count, 0);
-  fault(
-    replicaCountByDc.length > 0 && sum !== replicaCount,
-    () => `replication group ${name}: the replicas per data centre add up to ${sum} instead of ${replicaCount}`,
-  );
+  checkReplicationFactor(`replication group ${name}`, placed, fault);
   fault(
     name === UNSHARDED_PLACEMENT_CLASS && topology.formatNumber < MIN_FORMAT_FOR_UNSHARDED_DBS,
     () => `topology format ${topology.formatNumber} is too old for unsharded databases`,

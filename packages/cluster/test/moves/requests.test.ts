@@ -10,6 +10,7 @@ import { SimRandom } from '@torc/sim/random';
 import { nextMemberChangeCompletionStep } from '../../src/moves/change-completion.ts';
 import { planMemberChange, type DiskUsage } from '../../src/moves/change-plan.ts';
 import { planDcEvacuationFenceOrFailback, startDcEvacuationFenceOrFailback } from '../../src/moves/dc-requests.ts';
+import { countedRows } from '../../src/placement/fault-tolerance.ts';
 import { targetPlacementOf } from '../../src/placement/target-placement.ts';
 import { nextReplicaMoveSteps } from '../../src/moves/next-replica-move-steps.ts';
 import { leavingMemberOf, unfinishedMemberChanges } from '../../src/moves/unfinished-member-changes.ts';
@@ -25,6 +26,11 @@ import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { doublePartitions } from '../../src/topology/edits.ts';
 import { labelOf, withLabel } from '../../src/topology/labels.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
+import {
+  formatReplicationFactor,
+  parseReplicationFactor,
+  replicationFactorOf,
+} from '../../src/topology/replication-factor.ts';
 import { placementClassNamed, type DcReplicaCount, type Topology } from '../../src/topology/topology.ts';
 
 const ASKER = { by: 'n1', wallMs: 1000, silent: [] };
@@ -52,12 +58,18 @@ function added(id: string, place = `d/r/${id}`): Extract<MemberChangeRequest, { 
   return { kind: 'add', node: { id, dc, rack, host, weight: 100, address: `${id}:6379` } };
 }
 
-/** The next topology when all members are up and caught up, and the number of replicas that it adds. */
-function stepped(topology: Topology): { next: Topology | undefined; adds: number } {
-  const up = new Set(topology.members.map(({ actor }) => actor));
-  const down = new Set<number>();
+function replicasOf(factor: string): MemberChangeRequest {
+  return { kind: 'replicas', factor: parseReplicationFactor(factor) };
+}
+
+/** The next topology when all members outside `down` are caught up, and the number of replicas that it adds. */
+function stepped(
+  topology: Topology,
+  down: ReadonlySet<number> = new Set(),
+): { next: Topology | undefined; adds: number } {
+  const up = new Set(topology.members.map(({ actor }) => actor).filter((actor) => !down.has(actor)));
   const edits = nextReplicaMoveSteps(
-    { topology, targetPlacement: targetPlacementOf(topology), down, away: down, steady: up },
+    { topology, targetPlacement: targetPlacementOf(topology), down, away: new Set(), steady: up },
     {
       rooms: new Map([...up].map((actor) => [actor, 'enough'])),
       served: (name, partition) => {
@@ -76,10 +88,10 @@ function stepped(topology: Topology): { next: Topology | undefined; adds: number
   return { next, adds: edits.filter(({ kind }) => kind === 'add').length };
 }
 
-function settled(first: Topology, maxSteps = 500): { topology: Topology; adds: number } {
+function settled(first: Topology, maxSteps = 500, down: readonly number[] = []): { topology: Topology; adds: number } {
   let [topology, adds] = [first, 0];
   for (let count = 0; count < maxSteps; count += 1) {
-    const step = stepped(topology);
+    const step = stepped(topology, new Set(down));
     if (step.next === undefined) break;
     [topology, adds] = [step.next, adds + step.adds];
   }
@@ -145,6 +157,7 @@ test('overlapping, paused and cancelled membership changes all end with replicas
       const edits = [
         start,
         start,
+        () => startMemberChange(last, replicasOf(random.pick(['1', '2', '3', '5', 'd=2', 'd=2,e=1', 'e=1'])), ASKER),
         () => cancelMemberChange(last, id, ASKER),
         () => setMemberChangePaused(last, id, true, ASKER),
       ];
@@ -291,4 +304,99 @@ test('removing a node or data centre moves only the replicas on it, and a node r
     new Set(topology.members.map(({ actor }) => actor)),
   );
   assert.equal(startDcEvacuationFenceOrFailback(change, request, ASKER, 0).changes?.at(-1)?.replicas, share);
+});
+
+/** Members on hosts of their own, in one data centre for each letter. */
+function hostsIn(dcs: string): string[] {
+  return dcs.split('').map((dc, n) => `${dc}/r/h${n}`);
+}
+
+/** The factor, the data centres of the partitions' replicas, and the states of the changes. */
+function outcomeOf(topology: Topology): string {
+  const dcsOf = (row: readonly number[]): string =>
+    row
+      .map((actor) => topology.members[actor - 1]?.dc ?? '')
+      .sort()
+      .join('');
+  const rows = [...new Set(countedRows(topology).map(dcsOf))].sort();
+  return `${formatReplicationFactor(replicationFactorOf(topology))}: ${rows.join()}: ${topology.changes?.map(({ state }) => state).join()}`;
+}
+
+test('any replication factor leads to any other, with the copies and drops of its plan', () => {
+  const factors = ['1', '2', '5', '7', 'a=3', 'c=1', 'a=3,b=2', 'a=1,b=2,c=2'];
+  for (const from of factors.map(parseReplicationFactor)) {
+    const ring = ringOf(hostsIn('aaabbcc'), from.replicaCount, from.replicaCountByDc, 3);
+    for (const to of factors) {
+      const plan = planMemberChange(ring, replicasOf(to), stocksOf(ring));
+      const { topology, adds } = settled(startMemberChange(ring, replicasOf(to), ASKER));
+      const { replicaCount, replicaCountByDc } = parseReplicationFactor(to);
+      const row = replicaCountByDc.map((one) => one.dc.repeat(one.replicaCount)).join('') || `[abc]{${to}}`;
+      assert.match(outcomeOf(topology), new RegExp(`^${to}: ${row}(,${row})*: done$`));
+      const drops = 8 * Math.max(from.replicaCount - replicaCount, 0);
+      assert.deepEqual(
+        [plan.replicas, plan.replication?.drops, topology.changes?.[0]?.replicas],
+        [adds, drops, adds + drops],
+      );
+    }
+  }
+});
+
+test('the plan of a replication factor names the failures that it survives, and its weaknesses', () => {
+  const ring = ringOf(hostsIn('aaabbcc'));
+  const cases = [
+    ['a=2,b=2,c=1', 2, 'abc', /^$/],
+    ['a=3,b=2', 2, 'bc', /^a holds a majority.*c lacks replicas/],
+    ['a=2,b=2', 1, 'c', /^4 replicas .* than 3.*a holds half.*b holds half/],
+    ['a=1', 0, 'bc', /^with 1 replica.*a holds all.*levels above 1 will be rejected/],
+    ['a=2', 0, 'bc', /^2 replicas survive a lost disk/],
+    ['7', 3, 'abc', /^the voters can lose their majority with 3 of their hosts/],
+  ] as const;
+  for (const [factor, hosts, dcs, warning] of cases) {
+    const { replication, warnings } = planMemberChange(ring, replicasOf(factor), stocksOf(ring));
+    assert.deepEqual(replication?.after.survives, { hosts, anyRack: dcs === 'abc', dcs: dcs.split('') }, factor);
+    assert.match(warnings.join(), warning);
+  }
+  assert.throws(() => startMemberChange(ring, replicasOf('8'), ASKER), /the ring has only 7 of 8/);
+  assert.throws(() => startMemberChange(ring, replicasOf('a=3,b=3'), ASKER), /b has only 2 of 3/);
+  assert.throws(() => startMemberChange(ring, replicasOf('a=3,x=1'), ASKER), /data centre x.*choose from a, b, c/);
+});
+
+test('a falling replication factor drops a few replicas at a time, and can be paused and cancelled', () => {
+  const begun = settled(startMemberChange(ringOf(5, 5, [], 6), replicasOf('1'), ASKER), 1).topology;
+  assert.equal(countedRows(begun).flat().length, 5 * 64 - 16);
+  const paused = setMemberChangePaused(begun, 1, true, ASKER) as Topology;
+  assert.equal(stepped(paused).next, undefined);
+  const superseded = startMemberChange(paused, replicasOf('3'), ASKER);
+  const cancelled = cancelMemberChange(superseded, 2, ASKER) as Topology;
+  assert.equal(outcomeOf(settled(cancelled).topology), '5: ddddd: cancelled,cancelled');
+});
+
+test('a falling replication factor drops dead replicas first, and never leaves a dead majority', () => {
+  const begun = startMemberChange(ringOf(hostsIn('aaabb'), 5), replicasOf('a=3'), ASKER);
+  assert.equal(outcomeOf(settled(begun, 500, [5]).topology), 'a=3: aaa: done');
+  assert.equal(outcomeOf(settled(begun, 500, [1]).topology), 'a=3: aaabb: running');
+  assert.equal(outcomeOf(settled(begun, 500, [1, 2, 5]).topology), 'a=3: aaabb: running');
+});
+
+test('a change of the replication factor waits for its replicas and its voters', () => {
+  const rising = startMemberChange(ringOf(5), replicasOf('5'), ASKER);
+  assert.equal(outcomeOf(settled(rising, 500, [5]).topology), '5: dddd,ddddd: running');
+  const begun = startMemberChange(ringOf(hostsIn('aaabbb')), replicasOf('a=2,b=3'), ASKER);
+  const done = settled(begun).topology;
+  assert.deepEqual(done.voters, [1, 2, 4, 5, 6]);
+  assert.equal(outcomeOf(settled({ ...begun, classes: done.classes }, 500, [6]).topology), 'a=2,b=3: aabbb: running');
+});
+
+test('neither a rebalance nor its cancellation ends a change of the replication factor', () => {
+  const begun = startMemberChange(ringOf(hostsIn('aaabbb')), replicasOf('b=3'), ASKER);
+  const cancelled = cancelMemberChange(startMemberChange(begun, { kind: 'rebalance' }, ASKER), 2, ASKER) as Topology;
+  assert.equal(outcomeOf(settled(cancelled).topology), 'b=3: bbb: done,cancelled');
+});
+
+test('a version 7 topology is decoded from and encoded to the bytes of its fixture', () => {
+  const topology = startMemberChange(ringOf(hostsIn('aaabb')), replicasOf('a=3,b=2'), ASKER);
+  const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-7', import.meta.url)));
+  assert.equal(bytes[8], 7);
+  assert.deepEqual(decodeTopology(bytes), topology);
+  assert.deepEqual(encodeTopology(topology), bytes);
 });

@@ -85,10 +85,10 @@ test('mutated bytes with a valid checksum are rejected, or re-encode identically
 
 test('an unknown format version is rejected with an error that names it', () => {
   const later = encodeTopology(example());
-  later[8] = 7;
+  later[8] = 8;
   assert.throws(
     () => decodeTopology(resealed(later)),
-    /unsupported topology version 7; this release reads versions 1 to 6/,
+    /unsupported topology version 8; this release reads versions 1 to 7/,
   );
 });
 

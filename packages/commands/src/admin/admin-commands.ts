@@ -19,7 +19,7 @@ import { torcRepair, torcVerify } from './ring/compare.ts';
 import { torcDb } from './ring/db.ts';
 import { torcDataCentreCommand, torcQuiesceMemberCommand } from './ring/dc.ts';
 import { torcHotSpotsCommand } from './ring/hot.ts';
-import { torcReplicaMovesCommand } from './ring/moves.ts';
+import { torcReplicaMovesCommand, torcReplicasCommand } from './ring/moves.ts';
 import { torcRecover } from './ring/recover.ts';
 import { torcTopology, torcVoters } from './ring/topology.ts';
 import { sentinel } from './sentinel/sentinel.ts';
@@ -60,6 +60,7 @@ export const ADMIN_COMMANDS: readonly Command[] = [
     torcAutoscale,
     torcHotSpotsCommand,
     torcReplicaMovesCommand,
+    torcReplicasCommand,
     torcRecover,
     torcRepair,
     torcVerify,

@@ -6,6 +6,7 @@ import {
   type RefusalCode,
   MemberChangeRefusal,
 } from '@torc/cluster/moves/requests';
+import type { ReplicationSummary } from '@torc/cluster/placement/fault-tolerance';
 import type { MemberChange } from '@torc/cluster/topology/member-change';
 import { TopologyError } from '@torc/cluster/topology/topology';
 import type { TopologyChange } from './topology-change-proposer.ts';
@@ -29,6 +30,8 @@ export interface MembershipChangeStatus {
   readonly node: string | null;
   readonly replacement: string | null;
   readonly weight: number | null;
+  /** The requested replication factor. Only for the kind `replicas`. */
+  readonly factor?: string;
   readonly state: MemberChange['state'];
   readonly by: string;
   readonly beganMs: number;
@@ -36,6 +39,7 @@ export interface MembershipChangeStatus {
   /**
    * `replicas` is the total number of replicas that the change copies, and `replicasLeft` the number still to copy.
    * After a cancellation, both count the replicas to move back. `bytes` and `bytesLeft` are their estimated sizes.
+   * If the replication factor falls, the counts include the replicas to drop.
    */
   readonly replicas: number;
   readonly replicasLeft: number;
@@ -44,6 +48,11 @@ export interface MembershipChangeStatus {
   /** A description of the obstacle, if the change is blocked. */
   readonly waitsFor: string | null;
   readonly log: readonly { readonly timeMs: number; readonly text: string }[];
+}
+
+export interface ReplicationStatus extends ReplicationSummary {
+  /** The change of the replication factor that is in progress. */
+  readonly change: MembershipChangeStatus | null;
 }
 
 /** The data that a new node needs to start as a member. */

@@ -4,16 +4,19 @@
  * preferred proposer) carries it out. Rejections are returned, not thrown.
  */
 import type { Clock } from '@torc/base/ports/clock';
+import { FEATURE_REPLICATION_CHANGES } from '@torc/base/ports/transport';
 import { replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
+import { replicationSummaryOf } from '@torc/cluster/placement/fault-tolerance';
 import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
-import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import { unfinishedMemberChanges, unfinishedReplicationChange } from '@torc/cluster/moves/unfinished-member-changes';
 import {
   type MemberChangeRequestOrigin,
   cancelMemberChange,
   MemberChangeRefusal,
   setMemberChangePaused,
   startMemberChange,
+  subjectOf,
 } from '@torc/cluster/moves/requests';
 import { shardingLayoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
@@ -24,6 +27,7 @@ import {
   memberNamed,
   type Topology,
   MIN_FORMAT_FOR_MEMBER_CHANGES,
+  MIN_FORMAT_FOR_REPLICATION_CHANGES,
   usesTopologyVoting,
 } from '@torc/cluster/topology/topology';
 import { bytesByDatabase } from '../databases/stored-databases.ts';
@@ -41,6 +45,7 @@ import {
   type MembershipChangeStatus,
   type JoiningNode,
   type RefusedTopologyChange,
+  type ReplicationStatus,
   catchTopologyError,
 } from '../membership/change-results.ts';
 import {
@@ -99,6 +104,12 @@ export class MembershipApi {
     return (this.#member.ring.topology.changes ?? []).map((change) => membershipChangeStatus(this.#member, change));
   }
 
+  replicationStatus(): ReplicationStatus {
+    const { topology } = this.#member.ring;
+    const change = unfinishedReplicationChange(topology);
+    return { ...replicationSummaryOf(topology), change: change === undefined ? null : this.#statusOf(change.id) };
+  }
+
   /** A dry run of `apply`, which rejects the same requests. */
   plan(
     request: MemberChangeRequest,
@@ -128,10 +139,16 @@ export class MembershipApi {
       if (sharding.shards) await this.#shardFirst();
       const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes: options.notes ?? [] };
       const replicaBytes = replicaBytesOf(ring.topology, diskUsages);
-      const node = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
-      const asked = new ProposedMembershipChange(ring.topology, origin, { kind: request.kind, node });
+      const asked = new ProposedMembershipChange(ring.topology, origin, {
+        kind: request.kind,
+        node: subjectOf(request),
+      });
       await this.#proposeWithRetries(
-        asked.idempotent((now) => startMemberChange(withAddresses(now, options), request, origin, replicaBytes)),
+        asked.idempotent((now) => {
+          // A node of an older release may have joined since the plan.
+          if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, now);
+          return startMemberChange(withAddresses(now, options), request, origin, replicaBytes);
+        }),
       );
       // Nodes that join at the same time may each have found too few members.
       if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, 0)).shards)
@@ -174,9 +191,9 @@ export class MembershipApi {
     return this.#edit(id, (now, origin) => setMemberChangePaused(now, id, false, origin));
   }
 
-  /** Restores the members' previous states and weights, and moves replicas back. A node being added is removed. */
+  /** Restores the previous members or replication factor, and moves replicas back. A node being added is removed. */
   cancel(id: number): Promise<MembershipChangeStatus | RefusedTopologyChange> {
-    return this.#edit(id, (now, origin) => cancelMemberChange(now, id, origin));
+    return this.#edit(id, (now, origin, replicaBytes) => cancelMemberChange(now, id, origin, replicaBytes));
   }
 
   addressOf(name: string): string | undefined {
@@ -260,12 +277,12 @@ export class MembershipApi {
 
   #edit(
     id: number,
-    change: (now: Topology, origin: MemberChangeRequestOrigin) => Topology | undefined,
+    change: (now: Topology, origin: MemberChangeRequestOrigin, replicaBytes: number) => Topology | undefined,
   ): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const diskUsages = await this.#diskUsages();
       const origin = memberChangeRequestOriginOf(this.#member.ring, this.#clock, diskUsages);
-      await this.#proposeWithRetries((now) => change(now, origin));
+      await this.#proposeWithRetries((now) => change(now, origin, replicaBytesOf(now, diskUsages)));
       return this.#statusOf(id);
     });
   }
@@ -308,6 +325,7 @@ export class MembershipApi {
     const leaves = request.kind === 'remove' || request.kind === 'replace';
     await this.#awaitFormatUpgrade(() => (leaves ? this.#allowedDown(request.node) : []));
     const diskUsages = await this.#diskUsages();
+    if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, this.#member.ring.topology);
     const joiner = request.kind === 'add' ? request.node : request.kind === 'replace' ? request.by : undefined;
     if (joiner !== undefined && freeBytes !== undefined && !diskUsages.has(joiner.id)) {
       diskUsages.set(joiner.id, { storedBytes: 0, freeBytes });
@@ -388,6 +406,23 @@ function withAddresses(topology: Topology, { addresses = {} }: MembershipChangeO
     return address === undefined ? member : { ...member, address };
   });
   return { ...withTargetPlacement(topology), members };
+}
+
+/** Throws a `MemberChangeRefusal` unless every member can read a topology in which the replication factor changes. */
+function requireReplicationChangeSupport({ peers, ring }: RingMember, { formatNumber, members }: Topology): void {
+  if (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES) return;
+  for (const { actor, id } of members) {
+    if (actor === ring.actor || peers.knownFeatures.has(actor, FEATURE_REPLICATION_CHANGES)) continue;
+    throw peers.knownFeatures.lacking(FEATURE_REPLICATION_CHANGES).includes(actor)
+      ? new MemberChangeRefusal(
+          'invalid',
+          `${id} runs an older release, which cannot change the replication factor: upgrade it first`,
+        )
+      : new MemberChangeRefusal(
+          'unavailable',
+          `${id} is unreachable and may run an older release: start it, or remove it`,
+        );
+  }
 }
 
 /**

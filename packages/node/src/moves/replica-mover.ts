@@ -107,6 +107,7 @@ export class ReplicaMover {
       countsUnfilled: deps.probe.planted('move-counted-unfilled'),
       stepsUnserved: deps.probe.planted('move-before-last-in-force'),
       stepsTwice: deps.probe.planted('move-two-steps-at-once'),
+      dropsAllSurplus: deps.probe.planted('move-drops-all-surplus'),
     };
     deps.ring.onChange((topology) => {
       if (unfinishedMemberChanges(topology).length > 0) this.#steppedMs = deps.clock.monotonicMs();

@@ -1,7 +1,9 @@
 /** Computes the progress of a membership change from one member's topology and failure detector. */
 import { freeBytesNeededToReceiveReplicas } from '@torc/cluster/moves/change-plan';
 import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cluster/moves/unfinished-member-changes';
+import { awaitedVoters } from '@torc/cluster/moves/voters';
 import { isMemberChangeUnfinished, type MemberChange } from '@torc/cluster/topology/member-change';
+import { formatReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
 import type { MembershipChangeStatus } from '../membership/change-results.ts';
@@ -14,13 +16,14 @@ export function membershipChangeStatus(view: View, change: MemberChange): Member
   const down = new Set(topology.members.map(({ actor }) => actor).filter((actor) => view.mover.isDown(actor)));
   const remainder = isMemberChangeUnfinished(change) ? remainingMovesOf(topology, change, down) : undefined;
   // Cap the remaining replicas at this change's planned total, because a later change may have added moves.
-  const replicasLeft = Math.min(remainder?.replicas ?? 0, replicas);
+  const replicasLeft = Math.min(remainder === undefined ? 0 : remainder.replicas + remainder.drops, replicas);
   return {
     id,
     kind,
     node: node || null,
     replacement: replacement || null,
     weight: kind === 'weight' ? weight : null,
+    ...(change.factors && { factor: formatReplicationFactor(change.factors.to) }),
     state,
     by,
     beganMs: log[0]?.wallMs ?? 0,
@@ -60,7 +63,10 @@ function obstacleOf(
     .flatMap(({ placements }) => placements)
     .map(({ replicas }) => replicas.filter(({ counted }) => counted))
     .some((counted) => 2 * counted.filter(({ actor }) => down.has(actor)).length >= counted.length);
-  if (partitions === 0) return null;
+  if (partitions === 0) {
+    const awaited = change.kind === 'replicas' ? awaitedVoters(topology, (actor) => !down.has(actor)) : [];
+    return awaited.length === 0 ? null : `${namesOf(awaited)} to come back up and vote, or to be removed`;
+  }
   if (lacksMajority)
     return `enough replicas to come back up so that every partition can elect a leader: start ${namesOf(down)}, with an empty data directory if its disk is lost`;
   const holders = [...down].filter((actor) => actor !== leaver?.actor && holdsReplicas(topology, actor));

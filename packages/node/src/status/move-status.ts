@@ -5,7 +5,7 @@
 import type { RingMember } from '../member.ts';
 
 export interface MoveStatus {
-  /** Partitions with one replica more than planned, because one is being copied or is about to be dropped. */
+  /** Partitions with more replicas than planned, because one is being copied or is about to be dropped. */
   readonly underWay: number;
   /**
    * By member name, the number of replicas that belong on that member but are temporarily held by other (spare) nodes.

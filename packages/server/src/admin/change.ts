@@ -1,4 +1,4 @@
-/** TORC.CHANGE: the server side of `torc add`, `remove`, `replace`, `weight` and `rebalance`. */
+/** TORC.CHANGE: the server side of `torc add`, `remove`, `replace`, `weight`, `rebalance` and `replicas`. */
 import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
@@ -13,10 +13,12 @@ import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from
 
 /** Maximum length of an argument. It fits an address with the longest valid host name. */
 const MAX_CHARS = 300;
+/** Fits 15 data centres with the longest valid names. */
+const MAX_FACTOR_CHARS = 1024;
 const MAX_WEIGHT = 65_535;
 
 const CHANGE_SYNTAX =
-  '<ADD address [SHARDED databases] [UNSHARDED databases] [REPLICAS factor] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
+  '<ADD address [SHARDED databases] [UNSHARDED databases] [REPLICAS factor] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE | REPLICAS factor>';
 
 export const torcMembershipChangeCommand: ServerContainerCommand = {
   name: 'torc.change',
@@ -80,6 +82,7 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
   try {
     if ([1, 3, 5, 7].some((count) => is('add', count))) return parseAddition(call);
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
+    if (is('replicas', 1)) return { kind: 'replicas', factor: parseReplicas(call.text(3, MAX_FACTOR_CHARS)) };
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
     return `ERR ${error.message}`;

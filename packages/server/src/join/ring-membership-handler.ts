@@ -6,7 +6,7 @@
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_REPLICATION_CHANGES, FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
   MembershipChangeOptions,
@@ -14,7 +14,10 @@ import type {
   MembershipChangeStatus,
   RefusedTopologyChange,
 } from '@torc/node/membership/change-results';
-import { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES } from '@torc/node/status/database-status';
+import {
+  MIN_FORMAT_FOR_REPLICATION_CHANGES,
+  MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
+} from '@torc/node/status/database-status';
 import type { RingApi } from '@torc/node/ring-api';
 import { mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
@@ -171,9 +174,12 @@ export class RingMembershipHandler implements MembershipChangeHandler {
   #refusalIfTooOld({ node }: PeerListEntry, release: SupportedPeerFeatures): RefusedTopologyChange | undefined {
     const { topology } = this.#deps.view;
     const { allowsCollections, formatNumber } = topology;
+    const lacks = (feature: string): boolean => release.features?.includes(feature) !== true;
+    const changesLayouts =
+      formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology);
     if (
-      (formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology)) &&
-      release.features?.includes(FEATURE_SHARDING_LAYOUT_CHANGES) !== true
+      (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
+      (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES))
     )
       return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
     return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;

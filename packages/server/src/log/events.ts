@@ -222,7 +222,7 @@ export const EVENTS = {
     text: 'membership change started',
     fields: {
       id: 'id of the membership change, as shown by torc moves',
-      kind: 'kind of change: add, remove, replace, weight or rebalance',
+      kind: 'kind of change: add, remove, replace, weight, rebalance or replicas',
       member: 'affected member',
       replicas: 'replicas to move',
       bytes: 'estimated bytes to move',

@@ -163,6 +163,7 @@ export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['torc.autoscale', 'specific to Torc'],
   ['torc.change', 'specific to Torc'],
   ['torc.moves', 'specific to Torc'],
+  ['torc.replicas', 'specific to Torc'],
   ['torc.dc', 'specific to Torc'],
   ['torc.backup', 'specific to Torc'],
   ['torc.budgets', 'specific to Torc'],

@@ -90,6 +90,7 @@ const clusterRun: BugDetector = {
   cost: 1,
   async run(seed, planted) {
     const plan = generatePlan({
+      format: 1,
       seed,
       operations: 400,
       pace: 'trickle',
@@ -312,6 +313,15 @@ const hinderedMoves: BugDetector = {
   run: runStalledReplicaMovesWorkload,
 };
 
+const changingReplicas: BugDetector = {
+  name: 'ring run: the replication factor changes',
+  cost: 10,
+  async run(seed, planted) {
+    const options = { seed, operations: 160, pace: 'trickle', dcs: 1, changes: 0, hasCollections: false } as const;
+    return (await new ClusterRun({ ...options, takesDisks: false, changesReplicas: true, planted }).run()).violations;
+  },
+};
+
 const leavingMember: BugDetector = {
   name: 'a member leaves: no write is lost',
   cost: 10,
@@ -437,6 +447,7 @@ const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'move-before-last-in-force': hinderedMoves,
   'move-removed-still-counts': staleOnly(leaderRunOf({ nodes: 4, replicaCount: 3 })),
   'move-two-steps-at-once': leavingMember,
+  'move-drops-all-surplus': changingReplicas,
   'member-removed-acknowledges': leavingMember,
   'collections-ignore-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runRollingUpgradeWorkload },
   'hint-carries-head': hintedCollections,

@@ -98,7 +98,7 @@ export class ClusterRun {
     this.#world = new ClusterWorld({
       random,
       probe: this.#probe,
-      topology: topologyOfPlan(plan.shape, plan.workload.eviction),
+      topology: topologyOfPlan(plan, plan.workload.eviction),
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,

@@ -22,6 +22,10 @@ const CHANGE_WEIGHTS = {
   'replace-node': 3,
   weight: 2,
   rebalance: 1,
+  /** Sets a replication factor of at least three. `generateReplicationChanges` schedules this kind and the next. */
+  replicas: 0,
+  /** Sets a replication factor of one or two. */
+  'few-replicas': 0,
   'pause-change': 0,
   'cancel-change': 0,
 } as const;
@@ -151,6 +155,25 @@ export function generateMembershipChanges(
   const kinds = CHANGE_KINDS.filter((kind) => kind !== 'shrink' || !takesDisks).flatMap((kind) =>
     new Array<MembershipChangeKind>(CHANGE_WEIGHTS[kind] * random.pick([1, 1, 3])).fill(kind),
   );
+  return scheduleChanges(random, faults, count, kinds);
+}
+
+/** Like `generateMembershipChanges`, for the replication factor. With `takesDisks`, it never falls below three. */
+export function generateReplicationChanges(
+  random: SimRandom,
+  faults: readonly Fault[],
+  count: number,
+  takesDisks: boolean,
+): Fault[] {
+  return scheduleChanges(random, faults, count, takesDisks ? ['replicas'] : ['replicas', 'few-replicas']);
+}
+
+function scheduleChanges(
+  random: SimRandom,
+  faults: readonly Fault[],
+  count: number,
+  kinds: readonly MembershipChangeKind[],
+): Fault[] {
   return Array.from({ length: faults.length === 0 ? 0 : count }).flatMap(() => {
     const beforeMs = random.below(random.pick([300, 1500, 5000]));
     const atMs = Math.max(random.pick(faults).atMs - beforeMs, 0);

@@ -2,7 +2,9 @@
  * Simulates the operator of a cluster. It requests membership changes as the command-line tool would, even while faults
  * are active.
  */
+import { groupBy } from '@torc/base/group-by';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import type { ReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import type { MembershipChangeStatus, JoiningNode, RefusedTopologyChange } from '@torc/node/membership/change-results';
@@ -15,6 +17,7 @@ import type { SimMember } from './sim-member.ts';
 const ANSWER_MS = 15_000;
 /** Maximum number of cluster members. A larger cluster is slow to simulate, and exercises no additional behaviour. */
 const MAX_MEMBERS = 8;
+const MAX_REPLICAS = 7;
 
 /**
  * Runs `ask` on the member `at`, passing it that member's API for membership changes (`MembershipApi`). Resolves to
@@ -91,11 +94,29 @@ export class SimClusterOperator {
         return growth.apply({ kind: 'weight', node, weight: this.#random.pick([0, 30, 100, 200, 400]) });
       case 'rebalance':
         return growth.apply({ kind: 'rebalance' });
+      case 'replicas':
+        return growth.apply({ kind: 'replicas', factor: this.#factor(3, MAX_REPLICAS) });
+      case 'few-replicas':
+        return growth.apply({ kind: 'replicas', factor: this.#factor(1, 2) });
       case 'pause-change':
         return growth.pause(newest);
       case 'cancel-change':
         return growth.cancel(newest);
     }
+  }
+
+  /** Draws a replication factor, as a total or per data centre. It usually fits the ring's hosts. */
+  #factor(min: number, max: number): ReplicationFactor {
+    const active = this.#world.topology.members.filter(({ state, weight }) => state === 'active' && weight > 0);
+    const hostDcs = [...new Map(active.map(({ host, dc }) => [host, dc])).values()].sort();
+    const replicaCount = min + this.#random.below(Math.max(Math.min(max, hostDcs.length) - min, 0) + 1);
+    if (hostDcs.length < replicaCount || this.#random.chance(0.4)) return { replicaCount, replicaCountByDc: [] };
+    while (hostDcs.length > replicaCount) hostDcs.splice(this.#random.below(hostDcs.length), 1);
+    const replicaCountByDc = [...groupBy(hostDcs, (dc) => dc)].map(([dc, { length }]) => ({
+      dc,
+      replicaCount: length,
+    }));
+    return { replicaCount, replicaCountByDc };
   }
 
   /**

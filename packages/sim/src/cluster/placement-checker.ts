@@ -14,12 +14,17 @@
  *    times the planned number. Replicas that move back from temporary stand-in members are not counted.
  * 6. When a partition is split, both halves keep its replicas, and the version number of their replica set exceeds all
  *    earlier ones.
+ * 7. When a change of the replication factor is done, every partition has as many voting replicas as home members.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
 import type { ReplicaStateForPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
-import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import {
+  leavingMemberOf,
+  unfinishedMemberChanges,
+  unfinishedReplicationChange,
+} from '@torc/cluster/moves/unfinished-member-changes';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
@@ -82,6 +87,7 @@ export class PlacementChecker {
     )
       for (const { partition } of this.#partitions.all()) this.#movedMs.set(partition, this.#world.nowMs());
     this.#updateCopyBudget(previous, topology);
+    if (isNext) this.#checkReplicationChange(previous, topology);
     for (const [partition, now] of placementsOf(topology)) {
       const last = before.get(partition) ?? now;
       if (textOf(last) === textOf(now)) continue;
@@ -155,6 +161,15 @@ export class PlacementChecker {
         this.#world.reportViolation(
           `partition ${partition} has the wrong placement after a split: ${textOf(now)}, number ${now.number}`,
         );
+    }
+  }
+
+  #checkReplicationChange(previous: Topology, topology: Topology): void {
+    const id = unfinishedReplicationChange(previous)?.id;
+    if (topology.changes?.find((change) => change.id === id)?.state !== 'done') return;
+    for (const [partition, now] of placementsOf(topology)) {
+      if (countedOf(now).length !== this.#homeOf(partition).length)
+        this.#world.reportViolation(`change ${id} is done, but partition ${partition} is on actors ${textOf(now)}`);
     }
   }
 

@@ -12,16 +12,23 @@ import type { Level } from '@torc/base/consistency-level';
 import { EVICTION_POLICIES } from '@torc/node/eviction/budget';
 import { COLLECTION_TYPES } from './collections/command-generator.ts';
 import { SimRandom } from '../random.ts';
-import { generateMembershipChanges, generateFaults, type Fault, isMembershipChange } from './fault-plan.ts';
-import type {
-  ClientPlan,
-  ClusterPlan,
-  CollectionWorkloadPlan,
-  EvictionWorkloadPlan,
-  MemberPlan,
-  RequestTimingPlan,
-  ClusterShapePlan,
-  WorkloadPlan,
+import {
+  generateMembershipChanges,
+  generateFaults,
+  generateReplicationChanges,
+  type Fault,
+  isMembershipChange,
+} from './fault-plan.ts';
+import {
+  type ClientPlan,
+  type ClusterPlan,
+  type CollectionWorkloadPlan,
+  type EvictionWorkloadPlan,
+  type MemberPlan,
+  PLAN_FORMAT,
+  type RequestTimingPlan,
+  type ClusterShapePlan,
+  type WorkloadPlan,
 } from './plan.ts';
 
 export const DEFAULT_TRAFFIC_PATTERNS = ['dense', 'bursts', 'trickle'] as const;
@@ -51,6 +58,10 @@ export interface GeneratePlanOptions {
   readonly hasTracking?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
+  /** Whether the replication factor keeps changing. Default: false. */
+  readonly changesReplicas?: boolean;
+  /** The format in which a stored seed was found. Default: the current one. */
+  readonly format?: ClusterPlan['format'];
 }
 
 const CLIENTS = 8;
@@ -83,10 +94,15 @@ export function shouldSeedTrack(seed: number): boolean {
   return seed % 3 === 1;
 }
 
+/** Whether the simulator's tools change the replication factor in this seed even without `--replicas`. */
+export function shouldSeedChangeReplicas(seed: number): boolean {
+  return seed % 5 === 3;
+}
+
 export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
-  const { seed, operations = OPERATIONS } = options;
+  const { seed, operations = OPERATIONS, format = PLAN_FORMAT } = options;
   const random = new SimRandom(seed).fork('plan');
-  const shape = generateShape(random.fork('shape'), options.dcs);
+  const shape = generateShape(random.fork('shape'), options.dcs, format);
   const dcs = [...new Set(shape.members.map(({ dc }) => dc))];
   const name = options.pace ?? random.fork('pace').pick([...DEFAULT_TRAFFIC_PATTERNS, 'trickle'] as const);
   const each = Math.ceil(operations / CLIENTS);
@@ -120,6 +136,8 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   const share = name === 'hours' ? 0.2 : random.fork('members').pick([0, 0.1, 0.2, 0.4]);
   const changeCount = options.changes ?? Math.ceil(share * count);
   faults.push(...generateMembershipChanges(random.fork('changes'), faults, changeCount, takesDisks));
+  if (options.changesReplicas === true)
+    faults.push(...generateReplicationChanges(random.fork('replicas'), faults, Math.ceil(count / 5), takesDisks));
   const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
   // The downtime after which a member's replicas move to other members. It is usually short enough for ordinary faults
   // to trigger moves.
@@ -131,14 +149,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   const few = doubles ? { partitionBits: shape.partitionBits - 2, partitionsPerMember: 4 } : {};
   const layout = random.fork('layout').chance(0.2) ? { isUnsharded: true } : {};
   const whole = { ...shape, ...few, ...layout, tombstoneGraceMs, spareAfterMs };
-  return {
-    format: 1,
-    seed,
-    shape: whole,
-    workload,
-    faults,
-    ...generateLayoutChanges(random, lastsMs, options),
-  };
+  return { format, seed, shape: whole, workload, faults, ...generateLayoutChanges(random, lastsMs, options) };
 }
 
 function generateLayoutChanges(
@@ -174,7 +185,11 @@ function generateCollections(
 }
 
 /** Usually one data centre with three to five nodes; for some seeds, two or three data centres. */
-function generateShape(random: SimRandom, given: 1 | 2 | 3 | undefined): ClusterShapePlan {
+function generateShape(
+  random: SimRandom,
+  given: 1 | 2 | 3 | undefined,
+  format: ClusterPlan['format'],
+): ClusterShapePlan {
   const dcs = given ?? random.pick([1, 1, 1, 1, 1, 1, 2, 3] as const);
   const each = dcs === 1 ? random.pick([3, 3, 4, 5]) : dcs === 2 ? 3 : random.pick([1, 2]);
   // With only three racks, each rack holds one replica, so few members could take over a failed member's replica.
@@ -183,17 +198,16 @@ function generateShape(random: SimRandom, given: 1 | 2 | 3 | undefined): Cluster
   const members = Array.from({ length: dcs * each }, (_, n): MemberPlan => {
     return { id: `n${n + 1}`, host: `h${n + 1}`, rack: `r${n % racks}`, dc: `d${Math.floor(n / each) + 1}` };
   });
-  // The number of replicas in data centre `n`. A single data centre gets 3. Two data centres get 3 and 2. With three
+  // The usual number of replicas in data centre `n`. A single data centre gets 3, and two get 3 and 2. With three
   // data centres, each gets one replica per node.
   const replicaCountIn = (n: number): number => (dcs === 1 ? 3 : dcs === 2 ? 3 - n : each);
   const copies = Array.from({ length: dcs }, (_, n) => ({ dc: `d${n + 1}`, copies: replicaCountIn(n) }));
-  return {
-    members,
-    partitionBits: random.pick([3, 4]),
-    copies,
-    otherCopies: Math.min(1 + random.below(5), members.length),
-    isCruel: dcs === 1 && random.chance(0.25),
-  };
+  const partitionBits = random.pick([3, 4]);
+  const anyCount = Math.min(1 + random.below(5), members.length);
+  const shape = { members, partitionBits, copies, isCruel: dcs === 1 && random.chance(0.25) };
+  if (format === 1) return { ...shape, otherCopies: anyCount };
+  if (dcs > 1) return { ...shape, isSpread: random.chance(0.3) };
+  return random.chance(0.5) ? shape : { ...shape, copies: [{ dc: 'd1', copies: anyCount }] };
 }
 
 function paceOf(name: TrafficPattern, random: SimRandom, each: number, lastsMs: number): RequestTimingPlan {

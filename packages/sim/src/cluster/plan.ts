@@ -13,11 +13,14 @@ import { FAULT_KINDS, type Fault } from './fault-plan.ts';
 /**
  * Version of the JSON format in which simulation plans are saved. Increment it when a code change would make saved
  * plans invalid or change their meaning.
+ *
+ * A plan of format 2 founds its ring as `torc start` does. Format 1 builds the topology directly, and may give one
+ * database its own replica count, which users cannot. It remains so that stored plans and seeds repeat their runs.
  */
-const PLAN_FORMAT = 1;
+export const PLAN_FORMAT = 2;
 
 export interface ClusterPlan {
-  readonly format: typeof PLAN_FORMAT;
+  readonly format: 1 | typeof PLAN_FORMAT;
   readonly seed: number;
   readonly shape: ClusterShapePlan;
   readonly workload: WorkloadPlan;
@@ -33,7 +36,9 @@ export interface ClusterShapePlan {
   readonly partitionBits: number;
   /** The number of replicas that each partition has in each data centre. */
   readonly copies: readonly { readonly dc: string; readonly copies: number }[];
-  /** The number of replicas per key in an optional third database. Its replicas may be placed in any data centre. */
+  /** Whether the ring is given only the sum of `copies`, and spreads the replicas over the data centres itself. */
+  readonly isSpread?: boolean;
+  /** Format 1 only: the number of replicas per key in a third database, in any data centres. */
   readonly otherCopies?: number;
   /** Whether database 0, which has most of the load, is unsharded. */
   readonly isUnsharded?: boolean;
@@ -145,8 +150,8 @@ export function parsePlan(stored: unknown): ClusterPlan {
   const refuse = (why: string): never => {
     throw new RangeError(`invalid cluster run plan: ${why}`);
   };
-  if ((stored as { format?: unknown } | undefined)?.format !== PLAN_FORMAT)
-    refuse(`its format is not ${String(PLAN_FORMAT)}`);
+  const format = (stored as { format?: unknown } | undefined)?.format;
+  if (format !== 1 && format !== PLAN_FORMAT) refuse(`its format is not 1 or ${String(PLAN_FORMAT)}`);
   const { seed, shape, workload, faults } = plan;
   if (!Number.isSafeInteger(seed)) refuse('it has no seed');
   if (!Array.isArray(shape?.members) || shape.members.length === 0) refuse('it has no members');

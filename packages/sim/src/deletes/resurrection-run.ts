@@ -56,7 +56,7 @@ export class ResurrectionRun {
     this.#world = new ClusterWorld({
       random,
       probe: new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, planted }),
-      topology: topologyOfPlan({ members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] }),
+      topology: topologyOfPlan({ format: 1, shape: { members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] } }),
       hintPolicy: { tombstoneGraceMs: 0 },
       reportViolation: (what) => this.#violations.push(what),
     });

@@ -26,7 +26,7 @@ export async function runCacheWorkload(
     changes: 0,
     hasCollections: false,
   } as const;
-  const plan = generatePlan({ ...options, takesDisks: false });
+  const plan = generatePlan({ ...options, format: 1, takesDisks: false });
   const eviction = { policy, maxBytes: 4096, usesMaxmemory: true, isUnsharded: false, operations: 100 };
   const run = new ClusterRun({ plan: { ...plan, workload: { ...plan.workload, eviction } }, planted });
   return (await run.run()).violations;

@@ -93,7 +93,15 @@ const BUGS: readonly Bug[] = [
 ];
 
 function planFor({ levels, fault }: Bug, seed: number): ClusterPlan {
-  const plan = generatePlan({ seed, operations: 240, faults: 0, pace: 'dense', dcs: 1, hasCollections: false });
+  const plan = generatePlan({
+    format: 1,
+    seed,
+    operations: 240,
+    faults: 0,
+    pace: 'dense',
+    dcs: 1,
+    hasCollections: false,
+  });
   const { members, copies } = plan.shape;
   const clients = plan.workload.clients.map((client) => ({ ...client, reads: levels, writes: levels, hurry: 0 }));
   const [kind = 'reset', lastsMs = 0, everyMs = 0] = fault ?? [];

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FEATURE_REPLICATION_CHANGES } from '@torc/base/ports/transport';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { MembershipApi } from '@torc/node/moves/membership-api';
@@ -229,4 +230,39 @@ test('a member whose known peers all left while it was down learns the topology 
     () => isMemberFullyRecovered(sleeper.member) && sleeper.running.ring.epoch === cluster.world.topology.epoch,
   );
   await settles(cluster, 'a3 b c d');
+});
+
+function replicasOf(replicaCount: number): MemberChangeRequest {
+  return { kind: 'replicas', factor: { replicaCount, replicaCountByDc: [] } };
+}
+
+test('an unsharded database goes from 3 replicas to 1 to 5, and spares then replace two dead ones', async () => {
+  const members = nodesInDc('a', 7).map((member) => ({ ...member, rack: 'r' }));
+  const cluster = await ringOf(7, { members, unsharded: [0], voters: 3, spareAfterMs: 2000 });
+  for (const count of [1, 5]) {
+    await apply(cluster, 'a1', replicasOf(count));
+    await settles(cluster, 'a1 a2 a3 a4 a5 a6 a7');
+    assert.equal(cluster.replicas('n').length, count);
+  }
+  assert.equal(votersOf(cluster), 'a1 a2 a3 a4 a5');
+  const dead = cluster.replicas('n').toSorted().slice(0, 2);
+  for (const id of dead) cluster.sim(id).crash('process');
+  await cluster.world.until(() => !cluster.replicas('n').some((id) => dead.includes(id)));
+  assert.equal(cluster.replicas('n').length, 5);
+  await cluster.world.pass(2000);
+  for (const key of KEYS) assert.deepEqual(valuesOf(await cluster.read('a7', key, 'all')), [key]);
+});
+
+test('the replication factor cannot change while a member runs an older release, or may run one', async () => {
+  const cluster = await ringOf(3);
+  const refusal = async (): Promise<string> => {
+    await cluster.world.pass(3000);
+    return JSON.stringify(await at(cluster, 'a1', (growth) => growth.apply(replicasOf(2))));
+  };
+  await apply(cluster, 'a1', { kind: 'rebalance' });
+  for (const id of ['a3', 'a1']) await cluster.stopNode(id);
+  await cluster.startNode('a1');
+  assert.match(await refusal(), /a3 is unreachable and may run an older release/);
+  await cluster.startNode('a3', [FEATURE_REPLICATION_CHANGES]);
+  assert.match(await refusal(), /a3 runs an older release/);
 });

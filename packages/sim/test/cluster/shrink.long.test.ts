@@ -47,6 +47,7 @@ test('the shrinker treats violation messages that differ only in names and numbe
 /** Dense and small, to keep the test fast: only the shrinker is being tested. */
 const drawn = (seed: number): ClusterPlan =>
   generatePlan({
+    format: 1,
     seed,
     operations: 400,
     faults: 12,

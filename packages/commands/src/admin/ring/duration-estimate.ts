@@ -28,5 +28,6 @@ export function withDurationEstimate(
   const last = past.findLast(({ state, bytes }) => state === 'done' && bytes >= MIN_MEASURED_BYTES);
   const tookMs = last === undefined ? 0 : (last.endedMs ?? 0) - last.beganMs;
   const bytesPerMs = last !== undefined && tookMs > 0 ? last.bytes / tookMs : ASSUMED_BYTES_PER_MS;
-  return { ...plan, estimatedMs: Math.round(Math.max(plan.bytes / bytesPerMs, plan.replicas * MS_PER_REPLICA)) };
+  const moves = plan.replicas + (plan.replication?.drops ?? 0);
+  return { ...plan, estimatedMs: Math.round(Math.max(plan.bytes / bytesPerMs, moves * MS_PER_REPLICA)) };
 }

@@ -249,7 +249,7 @@ export const DATA_INDEPENDENT_COMMANDS: readonly string[] = names(`
   torc.change|cancel torc.change|pause torc.change|plan torc.change|resume torc.db|cancel torc.db|clearuses
   torc.db|cache torc.db|uncache torc.db|markunknown
   torc.db|layout torc.db|list torc.dc|apply torc.dc|list torc.dc|plan torc.hot torc.join torc.level torc.moves
-  torc.budgets torc.quiesce torc.status torc.topology torc.voters unwatch wait
+  torc.replicas torc.budgets torc.quiesce torc.status torc.topology torc.voters unwatch wait
   client|caching client|getredir client|trackinginfo
   sentinel|ckquorum sentinel|get-master-addr-by-name sentinel|master sentinel|masters sentinel|myid sentinel|replicas
   sentinel|sentinels sentinel|slaves torc.slots

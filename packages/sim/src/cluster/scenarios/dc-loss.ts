@@ -58,7 +58,7 @@ export const DC_LOSS_SCENARIO: Scenario = {
     'Three data centres with three replicas each. d1 loses power for two minutes. The others keep serving local_quorum and reject ' +
     'writes at each_quorum; when d1 is back, all levels work again, and no acknowledged write is missing.',
   plan: {
-    format: 1,
+    format: 2,
     seed: 1,
     shape: {
       members: DCS.flatMap((dc, at) =>

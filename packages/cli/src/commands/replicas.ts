@@ -1,0 +1,51 @@
+/** `torc replicas`: shows the replication factor, or changes it while the ring serves. */
+import process from 'node:process';
+import { Command } from 'commander';
+import { formatReplicationFactor, parseReplicas } from '@torc/server/settings/replicas';
+import type { ReplicationStatus } from '@torc/server/status';
+import { addExamples } from '../command-help.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
+import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
+import { replicationStatusText } from '../membership-changes/replication-text.ts';
+import {
+  type MembershipChangeFlags,
+  printMembershipChangeRefusal,
+  runMembershipChange,
+} from '../membership-changes/run-membership-change.ts';
+import { printJson } from '../print-json.ts';
+import { rethrowAsArgumentError } from '../settings/member-settings.ts';
+import { addMembershipChangeOptions } from './change.ts';
+
+export function replicasCommand(): Command {
+  const command = new Command('replicas')
+    .summary('show or change the replication factor')
+    .description(
+      'Show how many replicas each key has, and which failures the ring survives. With a factor, add or drop replicas of all databases while the ring serves.',
+    )
+    .argument('[factor]', 'a number from 1 to 15, or one for each data centre, such as east=3,west=2', (text) =>
+      formatReplicationFactor(rethrowAsArgumentError(() => parseReplicas(text))),
+    );
+  addMembershipChangeOptions(command);
+  addExamples(command, {
+    examples: [
+      ['torc replicas', 'show the factor'],
+      ['torc replicas 2 --dry-run', 'show the plan only'],
+    ],
+    notes: [
+      'Each replica needs its own host, so add the nodes first. A data centre that the factor omits gets no replicas.',
+    ],
+  });
+  return command.action((factor: string | undefined, flags: MembershipChangeFlags) =>
+    runAndPrintExpectedErrors(() => run(factor, flags)),
+  );
+}
+
+async function run(factor: string | undefined, flags: MembershipChangeFlags): Promise<number> {
+  // Ask before a change too: an older release would reject the change itself with a mere syntax error.
+  const status = await sendAdminCommandForJson<ReplicationStatus>(flags, 'TORC.REPLICAS');
+  if ('refused' in status) return printMembershipChangeRefusal(status, flags.json);
+  if (factor !== undefined) return runMembershipChange(['REPLICAS', factor], flags);
+  if (flags.json) printJson(status);
+  else process.stdout.write(replicationStatusText(status));
+  return 0;
+}

@@ -1,0 +1,43 @@
+/**
+ * The topology edits that change the replication factor (`docs/internals/moves.md`). They change only the factor and
+ * the target placement. Quorums follow each partition's actual replicas, which moves then add or drop one at a time.
+ */
+import { failureDomainsOf } from '../placement/failure-domains.ts';
+import { planTargetReplicas } from '../placement/target-placement.ts';
+import { membersInService } from '../topology/out-of-service.ts';
+import type { ReplicationFactor } from '../topology/replication-factor.ts';
+import { MIN_FORMAT_FOR_REPLICATION_CHANGES, type Topology } from '../topology/topology.ts';
+import { requireValidTopology } from '../topology/validation.ts';
+
+/** Gives all databases the factor, and plans their replicas. The epoch is unchanged. */
+export function withReplicationFactor(topology: Topology, factor: ReplicationFactor): Topology {
+  const { replicaCount, replicaCountByDc } = factor;
+  const next = requireValidTopology({
+    ...topology,
+    formatNumber: Math.max(topology.formatNumber, MIN_FORMAT_FOR_REPLICATION_CHANGES),
+    allowsCollections: true,
+    classes: topology.classes.map((placed) => ({ ...placed, replicaCount, replicaCountByDc })),
+  });
+  return { ...next, classes: planTargetReplicas(next) };
+}
+
+/** Returns how many of the factor's replicas the members can hold. */
+export function placeableReplicaCount(topology: Topology, factor: ReplicationFactor): number {
+  return failureDomainsOf(membersInService(topology), { name: '', ...factor }).replicas;
+}
+
+/** Says why the members cannot hold all of the factor's replicas, or returns `undefined` if they can. */
+export function hostShortageOf(topology: Topology, factor: ReplicationFactor): string | undefined {
+  const hosts = placeableReplicaCount(topology, factor);
+  if (hosts === factor.replicaCount) return undefined;
+  const dcs = new Set(membersInService(topology).map(({ dc }) => dc));
+  for (const wanted of factor.replicaCountByDc) {
+    const { dc, replicaCount } = wanted;
+    if (!dcs.has(dc))
+      return `no member is in service in data centre ${dc}: add its nodes first, or choose from ${[...dcs].sort().join(', ')}`;
+    const inDc = placeableReplicaCount(topology, { replicaCount, replicaCountByDc: [wanted] });
+    if (inDc < replicaCount)
+      return `each replica needs its own host, and ${dc} has only ${inDc} of ${replicaCount}: add nodes there first`;
+  }
+  return `each replica needs its own host, and the ring has only ${hosts} of ${factor.replicaCount}: add nodes first`;
+}
