@@ -11,9 +11,9 @@ import { SimRing, SMALL_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 const KEYS = Array.from({ length: 40 }, (_, n) => `key${n}`);
 
 /** The first letter of a name is the member's zone. */
-function startRing(names: readonly string[], rackOf = (_: string) => DEFAULT_RACK): Promise<SimRing> {
+function startRing(names: readonly string[], rackOf = (_: string) => DEFAULT_RACK, replicaCount = 3): Promise<SimRing> {
   const members = names.map((id) => ({ id, host: id, rack: rackOf(id), dc: 'dc1', weight: 1 }));
-  return SimRing.start({ ...SMALL_SHARDED, members, partitionBits: 4 });
+  return SimRing.start({ ...SMALL_SHARDED, members, replicaCount, partitionBits: 4 });
 }
 
 async function adopt(ring: SimRing, ...names: readonly string[]): Promise<void> {
@@ -61,4 +61,17 @@ test('the next start rebalances if the last member stopped after it had recorded
   await ring.world.settle(new MembershipApi(running, clock).edit((now) => changeMember(now, actor, { rack: 'a' })));
   await adopt(ring, 'a1');
   assert.equal(running.ring.topology.changes?.[0]?.kind, 'rebalance');
+});
+
+test('well spread replicas are still rebalanced if the default rack made their shares uneven', async () => {
+  const names = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
+  const ring = await startRing(names, (id) => (id === 'a1' ? DEFAULT_RACK : id.charAt(0)), 5);
+  const view = ring.node('a1').ring;
+  const holdsAll = (): boolean =>
+    view.topology.classes
+      .flatMap(({ placements }) => placements)
+      .every(({ replicas }) => replicas.some(({ actor }) => actor === view.actor));
+  assert.ok(holdsAll());
+  await adopt(ring, 'a1');
+  await ring.world.until(() => !holdsAll(), { withinMs: 20_000 });
 });
