@@ -41,6 +41,7 @@ function fakeTarget(context: TestContext, answer: (words: readonly string[]) => 
     },
   };
   context.mock.method(target, 'open', async () => {});
+  context.mock.method(target, 'markUsesUnknown', async () => {});
   context.mock.method(target, 'reroute', async () => {});
   context.mock.method(target, 'connectionFor', () => connection);
   return target;
