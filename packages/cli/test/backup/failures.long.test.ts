@@ -69,6 +69,11 @@ describe('torc backup', { timeout: 900_000 }, () => {
     const target = await place.node();
     await sh('torc backup restore layout', target);
     assertSameContents(await readAllKeys(target), await readAllKeys(port));
+
+    // On the way back, only the database that is sharded in the ring gets a note.
+    await sendCommands(target, ['SET', 'a', '1']);
+    await sh('torc backup create standalone', target);
+    assert.match(await sh('torc backup restore standalone --replace', port), /database 0 comes from a standalone node/);
   });
 
   test('fails if the node restarts with an empty disk', async () => {

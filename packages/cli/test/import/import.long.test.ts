@@ -323,6 +323,17 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.deepEqual((await sh('torc db')).text.match(/\d+(?= +\w+ +unsharded .* unknown$)/gm), ['0', '5']);
   });
 
+  test('succeeds with a note if its user may not mark the database as imported', async (t) => {
+    await sendCommandOrFail(target, 'ACL', 'SETUSER', 'default', '-torc.db');
+    t.after(() => sendCommandOrFail(target, 'ACL', 'SETUSER', 'default', '+@all'));
+    await sendCommandOrFail(source, 'SET', 'a', '1');
+    save('unmarked.rdb', await dump());
+    const { code, err } = await sh('torc import unmarked.rdb');
+    assert.equal(code, 0, err);
+    assert.match(err, /database 0 could not be marked as imported.*NOPERM.*TORC\.DB MARKUNKNOWN 0/);
+    assert.deepEqual(await targetKeys(), ['a']);
+  });
+
   test('--follow makes the target equal to a source under writes, despite a dropped connection', async () => {
     await using followed = await RedisProcess.start(...SOURCE_FLAGS);
     await followUnderWrites(place, followed.port, port);

@@ -15,7 +15,7 @@ export interface KeyBytes {
   readonly end: number;
 }
 
-/** It refers to the call's arguments, so it must not be kept. */
+/** Valid only during the call, because the keys point into its arguments. */
 export class UseDescription implements MultiSlotUse {
   readonly command: string;
   readonly prefixHash: number = 0;

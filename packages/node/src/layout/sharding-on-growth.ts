@@ -73,7 +73,7 @@ function exceedsReplicaCount(topology: Topology, added: number): boolean {
   );
 }
 
-/** Names the databases with data, other than database 0, that a new node gives no more room. */
+/** Warns that the unsharded databases with data, other than database 0, do not spread over a new node. */
 function otherUnshardedDatabaseNotes(topology: Topology, diskUsages: ReadonlyMap<string, DiskUsage>): string[] {
   const memberCount = topology.members.filter(({ state }) => state !== 'leaving').length;
   const usages = [...diskUsages.values()];

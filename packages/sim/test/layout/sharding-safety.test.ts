@@ -105,6 +105,15 @@ test('the pre-sharding safety check passes after a cross-slot MGET, but fails wi
   assert.equal((await world.settle(assessShardingSafety(n1.running.node, UNSHARDED))).isSafe, false);
 });
 
+test('a transaction that selects an unsharded database is recorded there, through any member', async () => {
+  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  for (const member of world.members) {
+    const replies = await runPipeline(world, member, SHARDED, 'MULTI', `SELECT ${UNSHARDED}`, 'SINTER a b', 'EXEC');
+    await agreeOn(world, 'fails', `${member.id}: ${replies.join()}`);
+    await runPipeline(world, member, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
+  }
+});
+
 test('a member that cannot read counts gets the verdict without them, and the exchange ends', async (t) => {
   const ring = await SimRing.start(BOTH_LAYOUTS);
   const { world } = ring;
@@ -113,6 +122,8 @@ test('a member that cannot read counts gets the verdict without them, and the ex
   await runPipeline(world, ring.sim('n1'), UNSHARDED, 'RENAME a b');
   await ring.startNode('n3', [FEATURE_USAGE_COUNTS]);
   await agreeOn(world, 'fails');
+  await world.pass(2000);
+  await runPipeline(world, ring.sim('n1'), UNSHARDED, 'SINTER a b');
   await world.pass(2000);
   const merge = t.mock.method(ring.node('n3').node.uses.document, 'merge');
   await world.pass(3000);

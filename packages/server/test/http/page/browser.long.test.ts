@@ -192,7 +192,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     for (const one of clients) one[Symbol.dispose]();
   });
 
-  test('shows a killed node, the loss of the majority, and the recovery', async (t) => {
+  test('shows a killed node, the loss of the majority, the recovery, and a CROSSSLOT error', async (t) => {
     await using visit = await PageVisit.begin(browser, url);
     using feed = await DashboardFeedClient.open(url);
     await visit.says('All is well.');
@@ -224,6 +224,10 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     await visit.says('All is well.');
     const marks = visit.page.getByRole('list', { name: 'Marked events' });
     for (const text of ['n3 went down', 'n2 went down', 'n3 restarted']) await marks.getByText(text).first().waitFor();
+
+    // This comes last, because the warning stays for a minute.
+    await client.command('RENAME', 'a', 'b');
+    await visit.says('Clients got CROSSSLOT errors in the last minute, from RENAME.');
     assert.deepEqual(visit.faults, []);
   });
 
