@@ -77,8 +77,9 @@ export function remainingMovesOf(topology: Topology, change: MemberChange, down:
   for (const { homes = [], placements } of topology.classes) {
     for (const [partition, { replicas }] of placements.entries()) {
       const home = homes[partition] ?? [];
+      if (replicas.length === home.length && replicas.every((one, at) => one.counted && one.actor === home[at]))
+        continue;
       const counted = replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
-      if (replicas.length === home.length && counted.join() === home.join()) continue;
       const missing = home.filter((actor) => !counted.includes(actor));
       const moving = [...missing, ...replicas.map(({ actor }) => actor).filter((actor) => !home.includes(actor))];
       const isSpared = missing.length > 0 && missing.every((actor) => down.has(actor));

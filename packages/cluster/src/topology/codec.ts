@@ -6,7 +6,7 @@
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { asciiBytes, printableText, readU32 } from '@torc/base/bytes';
+import { asciiBytes, equalBytes, printableText, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
 import {
@@ -57,8 +57,31 @@ const REPLICA_ADDED = 2;
 const REPLICA_SURVIVOR = 3;
 const RULES: readonly Bucket['conflict'][] = ['latest', 'siblings'];
 
-/** `topology` must be valid (see `checked`). */
+/**
+ * Every message and vote of an agreement has the current topology, the proposed one, or both. These caches let a node
+ * encode and decode each of them once.
+ */
+const encodings = new WeakMap<Topology, Uint8Array>();
+const lastDecoded: { readonly bytes: Uint8Array; readonly topology: Topology }[] = [];
+const KEPT_DECODED = 2;
+
+/** `topology` must be valid. */
 export function encodeTopology(topology: Topology): Uint8Array {
+  const bytes = encodings.get(topology) ?? encode(topology);
+  encodings.set(topology, bytes);
+  return bytes.slice();
+}
+
+/** Throws a `CodecError` for invalid input. The result keeps no reference to `bytes`. */
+export function decodeTopology(bytes: Uint8Array): Topology {
+  const known = lastDecoded.find((one) => equalBytes(one.bytes, 0, one.bytes.length, bytes, 0, bytes.length));
+  if (known !== undefined) return known.topology;
+  const topology = decode(bytes);
+  if (lastDecoded.unshift({ bytes: new Uint8Array(bytes), topology }) > KEPT_DECODED) lastDecoded.pop();
+  return topology;
+}
+
+function encode(topology: Topology): Uint8Array {
   const writer = new ByteWriter(4096);
   writer.raw(asciiBytes(MAGIC));
   writer.u8(versionOf(topology));
@@ -87,8 +110,7 @@ export function encodeTopology(topology: Topology): Uint8Array {
   return writer.bytes.slice(0, writer.end);
 }
 
-/** Throws a `CodecError` for invalid input. The result keeps no reference to `bytes`. */
-export function decodeTopology(bytes: Uint8Array): Topology {
+function decode(bytes: Uint8Array): Topology {
   if (bytes.length < MAGIC.length + 1 + CRC_BYTES) throw new CodecError(`topology too short: ${bytes.length} bytes`);
   const reader = new ByteReader('a topology', bytes, 0, bytes.length - CRC_BYTES);
   if (printableText(reader.raw(MAGIC.length)) !== MAGIC)

@@ -108,6 +108,7 @@ function replicaChanges(last: Topology, next: Topology): string[] {
     for (const [partition, { number, replicas }] of placements.entries()) {
       const was = earlier?.[partition] ?? { number: 0, replicas: [] };
       if (was.number !== number) renumbered += 1;
+      if (was.replicas === replicas) continue;
       for (const actor of new Set([...was.replicas, ...replicas].map((replica) => replica.actor))) {
         const [before, after] = [was.replicas, replicas].map((list) => list.find((one) => one.actor === actor));
         const verb = verbOf(before, after);

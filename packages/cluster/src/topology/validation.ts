@@ -156,15 +156,14 @@ function checkGrowth(topology: Topology, byActor: ReadonlyMap<number, Member>, f
       () =>
         `replication group ${name} has ${homes.length} planned replica sets for ${placements.length} partitions; expected one per partition`,
     );
-    for (const [partition, home] of homes.entries()) {
-      const hosts = new Set(home.flatMap((actor) => byActor.get(actor)?.host ?? []));
+    homes.forEach((home, partition) => {
       const min = Math.min(placements[partition]?.replicas.length ?? 0, 1);
       fault(
-        hosts.size !== home.length || !isIntegerBetween(home.length, min, TOPOLOGY_LIMITS.replicationFactor),
+        !areOnDistinctHosts(home, byActor) || !isIntegerBetween(home.length, min, TOPOLOGY_LIMITS.replicationFactor),
         () =>
           `replication group ${name}, partition ${partition}: the planned replicas must be members on distinct hosts`,
       );
-    }
+    });
   }
   fault(labels.length > TOPOLOGY_LIMITS.labels, () => `more than ${TOPOLOGY_LIMITS.labels} labels`);
   checkSorted('labels', labels, ({ key }) => key, fault);
@@ -175,6 +174,11 @@ function checkGrowth(topology: Topology, byActor: ReadonlyMap<number, Member>, f
     );
   }
   checkChanges(topology, fault);
+}
+
+function areOnDistinctHosts(actors: readonly number[], byActor: ReadonlyMap<number, Member>): boolean {
+  const hosts = actors.map((actor) => byActor.get(actor)?.host);
+  return hosts.every((host, at) => host !== undefined && hosts.indexOf(host) === at);
 }
 
 function checkChanges({ changes = [], formatNumber }: Topology, fault: Fault): void {

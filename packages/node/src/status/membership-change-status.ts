@@ -59,6 +59,7 @@ function obstacleOf(
   if (leaver !== undefined && down.has(leaver.actor) && !change.isDead && !holdsReplicas(topology, leaver.actor)) {
     return `${leaver.id} to come back up and deliver its hints: if it is permanently gone, run torc remove again`;
   }
+  if (down.size === 0) return null;
   const lacksMajority = topology.classes
     .flatMap(({ placements }) => placements)
     .map(({ replicas }) => replicas.filter(({ counted }) => counted))
