@@ -2,6 +2,7 @@
 import type { Disk } from '@torc/base/ports/disk';
 import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
 import { freeDiskBytesOf } from './free-bytes.ts';
+import type { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import type { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import type { ReplicationHost } from './replication/replication-host.ts';
 import type { Router } from './routing/router.ts';
@@ -14,6 +15,7 @@ export interface GossipedNodeStatusSourceDeps extends PickNodeDependencies<'cloc
   readonly disk: Disk;
   readonly leaders: ReplicationHost;
   readonly router: Router;
+  readonly pacer: Pick<BackgroundWorkPacer, 'moveAllowance'>;
   readonly horizon: TombstoneHorizon;
   readonly formatNumber: number;
   readonly release: string | undefined;
@@ -31,7 +33,7 @@ export class GossipedNodeStatusSource {
   }
 
   read(): GossipedMemberStatus {
-    const { clock, formatNumber, leaders, release = '', ring } = this.#deps;
+    const { clock, formatNumber, leaders, pacer, release = '', ring } = this.#deps;
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#measuredMs >= MEASURE_MS) this.#measure(nowMs);
     return {
@@ -41,6 +43,7 @@ export class GossipedNodeStatusSource {
       commandsPerSecond: this.#commandsPerSecond,
       freeMiB: this.#freeMiB,
       hints: leaders.hintCount,
+      throttlePercent: Math.round(100 * (1 - pacer.moveAllowance)),
       ...this.#deps.horizon.facts(),
     };
   }

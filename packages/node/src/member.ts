@@ -25,6 +25,7 @@ import { ShardingLayoutSwitchParticipant } from './layout/switch-participant.ts'
 import { EvictionPeers } from './eviction/eviction-peers.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import type { CommitLogBatchListener, NodeParts } from './node-parts.ts';
+import { ringLoadOf } from './pacing/ring-load.ts';
 import { registerFetchRecordHandler } from './peers/fetch-record.ts';
 import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import { CollectionSupportUpgrade } from './membership/collection-support-upgrade.ts';
@@ -325,12 +326,14 @@ function gossipOf(
     ring,
     leaders,
     router,
+    pacer: parts.pacer,
     horizon,
     formatNumber: FORMAT_NUMBER,
     release,
   });
   const ports = { clock, probe, random: random.fork('gossip'), stamps: parts.stamps };
   const gossip: GossipHost = new GossipHost({ ...ports, ring, peers, boot: start.boot, facts: () => facts.read() });
+  parts.pacer.ringLoad = () => ringLoadOf(ring, gossip);
   return { gossip, horizon };
 }
 

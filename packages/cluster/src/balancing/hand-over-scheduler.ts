@@ -4,13 +4,14 @@
  * 1. A leader must hand over when its node is stopping or its replica is damaged.
  * 2. If a majority of the replicas has free disk space, one of those leads. Otherwise writes cannot commit. A replica
  *    with a full disk then leads, because it rejects writes before executing them and still serves reads.
- * 3. Leadership returns to a partition's preferred leader once that replica has been caught up for a while. Only a few
- *    partitions are returned at a time.
+ * 3. Leadership returns to a partition's preferred leader once that replica has been caught up for a while.
  * 4. Two kinds of node take priority over the preferred leader: a node that receives nearly all client commands
  *    (`leader-colocation.ts`), and the nodes in the data centre that most writes come from
  *    (`write-origin-tracker.ts`). A node that an operator has taken out of service is the last choice.
  * 5. Before a hand-over, the successor must acknowledge a new replication message, because an idle leader cannot
  *    otherwise tell whether that follower is alive.
+ * 6. While the ring has clients, partitions are returned, and handed over before a stop, a few at a time. The new
+ *    leader then warms up on a small share of the load, and the elections do not fill whole turns.
  */
 import type { ReplicationProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
@@ -26,6 +27,10 @@ const CHECK_INTERVAL_MS = 100;
  */
 const CAUGHT_UP_MS = 10_000;
 const MAX_RETURNED = 64;
+/** While the ring has clients, one check returns this share of a node's partitions, and at least one. */
+const RETURNED_SHARE = 1 / 256;
+/** While the ring has clients, a stopping node starts its transfers evenly over this time. */
+const STOP_SPREAD_MS = 400;
 /**
  * `ACK_TIMEOUT_MS` is how long a leader waits for its chosen successor to acknowledge a replication message.
  * `RETRY_DELAY_MS` is the delay before a failed leadership transfer is retried.
@@ -70,6 +75,8 @@ export class HandOverScheduler {
    */
   readonly #transferred = new Map<Replica, number>();
   #dueMs = 0;
+  /** When this node was first seen to be stopping, and the number of partitions that it led then. */
+  #stop: { readonly sinceMs: number; readonly ledCount: number } | undefined;
 
   constructor(context: ReplicationProtocolContext, leader: Leader) {
     this.#context = context;
@@ -143,20 +150,33 @@ export class HandOverScheduler {
     if (this.isIdle) return;
     for (const [state, attempt] of this.#attempts) this.#continueAttempt(state, attempt);
     if (nowMs < this.#dueMs) return;
-    this.#dueMs = nowMs + CHECK_INTERVAL_MS;
+    const led: LeaderState[] = [];
+    for (const { role } of replicas.values()) if (role.kind === 'leader') led.push(role.state);
+    let quota = this.#quota(led);
+    this.#dueMs = this.#stop === undefined ? nowMs + CHECK_INTERVAL_MS : 0;
     this.#context.mayNeedHandOver = this.#attempts.size > 0;
-    for (const { role } of replicas.values()) {
-      if (role.kind !== 'leader' || this.#attempts.has(role.state)) continue;
-      const { state } = role;
+    for (const state of led) {
+      if (this.#attempts.has(state)) continue;
       const when = this.#whenDue(state);
       if (when !== 'never') this.#context.mayNeedHandOver = true;
-      const isDue = when === 'now';
+      const isDue = when === 'now' || (when === 'gradually' && quota > 0);
       state.isLeaving = isDue && this.#mustHandOver(state);
       if (!isDue || (!state.isLeaving && this.#attempts.size >= MAX_RETURNED)) continue;
+      quota -= 1;
       this.#triedMs.set(state, nowMs);
       this.#preferred.delete(state);
       this.#attempts.set(state, { number: this.#leader.confirm(state), untilMs: nowMs + ACK_TIMEOUT_MS });
     }
+  }
+
+  /** Returns the number of gradual transfers that may start in this check. */
+  #quota(led: readonly LeaderState[]): number {
+    const { hasClients, node, nowMs, replicas } = this.#context;
+    if (!hasClients()) return Number.POSITIVE_INFINITY;
+    if (!this.#hasCondition(node, NODE_STOPPING_FLAG)) return Math.max(Math.floor(replicas.size * RETURNED_SHARE), 1);
+    const { sinceMs, ledCount } = (this.#stop ??= { sinceMs: nowMs, ledCount: led.length });
+    const keptCount = led.filter((state) => !this.#attempts.has(state) && state.successor === undefined).length;
+    return keptCount - ledCount * (1 - (nowMs - sinceMs) / STOP_SPREAD_MS);
   }
 
   #continueAttempt(state: LeaderState, { number, untilMs }: Attempt): void {
@@ -175,11 +195,11 @@ export class HandOverScheduler {
   }
 
   /**
-   * Returns whether leadership of the partition should be transferred now. `later` means that a transfer may become due
-   * merely as time passes. `never` means that none is due unless something changes: the followers, a node's state (such
-   * as a full disk), or which node is preferred as leader.
+   * Returns when leadership of the partition should be transferred. `gradually` means as soon as the quota allows.
+   * `later` means that a transfer may become due merely as time passes. `never` means that none is due unless something
+   * changes: the followers, a node's state (such as a full disk), or which node is preferred as leader.
    */
-  #whenDue(state: LeaderState): 'now' | 'later' | 'never' {
+  #whenDue(state: LeaderState): 'now' | 'gradually' | 'later' | 'never' {
     const { node, nowMs, startedMs } = this.#context;
     const [stream] = this.#successors(state);
     if (stream === undefined) {
@@ -189,7 +209,7 @@ export class HandOverScheduler {
     if (!state.serves || state.successor !== undefined) return 'later';
     const triedMs = this.#triedMs.get(state);
     const retry = triedMs === undefined || nowMs - triedMs >= RETRY_DELAY_MS ? 'now' : 'later';
-    if (this.#mustHandOver(state)) return this.#hasCondition(node, NODE_STOPPING_FLAG) ? 'now' : retry;
+    if (this.#mustHandOver(state)) return this.#hasCondition(node, NODE_STOPPING_FLAG) ? 'gradually' : retry;
     const colocationNode = this.#chosenLeaderOf(state);
     if (this.#penaltyOf(stream.to) < this.#penaltyOf(node) || stream.to === colocationNode) return retry;
     // When all nodes start together, the first leader is arbitrary. Transfer leadership to the preferred replica
@@ -197,11 +217,11 @@ export class HandOverScheduler {
     // code.
     const isAfterStart = state.replica.leaderChanges === 1 && nowMs - startedMs < CAUGHT_UP_MS;
     const isFirstLeader = state.replica.copy.commit.term.count === 0 || (isAfterStart && colocationNode !== node);
-    if (isFirstLeader && triedMs === undefined && state.replica.rank(stream.to) === 0) return 'now';
+    if (isFirstLeader && triedMs === undefined && state.replica.rank(stream.to) === 0) return 'gradually';
     const known = this.#preferred.get(state);
     if (known?.stream !== stream) this.#preferred.set(state, { stream, sinceMs: nowMs });
     if (colocationNode === node) return 'never';
-    return known?.stream === stream && nowMs - known.sinceMs >= CAUGHT_UP_MS ? 'now' : 'later';
+    return known?.stream === stream && nowMs - known.sinceMs >= CAUGHT_UP_MS ? 'gradually' : 'later';
   }
 
   #chosenLeaderOf({ partition }: LeaderState): number | undefined {

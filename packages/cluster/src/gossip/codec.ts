@@ -65,7 +65,7 @@ function readEntry(reader: ByteReader): GossipEntry {
   const accusers: number[] = [];
   while (accusers.length < count) accusers.push(reader.varint());
   const end = reader.u8() + reader.at;
-  const facts = readStatus(reader);
+  const facts = readStatus(reader, end);
   reader.require(reader.at <= end, 'the node details in a gossip entry exceed their declared length');
   // Skip fields that a later release may have added.
   if (reader.at < end) reader.raw(end - reader.at);
@@ -86,9 +86,10 @@ function writeStatus(writer: ByteWriter, facts: GossipedMemberStatus): void {
     const code = facts.release.charCodeAt(at);
     writer.u8(isPrintable(code) ? code : QUESTION_MARK);
   }
+  if (facts.throttlePercent > 0) writer.u8(facts.throttlePercent);
 }
 
-function readStatus(reader: ByteReader): GossipedMemberStatus {
+function readStatus(reader: ByteReader, end: number): GossipedMemberStatus {
   const [epoch, formatNumber, commandsPerSecond] = [reader.varint(), reader.varint(), reader.varint()];
   const [freeMiB, hints, oldestStamp, horizon] = [reader.varint(), reader.varint(), reader.varint(), reader.varint()];
   const length = reader.u8();
@@ -99,7 +100,8 @@ function readStatus(reader: ByteReader): GossipedMemberStatus {
     reader.require(isPrintable(code), 'the Torc release name in a gossip entry is not printable ASCII');
     release += String.fromCharCode(code);
   }
-  return { epoch, formatNumber, release, commandsPerSecond, freeMiB, hints, oldestStamp, horizon };
+  const throttlePercent = reader.at < end ? Math.min(reader.u8(), 100) : 0;
+  return { epoch, formatNumber, release, commandsPerSecond, freeMiB, hints, oldestStamp, horizon, throttlePercent };
 }
 
 function isPrintable(code: number): boolean {

@@ -38,6 +38,8 @@ export interface GossipedMemberStatus {
    * threshold among the member's replicas.
    */
   readonly horizon: number;
+  /** How much the member wants replica moves to slow down because its clients are delayed, from 0 to 100. */
+  readonly throttlePercent: number;
 }
 
 export const EMPTY_GOSSIPED_MEMBER_STATUS: GossipedMemberStatus = {
@@ -49,6 +51,7 @@ export const EMPTY_GOSSIPED_MEMBER_STATUS: GossipedMemberStatus = {
   hints: 0,
   oldestStamp: 0,
   horizon: 0,
+  throttlePercent: 0,
 };
 
 /** The gossip state of one member. */

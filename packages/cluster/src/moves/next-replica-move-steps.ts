@@ -163,8 +163,10 @@ export function nextReplicaMoveSteps(
   // When the replication factor falls, all partitions have a surplus at once, and each drop costs an election.
   edits.push(...(outlook.factorChange === undefined ? steps : steps.slice(0, maxRebuilds)).flat());
   // Compute how many more replica transfers may start. An existing transfer counts against the limit only if its
-  // partition's leader has sent a report, because no data is transferred without a leader.
+  // partition's leader has sent a report, because no data is transferred without a leader. One that ends in this step
+  // is followed by the next in the same step, which halves the number of topologies.
   let free = maxRebuilds - reported.filter(({ added }) => added !== undefined).length;
+  free += edits.filter(({ kind }) => kind === 'filled').length;
   const lacksReplica = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
   const resting = reported.filter((one) => !isMoving(one));
   const held = heldBy(situation.topology);

@@ -91,6 +91,8 @@ export interface ReplicationProtocolDeps {
    * without throttling, because the blocked commands may be waiting for that delivery.
    */
   readonly holdsCommands?: () => boolean;
+  /** Whether the ring is under client load. If so, leadership is transferred gradually. */
+  readonly hasClients?: () => boolean;
   /**
    * Asks the host node to resume timer ticks, which it pauses while the protocol is idle. Called when work arises for a
    * reason other than a message or a command.
@@ -136,6 +138,7 @@ export class ReplicationProtocolContext {
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;
+  readonly hasClients: () => boolean;
   readonly wake: () => void;
   readonly busy: StallWarningTracker;
   /**
@@ -196,6 +199,7 @@ export class ReplicationProtocolContext {
     this.tables = deps.tables ?? NO_TABLES;
     this.pace = deps.pace ?? atOnce;
     this.holdsCommands = deps.holdsCommands ?? (() => false);
+    this.hasClients = deps.hasClients ?? (() => false);
     this.wake = deps.wake ?? (() => {});
     this.busy = deps.busy ?? new StallWarningTracker();
     this.node = node;

@@ -41,7 +41,13 @@ const number = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: Number.MAX_SAFE_I
 const plain = { noNullPrototype: true };
 const numbers = { epoch: number, formatNumber: number, commandsPerSecond: number, freeMiB: number, hints: number };
 const facts = fc.record(
-  { ...numbers, oldestStamp: number, horizon: number, release: fc.string({ maxLength: 32 }) },
+  {
+    ...numbers,
+    oldestStamp: number,
+    horizon: number,
+    throttlePercent: fc.nat(100),
+    release: fc.string({ maxLength: 32 }),
+  },
   plain,
 );
 const state = { health: fc.constantFrom(...HEALTH_STATES), accusers: fc.array(number, { maxLength: 2 }) };
@@ -80,7 +86,7 @@ test('decoding a truncated or corrupted gossip message throws no error other tha
 });
 
 test('the decoder skips status fields added by a later release', () => {
-  const bytes = Uint8Array.of(...encodeGossip(EXAMPLE), 0xaa, 0xbb);
+  const bytes = Uint8Array.of(...encodeGossip(EXAMPLE), 0, 0xbb);
   const lengthAt = bytes.length - 2 - 8 - 1;
   assert.equal(bytes[lengthAt], 8);
   bytes[lengthAt] = 10;

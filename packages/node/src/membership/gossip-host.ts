@@ -80,6 +80,11 @@ export class GossipHost {
     };
   }
 
+  factsIfAlive(actor: number): GossipedMemberStatus | undefined {
+    const entry = this.#gossip.entryOf(actor);
+    return entry?.health === 'down' ? undefined : entry?.facts;
+  }
+
   figures(): GossipStats {
     const { denials, stretch } = this.#gossip;
     return { sentBytes: this.#sentBytes, denials, stretch };

@@ -28,7 +28,7 @@ export const DEFAULT_CLIENT_DRAIN_MS = 6000;
 
 export interface MemberQueriesDeps extends PickNodeDependencies<'engine' | 'ring' | 'clock' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
-  readonly leaders: Pick<ReplicationHost, 'hintCount' | 'trusted'>;
+  readonly leaders: Pick<ReplicationHost, 'hintCount' | 'overview' | 'trusted'>;
   /** How long a leaving member keeps running after its last replica has moved. */
   readonly drainMs: number;
 }
@@ -116,10 +116,13 @@ function answerDiskUsage(deps: MemberQueriesDeps, partitions: readonly number[],
     const report = maintenance.reportOf(partition);
     return report?.state === 'whole' ? [{ partition, placement: report.position.term.placement }] : [];
   });
-  const storedBytes = engine.parts.versionSet.liveBytes + engine.parts.memtables.usedBytes;
   const drainedFor = hasDrained && leaders.hintCount === 0 ? leavingChange(deps.ring) : 0;
   const freeBytes = engine.isFull ? 0 : (freeDiskBytesOf(deps.disk) ?? 0);
-  return { kind: 'stock', storedBytes, freeBytes, drainedFor, reached };
+  return { kind: 'stock', storedBytes: storedBytesOf(engine), freeBytes, drainedFor, reached };
+}
+
+export function storedBytesOf({ parts }: MemberQueriesDeps['engine']): number {
+  return parts.versionSet.liveBytes + parts.memtables.usedBytes;
 }
 
 /**

@@ -15,7 +15,6 @@ import {
 } from '@torc/cluster/placement/target-placement';
 import {
   type SimulatorPlantedReplicaMoveBugs,
-  MAX_CONCURRENT_REPLICA_REBUILDS,
   nextReplicaMoveSteps,
   type MemberDiskAndReplicaReports,
   type ReplicaMovePlanningInputs,
@@ -23,10 +22,16 @@ import {
 } from '@torc/cluster/moves/next-replica-move-steps';
 import { deadLeavingMembers, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { type MemberAvailability, MemberAvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
+import { concurrentCopiesAt, nextMovePace } from '@torc/cluster/moves/move-pace';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
-import { usesTopologyVoting, type Topology } from '@torc/cluster/topology/topology';
+import {
+  holdsReplicas,
+  type PartitionPlacement,
+  usesTopologyVoting,
+  type Topology,
+} from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '../replication/partitions.ts';
@@ -39,6 +44,7 @@ import {
   type MemberQueriesDeps,
   type DiskUsageReplies,
   type ReplicaSurveyReplies,
+  storedBytesOf,
 } from './member-queries.ts';
 
 export const DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS = 60_000;
@@ -60,24 +66,13 @@ export const MIN_FORMAT_FOR_REPLICA_MOVES = 3;
 const POLL_MS = { resting: 500, moving: 200, movingFor: 2000 };
 const PROPOSE_MS = 5000;
 
-/**
- * Every step of a move costs an election, which delays clients. While their latency is elevated, planned moves
- * therefore slow down. The number of concurrent copies falls with the pacer's allowance, to `MIN_REBUILDS`. Below
- * `STRAINED_ALLOWANCE`, steps are also taken only every `POLL_MS.resting`.
- */
-const STRAINED_ALLOWANCE = 0.5;
-const MIN_REBUILDS = 4;
-
-/**
- * Moves never slow down while the members together report fewer commands per second than this. Such a ring has capacity
- * to spare, and its pacers mostly measure the commits of the moves themselves. A forwarded command counts twice.
- */
-const LIGHT_LOAD_COMMANDS_PER_SECOND = 1500;
+/** Below this pace (`move-pace.ts`), steps are taken only every `POLL_MS.resting`. */
+const FAST_PACE = 0.5;
 
 export interface ReplicaMoverDeps extends MemberQueriesDeps, PickNodeDependencies<'clock' | 'probe'> {
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChangeProposer;
-  readonly pacer: Pick<BackgroundWorkPacer, 'remoteAllowance'>;
+  readonly pacer: Pick<BackgroundWorkPacer, 'noteMoves' | 'ringLoad'>;
   /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
   readonly spareAfterMs: number;
 }
@@ -94,8 +89,8 @@ export class ReplicaMover {
     | undefined;
   #timer: Timer | undefined;
   #steppedMs = Number.NEGATIVE_INFINITY;
-  /** The pacer's allowance at the last step, or 1 if moves need not yield to clients. */
-  #allowance = 1;
+  #pace = 0;
+  #hasMoves = false;
   #isBusy = false;
   #isClosed = false;
 
@@ -110,6 +105,7 @@ export class ReplicaMover {
       dropsAllSurplus: deps.probe.planted('move-drops-all-surplus'),
     };
     deps.ring.onChange((topology) => {
+      this.#hasMoves = topology.classes.some(({ placements }) => placements.some(isReceivingReplica));
       if (unfinishedMemberChanges(topology).length > 0) this.#steppedMs = deps.clock.monotonicMs();
     });
   }
@@ -125,7 +121,7 @@ export class ReplicaMover {
 
   begin(): void {
     const { clock } = this.#deps;
-    const isMoving = clock.monotonicMs() - this.#steppedMs < POLL_MS.movingFor && this.#allowance >= STRAINED_ALLOWANCE;
+    const isMoving = clock.monotonicMs() - this.#steppedMs < POLL_MS.movingFor && this.#pace >= FAST_PACE;
     this.#timer = clock.setTimer(isMoving ? POLL_MS.moving : POLL_MS.resting, () => {
       this.begin();
       this.#poll();
@@ -144,7 +140,8 @@ export class ReplicaMover {
   }
 
   #poll(): void {
-    const { changes, clock, ring } = this.#deps;
+    const { changes, clock, pacer, ring } = this.#deps;
+    if (this.#hasMoves) pacer.noteMoves();
     const members = ring.topology.members.map(({ actor }) => actor);
     const seen = this.#watch.observe(members, (actor) => this.isDown(actor), clock.monotonicMs());
     const quiesced = quiescedMembersOf(ring.topology, clock.wallMs());
@@ -181,16 +178,15 @@ export class ReplicaMover {
   }
 
   async #step(presence: MemberAvailability): Promise<void> {
-    const { changes, clock, pacer, probe, ring } = this.#deps;
+    const { changes, clock, probe, ring } = this.#deps;
     const situationOf = (topology: Topology): ReplicaMovePlanningInputs => ({
       ...presence,
       topology,
       targetPlacement: this.#homePlanOf(topology),
-      maxRebuilds: Math.max(Math.round(this.#allowance * MAX_CONCURRENT_REPLICA_REBUILDS), MIN_REBUILDS),
       flaws: this.#plantedBugs,
     });
     const asked = partitionsThatMayNeedMoves(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
-    this.#allowance = asked.length > 0 && this.#yieldsToClients(presence) ? pacer.remoteAllowance() : 1;
+    this.#pace = this.#nextPace(presence);
     if (asked.length === 0) return;
     const [partitions, bits] = [new Partitions(ring.topology), ring.topology.partitionBits];
     const numberOf: NumberOf = (placementClass, index) => partitions.numberAt(placementClass, index) ?? -1;
@@ -200,14 +196,19 @@ export class ReplicaMover {
       deadLeavingMembers(ring.topology, presence.down).length > 0 ? this.queries.queryDiskUsage(numbers) : undefined,
     ]);
     const reports = reportsOf(surveys, diskUsages, numberOf);
+    const size = { memberCount: ring.topology.members.length, replicaBytes: this.#replicaBytes() };
+    const maxRebuilds = concurrentCopiesAt(this.#pace, size);
     const stepsAt = (topology: Topology): ReplicaEdit[] =>
-      topology.partitionBits === bits ? nextReplicaMoveSteps(situationOf(topology), reports) : [];
-    const steps = stepsAt(ring.topology);
+      topology.partitionBits === bits ? nextReplicaMoveSteps({ ...situationOf(topology), maxRebuilds }, reports) : [];
+    const current = ring.topology;
+    const steps = stepsAt(current);
     if (this.#isClosed || steps.length === 0) return;
-    // The topology may change before the proposal is applied, so the move steps are recomputed from the newest one.
+    const next = changeReplicas(current, steps);
+    // If the topology changes before the proposal is applied, the move steps are recomputed from the newest one.
     // Reusing the members' reports is safe: each names the version of the replica list that it describes, and an
     // outdated report produces no step.
     const change = (now: Topology): Topology | undefined => {
+      if (now === current) return next;
       const edits = stepsAt(now);
       return edits.length === 0 ? undefined : changeReplicas(now, edits);
     };
@@ -216,10 +217,23 @@ export class ReplicaMover {
     for (const { kind } of steps) if (kind !== 'order') probe.reached(`moves: ${kind}`);
   }
 
-  #yieldsToClients({ down }: MemberAvailability): boolean {
-    const { gossip, ring } = this.#deps;
-    const rates = ring.topology.members.map(({ actor }) => gossip.statusOf(actor).facts?.commandsPerSecond ?? 0);
-    return down.size === 0 && rates.reduce((sum, rate) => sum + rate, 0) >= LIGHT_LOAD_COMMANDS_PER_SECOND;
+  #nextPace({ down }: MemberAvailability): number {
+    const { hasClients, lowestAllowance } = this.#deps.pacer.ringLoad();
+    // Moves that restore missing copies are not slowed.
+    if (!hasClients || this.#lacksCopies(down)) return 1;
+    return this.#hasMoves ? nextMovePace(this.#pace, lowestAllowance) : 0;
+  }
+
+  /** A new member counts as down until it has started, but has no copies yet. */
+  #lacksCopies(down: ReadonlySet<number>): boolean {
+    return [...down].some((actor) => holdsReplicas(this.#deps.ring.topology, actor));
+  }
+
+  /** Estimates the average size of a replica from this node's own. Infinity if it has none. */
+  #replicaBytes(): number {
+    const { engine, leaders } = this.#deps;
+    const { leads, follows } = leaders.overview;
+    return leads + follows === 0 ? Infinity : storedBytesOf(engine) / (leads + follows);
   }
 
   async #endChange({ down }: MemberAvailability): Promise<void> {
@@ -239,6 +253,10 @@ export class ReplicaMover {
     this.#known = { topology, key, targetPlacement: known ?? targetPlacementOf(topology) };
     return this.#known.targetPlacement;
   }
+}
+
+function isReceivingReplica({ replicas }: PartitionPlacement): boolean {
+  return replicas.some(({ counted }) => !counted);
 }
 
 function reportsOf(

@@ -11,6 +11,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
+import type { RingLoad } from './ring-load.ts';
 import {
   INITIAL_PACING_STATE,
   nextPacingState,
@@ -60,7 +61,16 @@ export interface BackgroundWorkPacerStats {
   readonly kinds: readonly { readonly kind: BackgroundWorkKind; readonly share: number; readonly workedMs: number }[];
 }
 
+export interface PacedSlices {
+  /** Ends the current slice. */
+  end(): void;
+  /** Resolves when the next slice begins. */
+  next(): Promise<void>;
+}
+
 export class BackgroundWorkPacer {
+  /** Returns the load of all members. It is replaced when the node joins a ring. */
+  ringLoad: () => RingLoad = () => ({ hasClients: false, lowestAllowance: 1 });
   readonly #clock: Clock;
   readonly #probe: TestInstrumentationProbe;
   readonly #lanes = Object.fromEntries(BACKGROUND_WORK_KINDS.map((kind) => [kind, new Lane()])) as Record<
@@ -83,8 +93,8 @@ export class BackgroundWorkPacer {
   #timedSinceMs = 0;
   #busyWindows = 0;
   #isWarmingUp = false;
-  /** When `remoteAllowance` was last called. */
-  #remoteMs: number = Number.NEGATIVE_INFINITY;
+  /** When `noteMoves` was last called. */
+  #movesMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, probe: TestInstrumentationProbe) {
     this.#clock = clock;
@@ -160,14 +170,19 @@ export class BackgroundWorkPacer {
   }
 
   /**
-   * Returns the allowance, from 0 to 1, for background work that other nodes carry out. Call it at least twice a second
-   * while that work lasts, so that the latency which it causes does not become the baseline.
+   * Call twice a second while replicas move anywhere in the ring, so that the latency which they cause does not become
+   * the baseline.
    */
-  remoteAllowance(): number {
+  noteMoves(): void {
+    this.#movesMs = this.#clock.monotonicMs();
+  }
+
+  /** The allowance that this node gives to replica moves, from 0 to 1. It is 1 while none are in progress. */
+  get moveAllowance(): number {
     const nowMs = this.#clock.monotonicMs();
+    if (!this.#hasMoves(nowMs) || nowMs - this.#lastSampleMs > LATENCY_WINDOW_MS) return 1;
     this.#endWindowIfDue(nowMs);
-    this.#remoteMs = nowMs;
-    return nowMs - this.#lastSampleMs > LATENCY_WINDOW_MS ? 1 : this.#state.allowance;
+    return this.#state.allowance;
   }
 
   /** Runs a slice of work now. Returns false if this kind of work is paused, in which case the caller retries later. */
@@ -191,6 +206,18 @@ export class BackgroundWorkPacer {
     return new Promise((resolve) => {
       if (lane.waiting.push(resolve) === 1) this.#clock.onTurnEnd(() => this.#next(lane));
     });
+  }
+
+  /** Paces a loop whose first slice begins now. */
+  slicesOf(kind: BackgroundWorkKind): PacedSlices {
+    let beganMs = this.#clock.monotonicMs();
+    return {
+      end: () => this.worked(kind, beganMs),
+      next: async () => {
+        await this.slice(kind);
+        beganMs = this.#clock.monotonicMs();
+      },
+    };
   }
 
   /** Records that a time slice of background work, begun at `beganMs`, has finished. */
@@ -224,6 +251,10 @@ export class BackgroundWorkPacer {
     return nowMs - this.#lanes[kind].lastMs < ACTIVE_MS;
   }
 
+  #hasMoves(nowMs: number): boolean {
+    return nowMs - this.#movesMs < 2 * ACTIVE_MS;
+  }
+
   #endWindowIfDue(nowMs: number): void {
     if (this.#samples > 0 && nowMs >= this.#windowEndMs) this.#endWindow();
   }
@@ -231,8 +262,7 @@ export class BackgroundWorkPacer {
   #endWindow(): void {
     const p99Ms = this.#slowestMs[Math.min(Math.floor(this.#samples / 100), KEPT_SAMPLES - 1)] as number;
     const hadBackgroundWork =
-      this.#windowEndMs - this.#remoteMs < 2 * ACTIVE_MS ||
-      OCCASIONAL_KINDS.some((kind) => this.#isActive(kind, this.#windowEndMs));
+      this.#hasMoves(this.#windowEndMs) || OCCASIONAL_KINDS.some((kind) => this.#isActive(kind, this.#windowEndMs));
     this.#state = nextPacingState(this.#state, { p99Ms, lagMs: this.#lagMs, hadBackgroundWork });
     this.#p99Ms = p99Ms;
     const isBusy = this.#samples >= WARM_UP.samples;

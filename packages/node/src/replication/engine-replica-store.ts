@@ -118,7 +118,7 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#unchangedRanges = new ReplicationStateRecords(engine, this.#putter);
     this.#bookmarks = new LogPositionBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#state.beforeLocalWrite();
-    this.#dropped = new DroppedPartitions(engine, ports.clock, {
+    this.#dropped = new DroppedPartitions(parts, {
       isDropped: (partition) => this.#state.isDropped(partition),
       expectsMore: () => partitions().hasDepartingReplicas(parts.identity.actor),
       onDeleted: (partition) => this.#state.forget(partition),

@@ -325,6 +325,7 @@ export class ReplicationHost {
         this.antiEntropy.compare(partition, follower),
       pace: (kind: RateLimitedWorkKind, work: () => void): boolean => node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,
+      hasClients: (): boolean => node.pacer.ringLoad().hasClients,
       wake: (): void => this.#ticker.wake(),
       busy: peers.busy,
       tables: this.transfers,

@@ -31,10 +31,11 @@ export class EventLoopTurnTimeBudget {
   readonly #probe: TestInstrumentationProbe;
   readonly #onServed: ((sinceMs: number) => void) | undefined;
   readonly #turnEnded = (): void => {
-    if (this.#began) this.#onServed?.(this.#beganMs);
+    if (this.#began && !this.#isBackground) this.#onServed?.(this.#beganMs);
     this.#began = false;
     this.#over = false;
   };
+  #isBackground = false;
   #began = false;
   #over = false;
   #beganMs = 0;
@@ -79,6 +80,11 @@ export class EventLoopTurnTimeBudget {
     this.#over = false;
   }
 
+  /** Keeps this turn from counting as client load, because a command in it only requests background work. */
+  markAsBackground(): void {
+    this.#isBackground = true;
+  }
+
   #checkClock(): void {
     this.#steps = 0;
     this.#bytes = 0;
@@ -93,6 +99,7 @@ export class EventLoopTurnTimeBudget {
   /** Starts the time budget of an event-loop turn. The first command of a turn always runs. */
   #begin(): void {
     this.#began = true;
+    this.#isBackground = false;
     this.#beganMs = this.#clock.monotonicMs();
     this.#steps = 0;
     this.#bytes = 0;

@@ -111,14 +111,16 @@ test('the latency caused by work on other nodes does not become the baseline whi
   const world = new World();
   world.commitMs = 5;
   await world.scheduler.runFor(1000);
-  assert.equal(world.pacer.remoteAllowance(), 1);
+  world.pacer.noteMoves();
+  assert.equal(world.pacer.moveAllowance, 1);
   world.commitMs = 15;
   for (let polls = 0; polls < 20; polls += 1) {
     await world.scheduler.runFor(500);
-    world.pacer.remoteAllowance();
+    world.pacer.noteMoves();
   }
-  assert.ok(world.pacer.remoteAllowance() < 0.01);
+  assert.ok(world.pacer.moveAllowance < 0.01);
   world.commitMs = undefined;
   await world.scheduler.runFor(1000);
-  assert.equal(world.pacer.remoteAllowance(), 1);
+  world.pacer.noteMoves();
+  assert.equal(world.pacer.moveAllowance, 1);
 });

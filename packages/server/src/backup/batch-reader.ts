@@ -4,6 +4,7 @@
  * 1. Tombstones and expired values are omitted, and so are pages that no live head names.
  * 2. A head and its pages come from the same snapshot, so they form a valid collection.
  * 3. A batch is limited in bytes and in records visited, so it may be empty without being the last.
+ * 4. Reading is paced as background work of the kind `backup`.
  */
 import type { BufferPool } from '@torc/base/buffer-pool';
 import { hash32 } from '@torc/base/hash';
@@ -20,6 +21,7 @@ import { COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type
 import { readCollectionId } from '@torc/collections/pages/head';
 import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import type { TorcNode } from '@torc/node/node';
+import type { PacedSlices } from '@torc/node/pacing/background-work-pacer';
 import {
   encodedPageKey,
   keyAfterCollectionPages,
@@ -55,6 +57,7 @@ export class BatchReader {
   readonly #node: TorcNode;
   readonly #snapshot: Snapshot;
   readonly #pool: BufferPool;
+  readonly #slices: PacedSlices;
   #wallMs: number;
   /** These read past the block cache, so that a backup does not evict the blocks that clients use. */
   readonly #keyBlocks: ScanBlockSource;
@@ -68,6 +71,7 @@ export class BatchReader {
     this.#node = node;
     this.#snapshot = snapshot;
     this.#pool = pool;
+    this.#slices = node.pacer.slicesOf('backup');
     this.#wallMs = node.wallMs();
     const { blocks, compressor } = node.engine.parts;
     this.#keyBlocks = new ScanBlockSource(blocks, compressor);
@@ -78,6 +82,7 @@ export class BatchReader {
   /** Throws a `DamageError` or a `DiskError` if the records cannot be read. The caller should release each batch. */
   async *batches({ databases, first, last }: BackupPartition): Batches {
     this.#wallMs = await this.#node.confirmTime(this.#wallMs);
+    await this.#slices.next();
     for (const db of databases) {
       const keepsSiblings = this.#node.buckets.some((one) => one.db === db && one.conflict === 'siblings');
       const walk = new RecordWalk(
@@ -91,6 +96,7 @@ export class BatchReader {
         if (this.#countRecord()) yield* this.#pause();
       }
     }
+    this.#slices.end();
     this.#batch.isLast = true;
     yield this.#batch;
   }
@@ -178,12 +184,13 @@ export class BatchReader {
   }
 
   async *#pause(): Batches {
+    this.#slices.end();
     if (this.#workBytes + SLICE_BYTES > BACKUP_BATCH_BYTES) {
       yield this.#batch;
       this.#batch = new BackupEntryBatch(this.#pool);
       this.#recordCount = 0;
     }
-    await this.#node.engine.pause();
+    await this.#slices.next();
     this.#pauseAtBytes = this.#workBytes + SLICE_BYTES;
   }
 }

@@ -109,6 +109,7 @@ class OpenSnapshot {
 
   constructor(node: TorcNode, share: BackupPartition, pool: BufferPool) {
     this.#node = node;
+    node.turnBudget.markAsBackground();
     this.#snapshot = node.engine.snapshots.take();
     this.#batches = new BatchReader(node, this.#snapshot, pool).batches(share);
   }
@@ -118,6 +119,7 @@ class OpenSnapshot {
   }
 
   batch(number: number): Promise<BackupEntryBatch> | undefined {
+    this.#node.turnBudget.markAsBackground();
     if (number === this.#number + 1) {
       this.#number = number;
       release(this.#current);
@@ -135,6 +137,7 @@ class OpenSnapshot {
 
   /** The snapshot stays pinned until a read that is under way has ended. */
   close(): void {
+    this.#node.turnBudget.markAsBackground();
     this.timer?.cancel();
     this.#reply?.releaseCapacity();
     release(this.#current);

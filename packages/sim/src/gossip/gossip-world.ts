@@ -23,6 +23,7 @@ const FACTS: GossipedMemberStatus = {
   hints: 0,
   oldestStamp: 2 ** 47,
   horizon: 2 ** 47,
+  throttlePercent: 0,
 };
 
 export interface GossipWorldOptions {

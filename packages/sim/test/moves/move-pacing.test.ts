@@ -1,34 +1,58 @@
-/** Tests how many replicas move at a time while the pacer of every node reports elevated latency. */
+/** Tests that the speed of replica moves follows the clients of all members. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { BackgroundWorkPacer } from '@torc/node/pacing/background-work-pacer';
-import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
+import { SimRing } from '@torc/testkit/sim-ring';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
+import { reportClients } from '../recovery/ring.ts';
 
-/** Adds a fourth member, and returns the number of copies that the first step starts. */
-async function copiesInFirstStep(context: TestContext, commandsPerSecond: number): Promise<number | undefined> {
-  const members = nodesInDc('a', 3).map((member) => ({ ...member, rack: 'r' }));
-  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'pacing', members, partitionBits: 5 });
-  await cluster.world.pass(2000);
-  context.mock.method(BackgroundWorkPacer.prototype, 'remoteAllowance', () => 0);
-  for (const { id } of members) {
-    const { gossip } = cluster.node(id);
-    const statusOf = gossip.statusOf.bind(gossip);
-    gossip.statusOf = (actor) => {
-      const status = statusOf(actor);
-      return status.facts === undefined ? status : { ...status, facts: { ...status.facts, commandsPerSecond } };
-    };
-  }
-  const node = { id: 'b', host: 'h-b', rack: 'r', dc: 'a', weight: 100, address: 'b:6379' };
-  await cluster.world.settle(callMembershipApi(cluster.sim('a1'), (api) => api.apply({ kind: 'add', node })));
-  await cluster.world.until(() => cluster.probe.counts.has('moves: add'));
-  return cluster.probe.counts.get('moves: add');
+interface Conditions {
+  readonly commandsPerSecond: number;
+  /** A member whose clients are delayed. */
+  readonly delayed?: string;
+  readonly hasLargeReplicas?: boolean;
 }
 
-test('a loaded ring with elevated latency moves four replicas at a time', async (context) => {
-  assert.equal(await copiesInFirstStep(context, 1000), 4);
+/** Adds a fourth member, and returns the number of concurrent copies after each step. */
+async function copiesWhileAdding(t: TestContext, conditions: Conditions): Promise<number[]> {
+  const { commandsPerSecond, delayed, hasLargeReplicas = true } = conditions;
+  const ring = await SimRing.start({ unsharded: [], partitionBits: 5, partitionsPerMember: 1, hasFixedLatency: true });
+  const { world } = ring;
+  await reportClients(t, ring, commandsPerSecond);
+  const leading = ring.node('n1');
+  assert.ok(leading.changes.isLeading);
+  if (hasLargeReplicas) t.mock.getter(leading.node.engine.parts.versionSet, 'liveBytes', () => 2 ** 26);
+  if (delayed !== undefined) t.mock.method(ring.sim(delayed).clock, 'lagMs', () => 100);
+  const copies: number[] = [];
+  leading.ring.onChange(({ classes }) => {
+    const replicas = classes.flatMap(({ placements }) => placements.flatMap((placement) => placement.replicas));
+    copies.push(replicas.filter(({ counted }) => !counted).length);
+  });
+  const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'a', weight: 100, address: 'n4:6379' };
+  await world.settle(callMembershipApi(ring.sim('n1'), (api) => api.apply({ kind: 'add', node })));
+  for (let waits = 0; world.topology.changes?.[0]?.state !== 'done'; waits += 1) {
+    assert.ok(waits < 300, 'the addition did not finish');
+    await ring.read('n3', 'key', 'quorum');
+    await world.pass(100);
+  }
+  return copies.filter((count) => count > 0);
+}
+
+test('an idle ring moves sixteen replicas at a time from the start', async (t) => {
+  assert.deepEqual(await copiesWhileAdding(t, { commandsPerSecond: 10 }), [16, 8]);
 });
 
-test('a lightly loaded ring moves sixteen replicas at a time, whatever its latency', async (context) => {
-  assert.equal(await copiesInFirstStep(context, 100), 16);
+test('under a light load, moves start with two replicas and speed up', async (t) => {
+  const copies = await copiesWhileAdding(t, { commandsPerSecond: 100 });
+  assert.equal(copies[0], 2);
+  assert.ok(Math.max(...copies) >= 5, copies.join());
+});
+
+test('delayed clients of a member other than the leading voter keep the moves slow, but they finish', async (t) => {
+  const copies = await copiesWhileAdding(t, { commandsPerSecond: 100, delayed: 'n3' });
+  assert.deepEqual(new Set(copies), new Set([2]));
+});
+
+test('small replicas move sixteen at a time even while clients are delayed', async (t) => {
+  const conditions = { commandsPerSecond: 100, delayed: 'n3', hasLargeReplicas: false };
+  assert.deepEqual(await copiesWhileAdding(t, conditions), [16, 8]);
 });

@@ -8,6 +8,7 @@ import {
   isCaughtUp,
   KEYS,
   leaderCounts,
+  reportClients,
   restart,
   start,
   startRing,
@@ -88,7 +89,32 @@ test('a restarted preferred replica regains leadership after ten seconds, and no
   assert.ok(longestMs < LEASE_MS, `${longestMs} ms`);
 });
 
-test('leadership returns to a preferred replica in batches of 64 partitions', async (t) => {
+test('under load, a member gives up and regains its partitions a few at a time', async (t) => {
+  const cluster = await SimRing.start({ unsharded: [], partitionBits: 6, hasFixedLatency: true });
+  const { world } = cluster;
+  await reportClients(t, cluster, 100);
+  await world.pass(10_000);
+  const ledByOthers = (): number =>
+    cluster.node('n1').leaders.overview.leads + cluster.node('n3').leaders.overview.leads;
+  /** Returns the most partitions that changed their leader within 50 ms. */
+  const largestStepUntil = async (target: number): Promise<number> => {
+    let [before, largest] = [ledByOthers(), 0];
+    const isReached = (): boolean => {
+      [before, largest] = [ledByOthers(), Math.max(largest, Math.abs(ledByOthers() - before))];
+      return before === target;
+    };
+    await world.until(isReached, { stepMs: 50, withinMs: 12_000 });
+    return largest;
+  };
+  const usual = ledByOthers();
+  const stopped = cluster.sim('n2').stop();
+  assert.ok((await largestStepUntil(64)) <= 4);
+  await world.settle(stopped);
+  await cluster.startNode('n2');
+  assert.ok((await largestStepUntil(usual)) <= 2);
+});
+
+test('without clients, leadership returns to a preferred replica in batches of 64 partitions', async (t) => {
   const cluster = await SimRing.start({
     ...TINY_SHARDED,
     seed: 'many',

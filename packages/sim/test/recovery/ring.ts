@@ -1,7 +1,9 @@
 /** Shared setup for the recovery tests: a ring with some keys, and clients that increment counters. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
+import { GossipedNodeStatusSource } from '@torc/node/gossiped-node-status-source';
 import { keyRangesOverlap, keyRangeOfRingPositions } from '@torc/node/store/ranges';
 import type { KeyRange } from '@torc/storage/key';
 import { listTableBlocks } from '@torc/storage/sstable/table-blocks';
@@ -101,6 +103,15 @@ export async function underLoad(
   await world.settle(Promise.all(clients));
   assert.deepEqual(load.failed, []);
   return load.longestMs;
+}
+
+/** Makes each member gossip this rate of commands, which is much cheaper than simulating them. */
+export async function reportClients(t: TestContext, { world }: SimRing, commandsPerSecond: number): Promise<void> {
+  const read = Reflect.get(GossipedNodeStatusSource.prototype, 'read');
+  t.mock.method(GossipedNodeStatusSource.prototype, 'read', function (this: GossipedNodeStatusSource) {
+    return { ...read.call(this), commandsPerSecond };
+  });
+  await world.pass(1000);
 }
 
 /** Flips a bit in every block that has keys of the range, and empties the caches. The node goes on running. */

@@ -184,6 +184,13 @@ export class Compactor {
     });
   }
 
+  /** Whether exclusive work should hurry, because a merge is due, space is short or another operation is waiting. */
+  get isNeeded(): boolean {
+    // After every flush, the compaction loop waits for its turn, even if it has nothing to merge.
+    const isAwaited = this.#waiting > (this.#running === undefined ? 0 : 1) || this.#requested.isPending;
+    return isAwaited || this.tierBacklog > 1 || this.isUrgent || this.#isDiskFull || this.#context.isClosed();
+  }
+
   /** Runs `work` with no compaction step or other exclusive work in progress. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
     this.#waiting += 1;

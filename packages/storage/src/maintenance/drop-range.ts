@@ -54,6 +54,12 @@ export interface KeyRangeDropRequest {
   isDue(): boolean;
 }
 
+/** Slows a drop down for the sake of clients. It is ignored while the drop delays other work of the engine. */
+export interface DropPacing {
+  /** Resolves when the next slice of work may begin. */
+  pause(): Promise<void>;
+}
+
 /**
  * Drops key ranges from the tables, and returns how many entries of `drops` were processed, which is at least one. The
  * callback `freeze` must synchronously make the active memtable read-only and return it. If the disk is full, it
@@ -63,13 +69,16 @@ export async function dropKeyRanges(
   engine: Engine,
   drops: readonly KeyRangeDropRequest[],
   freeze: () => RefCountedMemtable | undefined,
+  pacing?: DropPacing,
 ): Promise<number> {
+  const { compactor, flusher } = engine.parts;
+  const pause = (): Promise<void> => (pacing === undefined || compactor.isNeeded ? engine : pacing).pause();
   const due = drops.filter((drop) => drop.isDue());
   if (due.length === 0) return drops.length;
   const snapshot = engine.snapshots.take();
   try {
     const held = freeze();
-    await engine.parts.flusher.flushNow();
+    await (pacing === undefined || compactor.isNeeded ? flusher.flushNow() : flusher.wake());
     if (held === undefined || held.rank < 0) {
       throw new Refusal('disk-full', 'not enough disk space to drop a key range: nothing was dropped');
     }
@@ -78,7 +87,9 @@ export async function dropKeyRanges(
       if (values >= MAX_VALUES) return drops.indexOf(drop);
       if (!drop.isDue()) continue;
       const cursor = snapshot.cursor(drop.range, engine.parts.blocks.uncached);
-      values += await dropFromTables(engine, cursor, drop.range, held.rank);
+      const live = await valuesOf(engine, cursor, drop.range, pause);
+      await dropFromTables(engine, live, drop.range, held.rank);
+      values += live.count;
     }
     return drops.length;
   } finally {
@@ -87,12 +98,11 @@ export async function dropKeyRanges(
 }
 
 /**
- * Drops the key range from the sorted runs with a sequence number of at most `rank`. Newer runs are unchanged. Returns
- * the number of values in the range. `cursor` must read from a snapshot taken when the drop began.
+ * Drops the key range from the sorted runs with a sequence number of at most `rank`. Newer runs are unchanged.
+ * `values` must come from a snapshot taken when the drop began.
  */
-async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, rank: number): Promise<number> {
+async function dropFromTables(engine: Engine, values: LiveKeys, range: KeyRange, rank: number): Promise<void> {
   const { manifest, versionSet, memtables, records, dropping } = engine.parts;
-  const values = await valuesOf(engine, cursor, range);
   let countChanges: ReadonlyMap<number, number> = new Map();
   try {
     await manifest.append(() => {
@@ -118,7 +128,6 @@ async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, r
   dropping.end();
   memtables.releaseLastFlushed();
   records.clear();
-  return values.count;
 }
 
 /**
@@ -164,7 +173,12 @@ function editFor(tables: Iterable<ManifestTable>, range: KeyRange, rank: number)
   return { put, removed };
 }
 
-async function valuesOf(engine: Engine, cursor: Cursor, { from }: KeyRange): Promise<LiveKeys> {
+async function valuesOf(
+  engine: Engine,
+  cursor: Cursor,
+  { from }: KeyRange,
+  pause: () => Promise<void>,
+): Promise<LiveKeys> {
   const values: LiveKeys = { count: 0, changes: new Map(), keys: new ByteWriter() };
   let [hasBegun, turnBytes] = [false, 0];
   for (let code = cursor.seek(from, 0, from.length); code !== CURSOR_AT_END; ) {
@@ -184,7 +198,7 @@ async function valuesOf(engine: Engine, cursor: Cursor, { from }: KeyRange): Pro
     turnBytes += ENTRY_BYTES + recordEnd - recordStart;
     if (turnBytes >= TURN_BYTES) {
       turnBytes = 0;
-      await engine.pause();
+      await pause();
     }
     code = cursor.next();
   }

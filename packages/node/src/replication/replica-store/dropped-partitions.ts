@@ -3,13 +3,17 @@
  * deleted, they are kept, and its leader overwrites them.
  *
  * Every deletion flushes the memtable, and makes a running compaction finish at full speed. A series of them would keep
- * a core busy merging tiny runs, so deletions are postponed while more partitions are about to move away.
+ * a core busy merging tiny runs, so deletions are postponed while more partitions are about to move away. While the
+ * ring has clients, they are also paced as background work of the kind `cleanup`.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { KeyRange } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Engine } from '@torc/storage/engine';
+import type { DropPacing, KeyRangeDropRequest } from '@torc/storage/maintenance/drop-range';
+import type { NodeParts } from '../../node-parts.ts';
+import type { BackgroundWorkPacer } from '../../pacing/background-work-pacer.ts';
 import { RangeScan } from './record-scan.ts';
 
 const RETRY_MS = 5000;
@@ -20,7 +24,7 @@ export const MAX_DELETION_DELAY_MS = 60_000;
 /** The interval at which a postponed deletion checks whether space has become short, or the moves have ended. */
 const RECHECK_MS = 1000;
 
-/** Maximum number of partitions that one operation deletes, with one flush. Their ranges are probed in one turn. */
+/** Maximum number of partitions that one operation deletes, with one flush. */
 const MAX_AT_ONCE = 64;
 
 interface Dropped {
@@ -46,6 +50,7 @@ export interface DroppedPartitionCleanupHooks {
 export class DroppedPartitions {
   readonly #engine: Engine;
   readonly #clock: Clock;
+  readonly #pacer: BackgroundWorkPacer;
   readonly #hooks: DroppedPartitionCleanupHooks;
   readonly #dropped: Dropped[] = [];
   /** The number of entries at the front of the queue whose deletion has started. */
@@ -54,9 +59,13 @@ export class DroppedPartitions {
   #isRunning = false;
   #isClosed = false;
 
-  constructor(engine: Engine, clock: Clock, hooks: DroppedPartitionCleanupHooks) {
+  constructor(
+    { engine, pacer, ports }: Pick<NodeParts, 'engine' | 'pacer' | 'ports'>,
+    hooks: DroppedPartitionCleanupHooks,
+  ) {
     this.#engine = engine;
-    this.#clock = clock;
+    this.#clock = ports.clock;
+    this.#pacer = pacer;
     this.#hooks = hooks;
   }
 
@@ -131,14 +140,17 @@ export class DroppedPartitions {
     // Wait until any SSTables received from a leader have been added to the manifest.
     await this.#engine.parts.dropping.ended;
     this.#begun = Math.min(this.#dropped.length, MAX_AT_ONCE);
-    const drops = this.#dropped.slice(0, this.#begun).flatMap((dropped, at) =>
-      dropped.ranges
-        // Skip empty key ranges. A partition has one range per database, and most databases have no keys.
-        .filter((range) => new RangeScan(this.#engine, [range], true).begin(range))
-        .map((range) => ({ at, range, isDue: () => this.#isDue(dropped) })),
-    );
+    const pacing = this.#pacing();
+    const drops: (KeyRangeDropRequest & { readonly at: number })[] = [];
+    for (const [at, dropped] of this.#dropped.slice(0, this.#begun).entries()) {
+      // Skip empty key ranges. A partition has one range per database, and most databases have no keys.
+      const ranges = dropped.ranges.filter((range) => new RangeScan(this.#engine, [range], true).begin(range));
+      drops.push(...ranges.map((range) => ({ at, range, isDue: () => this.#isDue(dropped) })));
+      if (pacing !== undefined) await pacing.pause();
+      if (this.#isClosed) return;
+    }
     if (drops.length > 0) this.#engine.parts.compactor.expectDrops();
-    const done = drops.length === 0 ? 0 : await this.#engine.dropRanges(drops);
+    const done = drops.length === 0 ? 0 : await this.#engine.dropRanges(drops, pacing);
     for (let left = drops[done]?.at ?? this.#begun; left > 0; left -= 1) {
       const { partition } = this.#dropped[0] as Dropped;
       // A partition is queued twice if it moved back to this node and was dropped again. Report it as deleted only when
@@ -146,8 +158,26 @@ export class DroppedPartitions {
       const isLast = this.#dropped.findLastIndex((dropped) => dropped.partition === partition) === 0;
       if (isLast && partition !== undefined) this.#hooks.onDeleted(partition);
       this.#dropped.shift();
+      this.#begun -= 1;
+      if (pacing === undefined) continue;
+      await pacing.pause();
+      if (this.#isClosed) return;
     }
     this.#begun = 0;
+  }
+
+  /** Returns `undefined` if the next deletion should run at full speed. */
+  #pacing(): DropPacing | undefined {
+    const [engine, pacer] = [this.#engine, this.#pacer];
+    const isExpedited = (): boolean => this.#dropped[0]?.dueMs === 0;
+    if (!pacer.ringLoad().hasClients || isExpedited() || !engine.parts.compactor.hasSpareSpace) return undefined;
+    const slices = pacer.slicesOf('cleanup');
+    const pause = (): Promise<void> => {
+      if (isExpedited()) return engine.pause();
+      slices.end();
+      return slices.next();
+    };
+    return { pause };
   }
 
   #isDue({ partition }: Dropped): boolean {

@@ -12,7 +12,7 @@ async function afterFirstDrop() {
   for (const key of KEYS) world.write(key, 'v');
   await world.flush();
   const moves = { arePending: true, deleted: [] as number[] };
-  const dropped = new DroppedPartitions(world.parts.engine, world.clock, {
+  const dropped = new DroppedPartitions(world.parts, {
     isDropped: () => true,
     expectsMore: () => moves.arePending,
     onDeleted: (partition) => void moves.deleted.push(partition),
@@ -66,3 +66,22 @@ test('a postponed deletion does not start after the node has begun to stop', asy
   await world.scheduler.runFor(2 * MAX_DELETION_DELAY_MS);
   assert.equal(world.count(), KEYS.length);
 });
+
+for (const [conditions, hasClients, isExpedited] of [
+  ['is paced while the ring has clients', true, false],
+  ['is not paced on an idle ring', false, false],
+  ['is not paced if other work waits for it', true, true],
+] as const) {
+  test(`a deletion ${conditions}`, async (t) => {
+    const { world, moves, dropped } = await afterFirstDrop();
+    world.parts.pacer.ringLoad = () => ({ hasClients, lowestAllowance: 1 });
+    const { mock } = t.mock.method(world.parts.pacer, 'slice');
+    moves.arePending = false;
+    if (isExpedited) dropped.expedite();
+    await world.scheduler.runFor(2000);
+    assert.deepEqual(moves.deleted, [0]);
+    assert.ok(world.count() < KEYS.length);
+    const isPaced = mock.calls.some((call) => call.arguments[0] === 'cleanup');
+    assert.equal(isPaced, hasClients && !isExpedited);
+  });
+}
