@@ -171,12 +171,13 @@ export class HandOverScheduler {
 
   /** Returns the number of gradual transfers that may start in this check. */
   #quota(led: readonly LeaderState[]): number {
-    const { hasClients, node, nowMs, replicas } = this.#context;
+    const { hasClients, node, nowMs, replicas, timeouts } = this.#context;
     if (!hasClients()) return Number.POSITIVE_INFINITY;
     if (!this.#hasCondition(node, NODE_STOPPING_FLAG)) return Math.max(Math.floor(replicas.size * RETURNED_SHARE), 1);
     const { sinceMs, ledCount } = (this.#stop ??= { sinceMs: nowMs, ledCount: led.length });
     const keptCount = led.filter((state) => !this.#attempts.has(state) && state.successor === undefined).length;
-    return keptCount - ledCount * (1 - (nowMs - sinceMs) / STOP_SPREAD_MS);
+    // Slow transfers must start sooner, because the shutdown does not wait longer for them.
+    return keptCount - ledCount * (1 - (nowMs - sinceMs + timeouts.extraMs) / STOP_SPREAD_MS);
   }
 
   #continueAttempt(state: LeaderState, { number, untilMs }: Attempt): void {
@@ -200,7 +201,7 @@ export class HandOverScheduler {
    * changes: the followers, a node's state (such as a full disk), or which node is preferred as leader.
    */
   #whenDue(state: LeaderState): 'now' | 'gradually' | 'later' | 'never' {
-    const { node, nowMs, startedMs } = this.#context;
+    const { isDamaged, node, nowMs, startedMs } = this.#context;
     const [stream] = this.#successors(state);
     if (stream === undefined) {
       this.#preferred.delete(state);
@@ -209,7 +210,8 @@ export class HandOverScheduler {
     if (!state.serves || state.successor !== undefined) return 'later';
     const triedMs = this.#triedMs.get(state);
     const retry = triedMs === undefined || nowMs - triedMs >= RETRY_DELAY_MS ? 'now' : 'later';
-    if (this.#mustHandOver(state)) return this.#hasCondition(node, NODE_STOPPING_FLAG) ? 'gradually' : retry;
+    if (this.#hasCondition(node, NODE_STOPPING_FLAG)) return isDamaged(state.partition) ? 'now' : 'gradually';
+    if (this.#mustHandOver(state)) return retry;
     const colocationNode = this.#chosenLeaderOf(state);
     if (this.#penaltyOf(stream.to) < this.#penaltyOf(node) || stream.to === colocationNode) return retry;
     // When all nodes start together, the first leader is arbitrary. Transfer leadership to the preferred replica

@@ -1,21 +1,18 @@
 /**
  * Chooses the speed of planned replica moves on a ring that has clients. The *pace* is a number from 0 to 1.
  *
- * 1. Moves start at pace 0. The pace rises with each step, but never exceeds the lowest allowance of any member.
+ * 1. Moves start at pace 0. The pace rises with each step that completes a copy or drops one, but never exceeds the
+ *    lowest allowance of any member.
  * 2. Moves continue at pace 0, so an overloaded ring finishes too.
  * 3. Each step costs every member a new topology, however few replicas it moves. Small replicas therefore move many at
  *    a time at any pace.
  */
 import { MAX_CONCURRENT_REPLICA_REBUILDS } from './next-replica-move-steps.ts';
 
-const PACE_INCREMENT = 1 / 16;
+export const PACE_INCREMENT: number = 1 / 16;
 
 /** At pace 0, the largest of these applies: a fixed number of copies, a number per member, and a total size. */
 const SLOWEST = { copies: 2, copiesPerMember: 0.5, bytes: 1024 * 1024 };
-
-export function nextMovePace(pace: number, lowestAllowance: number): number {
-  return Math.min(pace + PACE_INCREMENT, lowestAllowance);
-}
 
 export interface RingSize {
   readonly memberCount: number;

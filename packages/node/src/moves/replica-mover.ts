@@ -22,7 +22,7 @@ import {
 } from '@torc/cluster/moves/next-replica-move-steps';
 import { deadLeavingMembers, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { type MemberAvailability, MemberAvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
-import { concurrentCopiesAt, nextMovePace } from '@torc/cluster/moves/move-pace';
+import { concurrentCopiesAt, PACE_INCREMENT } from '@torc/cluster/moves/move-pace';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
@@ -90,7 +90,7 @@ export class ReplicaMover {
   #timer: Timer | undefined;
   #steppedMs = Number.NEGATIVE_INFINITY;
   #pace = 0;
-  #hasMoves = false;
+  #hasMoves: boolean;
   #isBusy = false;
   #isClosed = false;
 
@@ -104,8 +104,9 @@ export class ReplicaMover {
       stepsTwice: deps.probe.planted('move-two-steps-at-once'),
       dropsAllSurplus: deps.probe.planted('move-drops-all-surplus'),
     };
+    this.#hasMoves = hasMoves(deps.ring.topology);
     deps.ring.onChange((topology) => {
-      this.#hasMoves = topology.classes.some(({ placements }) => placements.some(isReceivingReplica));
+      this.#hasMoves = hasMoves(topology);
       if (unfinishedMemberChanges(topology).length > 0) this.#steppedMs = deps.clock.monotonicMs();
     });
   }
@@ -214,6 +215,7 @@ export class ReplicaMover {
     };
     if (!(await changes.propose(change, clock.monotonicMs() + PROPOSE_MS))) return;
     this.#steppedMs = clock.monotonicMs();
+    if (steps.some(({ kind }) => kind === 'filled' || kind === 'drop')) this.#pace += PACE_INCREMENT;
     for (const { kind } of steps) if (kind !== 'order') probe.reached(`moves: ${kind}`);
   }
 
@@ -221,7 +223,7 @@ export class ReplicaMover {
     const { hasClients, lowestAllowance } = this.#deps.pacer.ringLoad();
     // Moves that restore missing copies are not slowed.
     if (!hasClients || this.#lacksCopies(down)) return 1;
-    return this.#hasMoves ? nextMovePace(this.#pace, lowestAllowance) : 0;
+    return this.#hasMoves ? Math.min(this.#pace, lowestAllowance) : 0;
   }
 
   /** A new member counts as down until it has started, but has no copies yet. */
@@ -255,8 +257,12 @@ export class ReplicaMover {
   }
 }
 
-function isReceivingReplica({ replicas }: PartitionPlacement): boolean {
-  return replicas.some(({ counted }) => !counted);
+function hasMoves(topology: Topology): boolean {
+  const isReceiving = ({ replicas }: PartitionPlacement): boolean => replicas.some(({ counted }) => !counted);
+  return (
+    unfinishedMemberChanges(topology).some(({ state }) => state !== 'paused') ||
+    topology.classes.some(({ placements }) => placements.some(isReceiving))
+  );
 }
 
 function reportsOf(

@@ -47,6 +47,9 @@ const OCCASIONAL_KINDS = BACKGROUND_WORK_KINDS.filter((kind) => kind !== 'scrub'
  */
 const WARM_UP = { windows: 120, samples: 25 };
 
+/** A node that has served nothing for this long does not slow the moves. A shorter silence may be a stall. */
+const NO_CLIENTS_MS = 3 * LATENCY_WINDOW_MS;
+
 class Lane {
   readonly waiting: (() => void)[] = [];
   restEndMs = 0;
@@ -180,7 +183,7 @@ export class BackgroundWorkPacer {
   /** The allowance that this node gives to replica moves, from 0 to 1. It is 1 while none are in progress. */
   get moveAllowance(): number {
     const nowMs = this.#clock.monotonicMs();
-    if (!this.#hasMoves(nowMs) || nowMs - this.#lastSampleMs > LATENCY_WINDOW_MS) return 1;
+    if (!this.#hasMoves(nowMs) || nowMs - this.#lastSampleMs > NO_CLIENTS_MS) return 1;
     this.#endWindowIfDue(nowMs);
     return this.#state.allowance;
   }

@@ -30,8 +30,8 @@ export class Flusher {
   #bytesPerSecond = FIRST_BYTES_PER_SECOND;
   #flushedBytes = 0;
   #nextRank: number;
-  /** The number of operations that are waiting for the flushes to end. */
-  #waiters = 0;
+  /** For each operation that waits for the flushes to end, a function that tells whether it needs full speed. */
+  readonly #waiters = new Set<() => boolean>();
   /** The size of the last flushed memtable, the time that it took to fill, and when its flush began. */
   #last = { bytes: 0, fillMs: Number.POSITIVE_INFINITY, beganMs: Number.NEGATIVE_INFINITY };
   /** Updates the rate limit of the running flush, if there is one. */
@@ -74,13 +74,18 @@ export class Flusher {
   }
 
   /** Like `wake`, at full speed. */
-  async flushNow(): Promise<void> {
-    this.#waiters += 1;
+  flushNow(): Promise<void> {
+    return this.flushPaced(() => true);
+  }
+
+  /** Like `wake`, but switches to full speed once `isUrgent` returns true. */
+  async flushPaced(isUrgent: () => boolean): Promise<void> {
+    this.#waiters.add(isUrgent);
     this.#updateRate?.();
     try {
       await this.wake();
     } finally {
-      this.#waiters -= 1;
+      this.#waiters.delete(isUrgent);
     }
   }
 
@@ -240,7 +245,7 @@ export class Flusher {
   #isUrgent({ frozenAt }: RefCountedMemtable): boolean {
     const { control, memtables, isFull, logSegment } = this.#context;
     // An engine without a scheduler has no clients whose latency it could protect.
-    if (control.rates.share === undefined || this.#waiters > 0 || isFull()) return true;
+    if (control.rates.share === undefined || [...this.#waiters].some((isUrgent) => isUrgent()) || isFull()) return true;
     // The log grows faster than the memtable if the same keys are overwritten.
     return memtables.frozen.length > 1 || logSegment() > (frozenAt as EngineStateAtMemtableFreeze).logFloor;
   }

@@ -56,6 +56,8 @@ export interface KeyRangeDropRequest {
 
 /** Slows a drop down for the sake of clients. It is ignored while the drop delays other work of the engine. */
 export interface DropPacing {
+  /** Whether the caller now needs full speed. */
+  isUrgent(): boolean;
   /** Resolves when the next slice of work may begin. */
   pause(): Promise<void>;
 }
@@ -71,14 +73,15 @@ export async function dropKeyRanges(
   freeze: () => RefCountedMemtable | undefined,
   pacing?: DropPacing,
 ): Promise<number> {
-  const { compactor, flusher } = engine.parts;
-  const pause = (): Promise<void> => (pacing === undefined || compactor.isNeeded ? engine : pacing).pause();
+  const { compactor, flusher, versionSet } = engine.parts;
+  const isUrgent = (): boolean => pacing === undefined || pacing.isUrgent() || compactor.isNeeded;
+  const pause = (): Promise<void> => (pacing === undefined || isUrgent() ? engine : pacing).pause();
   const due = drops.filter((drop) => drop.isDue());
   if (due.length === 0) return drops.length;
   const snapshot = engine.snapshots.take();
   try {
     const held = freeze();
-    await (pacing === undefined || compactor.isNeeded ? flusher.flushNow() : flusher.wake());
+    await flusher.flushPaced(isUrgent);
     if (held === undefined || held.rank < 0) {
       throw new Refusal('disk-full', 'not enough disk space to drop a key range: nothing was dropped');
     }
@@ -90,6 +93,11 @@ export async function dropKeyRanges(
       const live = await valuesOf(engine, cursor, drop.range, pause);
       await dropFromTables(engine, live, drop.range, held.rank);
       values += live.count;
+      if (pacing === undefined) continue;
+      await pause();
+      // After another flush, each key would have to be looked up in the newer run. The next call avoids that.
+      if (compactor.isNeeded || versionSet.current.runs.some(({ rank }) => rank > held.rank))
+        return drops.indexOf(drop) + 1;
     }
     return drops.length;
   } finally {

@@ -151,7 +151,7 @@ export class DroppedPartitions {
     }
     if (drops.length > 0) this.#engine.parts.compactor.expectDrops();
     const done = drops.length === 0 ? 0 : await this.#engine.dropRanges(drops, pacing);
-    for (let left = drops[done]?.at ?? this.#begun; left > 0; left -= 1) {
+    for (let left = drops[done]?.at ?? this.#begun; left > 0 && !this.#isClosed; left -= 1) {
       const { partition } = this.#dropped[0] as Dropped;
       // A partition is queued twice if it moved back to this node and was dropped again. Report it as deleted only when
       // its last queue entry is done.
@@ -159,9 +159,7 @@ export class DroppedPartitions {
       if (isLast && partition !== undefined) this.#hooks.onDeleted(partition);
       this.#dropped.shift();
       this.#begun -= 1;
-      if (pacing === undefined) continue;
-      await pacing.pause();
-      if (this.#isClosed) return;
+      if (pacing !== undefined) await pacing.pause();
     }
     this.#begun = 0;
   }
@@ -170,14 +168,16 @@ export class DroppedPartitions {
   #pacing(): DropPacing | undefined {
     const [engine, pacer] = [this.#engine, this.#pacer];
     const isExpedited = (): boolean => this.#dropped[0]?.dueMs === 0;
-    if (!pacer.ringLoad().hasClients || isExpedited() || !engine.parts.compactor.hasSpareSpace) return undefined;
+    const { compactor } = engine.parts;
+    if (!pacer.ringLoad().hasClients || isExpedited() || compactor.isNeeded || !compactor.hasSpareSpace)
+      return undefined;
     const slices = pacer.slicesOf('cleanup');
     const pause = (): Promise<void> => {
       if (isExpedited()) return engine.pause();
       slices.end();
       return slices.next();
     };
-    return { pause };
+    return { isUrgent: isExpedited, pause };
   }
 
   #isDue({ partition }: Dropped): boolean {
