@@ -241,7 +241,7 @@ function layoutPartsOf(
       : relocation.advance(db);
   const participant = new ShardingLayoutSwitchParticipant({ ...shared, shardingObstacle });
   const databases = new DatabaseSurvey({ ...shared, collector: parts.collector, disk });
-  return { databases, layouts: new ShardingLayoutChangeDriver({ ...shared, participant }), relocation };
+  return { databases, layouts: new ShardingLayoutChangeDriver({ ...shared, databases, participant }), relocation };
 }
 
 function exchangesOf(

@@ -1,5 +1,5 @@
 /**
- * The state of the layout changes of databases with data, which the topology keeps in three labels
+ * The state of the layout changes, which the topology keeps in four labels
  * (`docs/internals/databases.md`). A change consists of one or two *switches*. A switch assigns a database to another
  * placement class whose partitions have the same replicas, so it moves no record.
  */
@@ -12,6 +12,7 @@ import {
   TopologyError,
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
+import { ATTEMPT_TIMEOUT_MS } from './attempt-timing.ts';
 
 /**
  * The placement class that holds one database while its replicas move between the two layouts. It exists only
@@ -22,6 +23,9 @@ export const SHARDING_LAYOUT_STAGING_CLASS = 'unsharded.staging';
 const REQUESTS = 'layout-requests';
 const ATTEMPT = 'layout-attempt';
 const LAST_SWITCH = 'layout-switched';
+const FAILURE = 'layout-failure';
+
+const MAX_REASON_LENGTH = 400;
 
 export interface ShardingLayoutChangeRequest {
   readonly db: number;
@@ -37,6 +41,19 @@ export interface ShardingLayoutSwitch {
 export interface ShardingLayoutSwitchAttempt extends ShardingLayoutSwitch {
   /** The epoch at which the attempt began, which identifies it. Only the very next epoch may complete it. */
   readonly epoch: number;
+  /** The time that the members have for all steps. */
+  readonly timeoutMs: number;
+}
+
+/** The failed attempts of a database since the last switch. */
+export interface ShardingLayoutSwitchFailure {
+  readonly db: number;
+  readonly count: number;
+  /** The epoch of the last of these attempts. */
+  readonly epoch: number;
+  readonly reason: string;
+  /** The minimum timeout of the next attempt. */
+  readonly neededMs: number;
 }
 
 export interface ShardingLayoutChangeState {
@@ -46,6 +63,7 @@ export interface ShardingLayoutChangeState {
   readonly attempt: ShardingLayoutSwitchAttempt | undefined;
   /** The last attempt that succeeded. */
   readonly lastSwitch: ShardingLayoutSwitchAttempt | undefined;
+  readonly failure: ShardingLayoutSwitchFailure | undefined;
 }
 
 export function shardingLayoutChangeRequestsOf(topology: Topology): ShardingLayoutChangeRequest[] {
@@ -63,6 +81,12 @@ export function lastShardingLayoutSwitchOf(topology: Topology): ShardingLayoutSw
   return parseAttempt(labelOf(topology, LAST_SWITCH));
 }
 
+export function shardingLayoutSwitchFailureOf(topology: Topology, db: number): ShardingLayoutSwitchFailure | undefined {
+  const failure = parseFailure(labelOf(topology, FAILURE));
+  // Release 0.3 keeps the label when it completes a switch.
+  return failure?.db === db && failure.epoch > (lastShardingLayoutSwitchOf(topology)?.epoch ?? 0) ? failure : undefined;
+}
+
 /** Whether the database is unsharded, and a change to sharded has been requested. */
 export function isShardingRequested(topology: Topology, db: number): boolean {
   const isWanted = shardingLayoutChangeRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
@@ -78,16 +102,18 @@ export function labelsWithShardingLayoutChangeState(
   topology: Topology,
   change: Partial<ShardingLayoutChangeState>,
 ): Label[] {
-  const { requests, attempt, lastSwitch }: ShardingLayoutChangeState = {
+  const { requests, attempt, lastSwitch, failure }: ShardingLayoutChangeState = {
     requests: shardingLayoutChangeRequestsOf(topology),
     attempt: pendingShardingLayoutSwitchOf(topology),
     lastSwitch: lastShardingLayoutSwitchOf(topology),
+    failure: parseFailure(labelOf(topology, FAILURE)),
     ...change,
   };
   const own = [
     { key: REQUESTS, value: requests.map(({ db, layout }) => `${db}=${layout}`).join(' ') },
     { key: ATTEMPT, value: attemptText(attempt) },
     { key: LAST_SWITCH, value: attemptText(lastSwitch) },
+    { key: FAILURE, value: failureText(failure) },
   ];
   const others = (topology.labels ?? []).filter(({ key }) => !own.some((label) => label.key === key));
   return [...others, ...own.filter(({ value }) => value !== '')].sort((a, b) => (a.key < b.key ? -1 : 1));
@@ -107,10 +133,25 @@ export function partitionIndexesOfDatabase(topology: Topology, placementClass: s
 
 function parseAttempt(text: string | undefined): ShardingLayoutSwitchAttempt | undefined {
   if (text === undefined) return undefined;
-  const [epoch, db, to = ''] = text.split(' ');
-  return { epoch: Number(epoch), db: Number(db), to };
+  // Release 0.3 neither writes nor reads the timeout.
+  const [epoch, db, to = '', timeoutMs = ATTEMPT_TIMEOUT_MS.min] = text.split(' ');
+  return { epoch: Number(epoch), db: Number(db), to, timeoutMs: Number(timeoutMs) };
 }
 
 function attemptText(attempt: ShardingLayoutSwitchAttempt | undefined): string {
-  return attempt === undefined ? '' : `${attempt.epoch} ${attempt.db} ${attempt.to}`;
+  return attempt === undefined ? '' : `${attempt.epoch} ${attempt.db} ${attempt.to} ${attempt.timeoutMs}`;
+}
+
+function parseFailure(text: string | undefined): ShardingLayoutSwitchFailure | undefined {
+  if (text === undefined) return undefined;
+  const words = text.split(' ');
+  const [epoch = 0, db = 0, count = 0, neededMs = 0] = words.map(Number);
+  return { epoch, db, count, neededMs, reason: words.slice(4).join(' ') };
+}
+
+function failureText(failure: ShardingLayoutSwitchFailure | undefined): string {
+  if (failure === undefined) return '';
+  // The reason may come from a peer. An invalid label would make it impossible to end the attempt.
+  const reason = failure.reason.slice(0, MAX_REASON_LENGTH).replace(/[^ -~]/g, '?');
+  return `${failure.epoch} ${failure.db} ${failure.count} ${failure.neededMs} ${reason}`;
 }

@@ -3,7 +3,9 @@
  * A label marks such a ring, so the rings of earlier releases keep their layouts.
  */
 import { labelOf, withLabel } from '../topology/labels.ts';
+import type { MemberChange } from '../topology/member-change.ts';
 import type { Label, Topology } from '../topology/topology.ts';
+import { shardingLayoutChangeRequestsOf } from './change-state.ts';
 
 export const AUTO_SHARDED_DATABASE = 0;
 
@@ -11,6 +13,14 @@ export const SHARD_ON_GROWTH_LABEL: Label = { key: 'shard-on-growth', value: Str
 
 export function isShardOnGrowthEnabled(topology: Topology): boolean {
   return labelOf(topology, SHARD_ON_GROWTH_LABEL.key) !== undefined;
+}
+
+/** Whether the change is an addition whose node has yet to get its share of database 0. */
+export function awaitsSharding(topology: Topology, { kind, state }: MemberChange): boolean {
+  if (kind !== 'add' || state !== 'running') return false;
+  return shardingLayoutChangeRequestsOf(topology).some(
+    ({ db, layout }) => db === AUTO_SHARDED_DATABASE && layout === 'sharded',
+  );
 }
 
 /** Whether only an operator may change the database's layout. */

@@ -1,5 +1,5 @@
 /**
- * Computes the steps by which a database with data changes its layout (`docs/internals/databases.md`). Like the steps
+ * Computes the steps by which a database changes its layout (`docs/internals/databases.md`). Like the steps
  * of moves they are a function of the topology, so any voter can continue another's work.
  *
  * ```
@@ -7,7 +7,8 @@
  *   otherwise:       old class ──switch──▶ staging class, which moves ──switch──▶ new class
  * ```
  *
- * 1. A switch requires that, at every position, the old and the new partition have the same complete replicas.
+ * 1. A switch requires that, at every position, the old and the new partition have the same complete replicas. An
+ *    empty database needs only complete ones, so it can skip the staging class.
  * 2. A switch is the edit that directly follows the start of its attempt, so the members' reports describe the
  *    placements that it replaces.
  * 3. A switch, and the removal of the staging class, give every partition a placement number above all earlier ones. No
@@ -16,6 +17,7 @@
 import { assert } from '@torc/base/assert';
 import { databasesClosedForShardingChange, shardingLayoutOf } from '../topology/database-layout.ts';
 import { withNextEpoch } from '../topology/edits.ts';
+import { attemptTimeoutMs, timeoutAfterFailureMs } from './attempt-timing.ts';
 import {
   pendingShardingLayoutSwitchOf,
   placementClassOfDatabase,
@@ -26,6 +28,9 @@ import {
   shardingLayoutChangeRequestsOf,
   SHARDING_LAYOUT_STAGING_CLASS,
   type ShardingLayoutSwitch,
+  type ShardingLayoutSwitchAttempt,
+  lastShardingLayoutSwitchOf,
+  shardingLayoutSwitchFailureOf,
 } from './change-state.ts';
 import {
   placementClassNamed,
@@ -37,6 +42,8 @@ import {
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
 import { withUnshardedPlacementClass } from './unsharded-class.ts';
+
+const MAX_EMPTY_ATTEMPTS = 3;
 
 /**
  * - `switch`: attempt this switch.
@@ -77,7 +84,7 @@ export function withShardingLayoutChangeRequests(
   return withNextEpoch(base, {
     formatNumber,
     allowsCollections: true,
-    labels: labelsWithShardingLayoutChangeState(base, { requests }),
+    labels: labelsWithShardingLayoutChangeState(base, { requests, failure: undefined }),
   });
 }
 
@@ -112,6 +119,17 @@ export function nextShardingLayoutChangeStep(topology: Topology): ShardingLayout
   return placementsOf(topology, from, db).every(isComplete) ? { kind: 'stage', db, to: from } : undefined;
 }
 
+/** Returns the switch that can replace the step `stage` if the database is empty. */
+export function switchOfEmptyDatabase(topology: Topology): ShardingLayoutSwitch | undefined {
+  const request = activeShardingLayoutChangeRequest(topology);
+  if (request === undefined || nextShardingLayoutChangeStep(topology)?.kind !== 'stage') return undefined;
+  const { db } = request;
+  // A database that is empty only at times could make every such attempt fail.
+  if ((shardingLayoutSwitchFailureOf(topology, db)?.count ?? 0) >= MAX_EMPTY_ATTEMPTS) return undefined;
+  const to = finalClassOf(topology, request);
+  return placementsOf(topology, to, db).every(isComplete) ? { db, to } : undefined;
+}
+
 /** Returns the next topology, with an empty staging class on the database's current replicas. */
 export function withShardingLayoutStagingClass(topology: Topology, db: number): Topology {
   const from = placementClassOfDatabase(topology, db);
@@ -128,30 +146,58 @@ export function withShardingLayoutStagingClass(topology: Topology, db: number): 
   return withNextEpoch(topology, { classes: [...topology.classes, staging] });
 }
 
-/** Returns the next topology, which pauses the database. */
-export function beginShardingLayoutSwitch(topology: Topology, { db, to }: ShardingLayoutSwitch): Topology {
+/** Returns the next topology, which pauses the database. All members have just answered within `roundTripMs`. */
+export function beginShardingLayoutSwitch(
+  topology: Topology,
+  { db, to }: ShardingLayoutSwitch,
+  roundTripMs: number,
+): Topology {
+  const timeoutMs = attemptTimeoutMs(roundTripMs, shardingLayoutSwitchFailureOf(topology, db)?.neededMs);
+  const attempt = { epoch: topology.epoch + 1, db, to, timeoutMs };
+  return withNextEpoch(topology, { labels: labelsWithShardingLayoutChangeState(topology, { attempt }) });
+}
+
+/**
+ * Returns the next topology, in which the attempt has ended and its failure is recorded, or `undefined` if there is
+ * nothing to do. The attempt may have ended already, because a voter of release 0.3 ends it without a record.
+ */
+export function abortShardingLayoutSwitch(
+  topology: Topology,
+  { db, epoch, timeoutMs }: ShardingLayoutSwitchAttempt,
+  reason: string,
+  elapsedMs: number,
+): Topology | undefined {
+  const earlier = shardingLayoutSwitchFailureOf(topology, db);
+  const running = pendingShardingLayoutSwitchOf(topology);
+  const recordedEpoch = earlier?.epoch ?? lastShardingLayoutSwitchOf(topology)?.epoch ?? 0;
+  if (running === undefined ? recordedEpoch >= epoch : running.epoch !== epoch) return undefined;
+  const count = (earlier?.count ?? 0) + 1;
+  const failure = { db, count, epoch, reason, neededMs: timeoutAfterFailureMs(timeoutMs, elapsedMs) };
   return withNextEpoch(topology, {
-    labels: labelsWithShardingLayoutChangeState(topology, { attempt: { epoch: topology.epoch + 1, db, to } }),
+    labels: labelsWithShardingLayoutChangeState(topology, { attempt: undefined, failure }),
   });
 }
 
-/** Returns the next topology, in which the database continues under its old layout. */
-export function abortShardingLayoutSwitch(topology: Topology): Topology {
-  return withNextEpoch(topology, { labels: labelsWithShardingLayoutChangeState(topology, { attempt: undefined }) });
-}
-
-/** Returns the next topology, which completes the running attempt. */
-export function completeShardingLayoutSwitch(topology: Topology): Topology {
+/**
+ * Returns the next topology, which completes the running attempt. `isEmpty` means that no member had a key or page of
+ * the database after the step `confirm`.
+ */
+export function completeShardingLayoutSwitch(topology: Topology, isEmpty = false): Topology {
   const attempt = pendingShardingLayoutSwitchOf(topology);
   assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
-  assert(maySwitch(topology, attempt), 'a switch moves no record');
+  assert(isEmpty || maySwitch(topology, attempt), 'a switch moves no record');
   const { db, to } = attempt;
   const isLast = to !== SHARDING_LAYOUT_STAGING_CLASS;
   const requests = shardingLayoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
   return withNextEpoch(topology, {
     buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
     classes: renumbered(topology).filter(({ name }) => name !== SHARDING_LAYOUT_STAGING_CLASS || !isLast),
-    labels: labelsWithShardingLayoutChangeState(topology, { requests, attempt: undefined, lastSwitch: attempt }),
+    labels: labelsWithShardingLayoutChangeState(topology, {
+      requests,
+      attempt: undefined,
+      lastSwitch: attempt,
+      failure: undefined,
+    }),
   });
 }
 
@@ -177,7 +223,8 @@ function finalClassOf(topology: Topology, { db, layout }: ShardingLayoutChangeRe
   return layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
 }
 
-function maySwitch(topology: Topology, change: ShardingLayoutSwitch): boolean {
+/** Whether the switch is allowed for a database with data. */
+export function maySwitch(topology: Topology, change: ShardingLayoutSwitch): boolean {
   return matchesOf(topology, change).every(Boolean);
 }
 

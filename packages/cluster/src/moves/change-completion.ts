@@ -6,7 +6,9 @@
  *    and accepts no new ones. A dead member is removed without that report.
  * 3. The change ends when all its partitions have reached their target placement. The voters are then chosen anew.
  *    A change of the replication factor waits for the voters of its plan, which has promised the failures they survive.
+ *    An addition also waits while database 0 is being sharded.
  */
+import { awaitsSharding } from '../layout/shard-on-growth.ts';
 import { withNextEpoch, removeMember, setVoters } from '../topology/edits.ts';
 import type { MemberChange } from '../topology/member-change.ts';
 import { holdsReplicas, type Topology } from '../topology/topology.ts';
@@ -37,7 +39,7 @@ export interface MemberStatesForChangeCompletion {
  */
 export function mayHaveMemberChangeToComplete(topology: Topology, down: ReadonlySet<number>): boolean {
   return unfinishedMemberChanges(topology).some((change) => {
-    if (change.state === 'paused') return false;
+    if (change.state === 'paused' || awaitsSharding(topology, change)) return false;
     const leaver = leavingMemberOf(topology, change)?.actor;
     if (leaver === undefined) return remainingMovesOf(topology, change, down).partitions === 0;
     return topology.voters.includes(leaver) || !holdsReplicas(topology, leaver);
@@ -53,7 +55,10 @@ export function nextMemberChangeCompletionStep(
   facts: MemberStatesForChangeCompletion,
 ): Topology | undefined {
   for (const change of unfinishedMemberChanges(topology)) {
-    const next = change.state === 'paused' ? undefined : completionStepOf(topology, change, facts);
+    const next =
+      change.state === 'paused' || awaitsSharding(topology, change)
+        ? undefined
+        : completionStepOf(topology, change, facts);
     if (next !== undefined) return next;
   }
   return undefined;

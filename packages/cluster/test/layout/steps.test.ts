@@ -42,14 +42,14 @@ function numbersOf({ classes }: Topology): number[] {
 test("unsharding a database takes one step if no data must move, and raises every replica set's version", () => {
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextShardingLayoutChangeStep(before), { kind: 'switch', ...TO_UNSHARDED });
-  const after = completeShardingLayoutSwitch(beginShardingLayoutSwitch(before, TO_UNSHARDED));
+  const after = completeShardingLayoutSwitch(beginShardingLayoutSwitch(before, TO_UNSHARDED, 0));
   assert.deepEqual([shardingLayoutChangeRequestsOf(after), nextShardingLayoutChangeStep(after)], [[], undefined]);
   assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
   assert.deepEqual([isShardingRequested(after, 0), isShardingRequested(requested(after, 'sharded'), 0)], [false, true]);
 });
 
 test("switching a database's sharding layout fails if the topology was edited after the switch began", () => {
-  const attempt = beginShardingLayoutSwitch(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
+  const attempt = beginShardingLayoutSwitch(requested(ringOf(3), 'unsharded'), TO_UNSHARDED, 0);
   assert.throws(() => completeShardingLayoutSwitch(withNextEpoch(attempt, {})), /directly follows/);
 });
 

@@ -5,8 +5,10 @@
  * Giving an attempt up is always safe. A voter therefore does so for every attempt that seems to have lost its driver.
  */
 import type { Timer } from '@torc/base/ports/clock';
+import { abandonedAfterMs, attemptBackoffMs } from '@torc/cluster/layout/attempt-timing';
 import {
-  type ShardingLayoutChangeStep,
+  maySwitch,
+  switchOfEmptyDatabase,
   nextShardingLayoutChangeStep,
   beginShardingLayoutSwitch,
   abortShardingLayoutSwitch,
@@ -16,31 +18,39 @@ import {
 import {
   pendingShardingLayoutSwitchOf,
   hasShardingLayoutStagingClass,
+  lastShardingLayoutSwitchOf,
   shardingLayoutChangeRequestsOf,
   type ShardingLayoutSwitch,
   type ShardingLayoutSwitchAttempt,
+  shardingLayoutSwitchFailureOf,
 } from '@torc/cluster/layout/change-state';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
+import type { DatabaseSurvey } from '../databases/database-survey.ts';
 import type { TopologyChange, TopologyChangeProposer } from '../membership/topology-change-proposer.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { ShardingLayoutSwitchParticipant } from './switch-participant.ts';
 
 const POLL_MS = 100;
-const CHECK_MS = 1000;
-const PROPOSE_MS = 2000;
+const PROPOSE_MS = 5000;
 
-/** The time that the members have for all steps of an attempt. */
-const ATTEMPT_MS = 500;
+/** The timeout of a check. An operator gets an answer soon, but the driver must also hear from overloaded members. */
+const CHECK_MS = { status: 1000, driver: 4000 };
 
-/** The age at which any voter gives an attempt up. */
-const ABANDONED_MS = 1000;
+const STEPS = ['drain', 'freeze', 'confirm'] as const;
 
-/** The delay after a failed attempt. It doubles with each further one, because every attempt pauses clients. */
-const BACKOFF_MS = { first: 1000, max: 16_000 };
+/**
+ * A member may receive the copy of a hint after it has drained. The tombstones that make such a copy harmless do not
+ * follow an empty database to its new replicas, so the members drain again.
+ */
+const STEPS_IF_EMPTY = ['drain', ...STEPS] as const;
+
+const INTERRUPTED = 'the topology changed meanwhile: see torc topology';
+const ABANDONED = 'its coordinator did not finish it in time';
 
 export interface ShardingLayoutChangeDriverDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
   readonly changes: TopologyChangeProposer;
+  readonly databases: Pick<DatabaseSurvey, 'collect'>;
   readonly participant: ShardingLayoutSwitchParticipant;
 }
 
@@ -48,7 +58,6 @@ export class ShardingLayoutChangeDriver {
   readonly #deps: ShardingLayoutChangeDriverDeps;
   #timer: Timer | undefined;
   #seen: { readonly epoch: number; readonly sinceMs: number } | undefined;
-  #failures = 0;
   #nextAttemptMs = 0;
   #isBusy = false;
   #isClosed = false;
@@ -82,15 +91,15 @@ export class ShardingLayoutChangeDriver {
   }
 
   /** Returns the reason why the next switch cannot be attempted now, if there is one. */
-  check({ db, to }: ShardingLayoutSwitch): Promise<string | undefined> {
+  check({ db, to }: ShardingLayoutSwitch, timeoutMs: number = CHECK_MS.status): Promise<string | undefined> {
     const { clock, participant, ring } = this.#deps;
-    return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + CHECK_MS);
+    return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + timeoutMs);
   }
 
   async #advance(): Promise<void> {
     const { changes, clock, ring } = this.#deps;
     const attempt = pendingShardingLayoutSwitchOf(ring.topology);
-    if (attempt !== undefined) return this.#isAbandoned(attempt) ? this.#abort(attempt) : undefined;
+    if (attempt !== undefined) return this.#abortIfAbandoned(attempt);
     const step = changes.isLeading ? nextShardingLayoutChangeStep(ring.topology) : undefined;
     if (step === undefined) return;
     if (step.kind === 'edit') {
@@ -99,52 +108,71 @@ export class ShardingLayoutChangeDriver {
         return current?.kind === 'edit' ? current.next : undefined;
       });
     }
-    const { epoch } = ring;
-    if (clock.monotonicMs() < this.#nextAttemptMs || (await this.check(step)) !== undefined) return;
-    if (step.kind === 'switch') return this.#attempt(step);
+    if (clock.monotonicMs() < this.#nextAttemptMs) return;
+    const { epoch, topology } = ring;
+    const direct = switchOfEmptyDatabase(topology);
+    const skipsStaging = direct !== undefined && (await this.#contentsOf(step.db)) === undefined;
+    const change = skipsStaging ? direct : step;
+    const askedMs = clock.monotonicMs();
+    if ((await this.check(change, CHECK_MS.driver)) !== undefined) return;
+    if (step.kind === 'switch' || skipsStaging) return this.#attempt(change, clock.monotonicMs() - askedMs);
     await this.#propose((now) => (now.epoch === epoch ? withShardingLayoutStagingClass(now, step.db) : undefined));
   }
 
-  #isAbandoned({ epoch }: ShardingLayoutSwitchAttempt): boolean {
+  async #abortIfAbandoned(attempt: ShardingLayoutSwitchAttempt): Promise<void> {
+    const { epoch, timeoutMs } = attempt;
     const { changes, clock, ring } = this.#deps;
     if (this.#seen?.epoch !== epoch) this.#seen = { epoch, sinceMs: clock.monotonicMs() };
-    const isOld = clock.monotonicMs() - this.#seen.sinceMs >= ABANDONED_MS;
-    return changes.isLeading || (isOld && ring.topology.voters.includes(ring.actor));
+    const ageMs = clock.monotonicMs() - this.#seen.sinceMs;
+    const isOld = ageMs >= abandonedAfterMs(timeoutMs);
+    if (changes.isLeading || (isOld && ring.topology.voters.includes(ring.actor)))
+      await this.#abort(attempt, ABANDONED, ageMs);
   }
 
-  async #attempt(change: ShardingLayoutSwitch): Promise<void> {
+  async #attempt(change: ShardingLayoutSwitch, roundTripMs: number): Promise<void> {
     const { clock, probe, ring } = this.#deps;
     await this.#propose((now) =>
-      isSwitch(nextShardingLayoutChangeStep(now), change) ? beginShardingLayoutSwitch(now, change) : undefined,
+      isDue(now, change) ? beginShardingLayoutSwitch(now, change, roundTripMs) : undefined,
     );
     const attempt = pendingShardingLayoutSwitchOf(ring.topology);
     if (attempt === undefined) return;
-    if (await this.#prepare(attempt)) {
-      await this.#propose((now) => (now.epoch === attempt.epoch ? completeShardingLayoutSwitch(now) : undefined));
-      if (pendingShardingLayoutSwitchOf(ring.topology) === undefined) {
-        this.#failures = 0;
-        return probe.reached('layout: an attempt passed all steps');
-      }
-    }
-    await this.#abort(attempt);
-    this.#nextAttemptMs = clock.monotonicMs() + Math.min(BACKOFF_MS.first * 2 ** this.#failures, BACKOFF_MS.max);
-    this.#failures += 1;
+    const beganMs = clock.monotonicMs();
+    const reason = await this.#complete(attempt);
+    if (reason === undefined) return probe.reached('layout: an attempt passed all steps');
+    await this.#abort(attempt, ring.epoch === attempt.epoch ? reason : INTERRUPTED, clock.monotonicMs() - beganMs);
+    const failureCount = shardingLayoutSwitchFailureOf(ring.topology, attempt.db)?.count ?? 1;
+    this.#nextAttemptMs = clock.monotonicMs() + attemptBackoffMs(failureCount);
   }
 
-  async #prepare(attempt: ShardingLayoutSwitchAttempt): Promise<boolean> {
-    const { clock, participant } = this.#deps;
-    const deadlineMs = clock.monotonicMs() + ATTEMPT_MS;
-    for (const step of ['drain', 'freeze', 'confirm'] as const) {
-      if (this.#isClosed || (await participant.runOnAll({ ...attempt, step }, deadlineMs)) !== undefined) return false;
+  /** Runs the steps and the switch. Resolves to the reason why that has failed, or to `undefined`. */
+  async #complete({ db, epoch, timeoutMs, to }: ShardingLayoutSwitchAttempt): Promise<string | undefined> {
+    const { clock, participant, ring } = this.#deps;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const mustBeEmpty = !maySwitch(ring.topology, { db, to });
+    for (const step of mustBeEmpty ? STEPS_IF_EMPTY : STEPS) {
+      const obstacle = this.#isClosed ? ABANDONED : await participant.runOnAll({ step, epoch, db, to }, deadlineMs);
+      if (obstacle !== undefined) return obstacle;
     }
-    return true;
+    const contents = mustBeEmpty ? await this.#contentsOf(db) : undefined;
+    if (contents !== undefined) return contents;
+    await this.#propose((now) => (now.epoch === epoch ? completeShardingLayoutSwitch(now, mustBeEmpty) : undefined));
+    return lastShardingLayoutSwitchOf(ring.topology)?.epoch === epoch ? undefined : 'the voters did not agree in time';
   }
 
-  #abort({ epoch }: ShardingLayoutSwitchAttempt): Promise<void> {
+  /** Resolves to the reason why the database does not count as empty, or to `undefined`. */
+  async #contentsOf(db: number): Promise<string | undefined> {
+    const { databases, ring } = this.#deps;
+    for (const [actor, report] of await databases.collect()) {
+      if (typeof report === 'string') return `${ring.nameOf(actor)} did not report its keys`;
+      if (report.stored.some((one) => one.db === db && one.keys + one.pages > 0))
+        return `${ring.nameOf(actor)} has keys that must be copied`;
+    }
+    return undefined;
+  }
+
+  #abort(attempt: ShardingLayoutSwitchAttempt, reason: string, elapsedMs: number): Promise<void> {
     this.#deps.probe.reached('layout: an attempt was given up');
-    return this.#propose((now) =>
-      pendingShardingLayoutSwitchOf(now)?.epoch === epoch ? abortShardingLayoutSwitch(now) : undefined,
-    );
+    return this.#propose((now) => abortShardingLayoutSwitch(now, attempt, reason, elapsedMs));
   }
 
   async #propose(change: TopologyChange): Promise<void> {
@@ -161,6 +189,8 @@ function hasWork(topology: Topology): boolean {
   );
 }
 
-function isSwitch(step: ShardingLayoutChangeStep | undefined, { db, to }: ShardingLayoutSwitch): boolean {
-  return step?.kind === 'switch' && step.db === db && step.to === to;
+function isDue(topology: Topology, { db, to }: ShardingLayoutSwitch): boolean {
+  const step = nextShardingLayoutChangeStep(topology);
+  const due = step?.kind === 'switch' ? step : switchOfEmptyDatabase(topology);
+  return due?.db === db && due.to === to;
 }

@@ -1,5 +1,6 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
+import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { canChangeShardingLayoutWithoutCopying, withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import {
@@ -24,6 +25,11 @@ import { unfinishedShardingLayoutChanges, type MemberDiskSpace, requireDiskSpace
 
 /** How long `setLayout` waits for a change that copies nothing. */
 const IN_PLACE_MS = 3000;
+/** How long it waits for empty databases, which change one after the other. The command line waits for 30 s. */
+const EMPTY_MS = 20_000;
+/** How long it waits for members to start, and to free the pages of an emptied database. */
+const READY_MS = 5000;
+const SURVEY_INTERVAL_MS = 50;
 const POLL_MS = 20;
 
 const BUSY: RefusedTopologyChange = { refused: 'unavailable', message: 'another layout change is running: try again' };
@@ -61,22 +67,25 @@ export class DatabaseApi {
   }
 
   /**
-   * Changes the layout, and resolves to the new list. Empty databases have the layout by then. For the others, the list
-   * may show a change that goes on in the background.
+   * Changes the layout, and resolves to the new list. It waits briefly for a change that copies nothing. The list
+   * may show changes that go on in the background.
    */
   setLayout(databases: readonly number[], layout: ShardingLayout): Promise<DatabaseStatus[] | RefusedTopologyChange> {
     if (this.#isChanging) return Promise.resolve(BUSY);
     this.#isChanging = true;
     return catchTopologyError(async () => {
-      const wasEmpty = await this.#changeIfEmpty(databases, layout);
-      if (!wasEmpty) await this.#request(databases, layout);
+      const changing = this.#withOtherLayout(databases, layout);
+      const empty = (await this.#areEmpty(changing)) ? changing : [];
+      const mustClose = this.#hasMemberWithoutSwitches && !this.#isPending(databases);
+      await this.#changeByClosing(mustClose ? empty : [], layout);
+      await this.#request(databases, layout);
       await this.#pin(databases);
       const { topology } = this.#member.ring;
-      if (
-        !wasEmpty &&
-        shardingLayoutChangeRequestsOf(topology).every((one) => canChangeShardingLayoutWithoutCopying(topology, one))
-      )
-        await this.#waitForChanges(databases, IN_PLACE_MS);
+      const copying = shardingLayoutChangeRequestsOf(topology).filter(
+        (one) => !canChangeShardingLayoutWithoutCopying(topology, one),
+      );
+      if (copying.every(({ db }) => empty.includes(db)))
+        await this.#waitForChanges(databases, empty.length > 0 ? EMPTY_MS : IN_PLACE_MS);
       return this.list();
     }).finally(() => {
       this.#isChanging = false;
@@ -122,23 +131,33 @@ export class DatabaseApi {
     });
   }
 
-  /** Resolves to false, with the layouts unchanged, if a database has keys or an unfinished change. */
-  async #changeIfEmpty(databases: readonly number[], layout: ShardingLayout): Promise<boolean> {
-    const change = (some: readonly number[]): Promise<void> =>
-      new EmptyDatabaseShardingLayoutChange(this.#member, this.#edits, this.#clock, some, layout).run();
-    const changing = this.#withOtherLayout(databases, layout);
-    const stored = [...(await this.#reports()).values()].flatMap((report) => report.stored);
-    if (this.#isPending(databases) || stored.some(({ db, keys }) => keys > 0 && changing.includes(db))) {
-      // Reopen the databases that an interrupted change has left closed.
-      await change([]);
-      return false;
+  get #hasMemberWithoutSwitches(): boolean {
+    return this.#member.peers.knownFeatures.lacking(FEATURE_SHARDING_LAYOUT_CHANGES).length > 0;
+  }
+
+  /** Whether no member reports a key. If so, it waits for missing reports, and for the last pages to be freed. */
+  async #areEmpty(databases: readonly number[]): Promise<boolean> {
+    const { peers, ring } = this.#member;
+    const deadlineMs = this.#clock.monotonicMs() + READY_MS;
+    for (; ; await sleep(this.#clock, SURVEY_INTERVAL_MS)) {
+      const reports = [...(await this.#reports()).values()];
+      const stored = reports.flatMap((report) => report.stored).filter(({ db }) => databases.includes(db));
+      if (stored.some(({ keys }) => keys > 0)) return false;
+      const isReady = reports.length === ring.topology.members.length && stored.every(({ pages }) => pages === 0);
+      if (isReady || databases.length === 0 || this.#hasMemberWithoutSwitches) return true;
+      if (peers.isClosed || this.#clock.monotonicMs() >= deadlineMs) return true;
     }
+  }
+
+  /**
+   * Runs the protocol of release 0.2, which keeps the layouts if a database has keys. Even without `databases`, it
+   * reopens those that an interrupted change has left closed.
+   */
+  async #changeByClosing(databases: readonly number[], layout: ShardingLayout): Promise<void> {
     try {
-      await change(databases);
-      return true;
+      await new EmptyDatabaseShardingLayoutChange(this.#member, this.#edits, this.#clock, databases, layout).run();
     } catch (error) {
-      if (error instanceof DatabaseNotEmpty) return false;
-      throw error;
+      if (!(error instanceof DatabaseNotEmpty)) throw error;
     }
   }
 

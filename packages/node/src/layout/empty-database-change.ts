@@ -1,6 +1,7 @@
 /**
- * Changes the layout of empty databases in a running ring (`docs/internals/databases.md`). No data moves, so a key that
- * was written under the old layout would be lost. The steps prevent that:
+ * Changes the layout of empty databases while a member runs release 0.2, which cannot take part in a switch
+ * (`docs/internals/databases.md`). No data moves, so a key that was written under the old layout would be lost. The
+ * steps prevent that:
  *
  * 1. Close the databases in the topology. A member that has this topology runs no command on their keys.
  * 2. Wait until every member has it, and holds no hint. Then check that no member has a key of these databases,

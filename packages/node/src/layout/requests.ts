@@ -6,9 +6,14 @@ import {
   shardingLayoutChangeProgressOf,
 } from '@torc/cluster/layout/steps';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { databasesClosedForShardingChange } from '@torc/cluster/topology/database-layout';
-import { placementClassOfDatabase, shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
+import {
+  placementClassOfDatabase,
+  shardingLayoutChangeRequestsOf,
+  shardingLayoutSwitchFailureOf,
+} from '@torc/cluster/layout/change-state';
 import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
 import type { ShardingLayoutChangeStatus } from '../status/database-status.ts';
@@ -16,19 +21,13 @@ import type { ShardingLayoutChangeStatus } from '../status/database-status.ts';
 const MIB = 1024 * 1024;
 
 /** Returns the unfinished changes, by database. */
-export async function unfinishedShardingLayoutChanges({
-  layouts,
-  ring,
-}: RingMember): Promise<Map<number, ShardingLayoutChangeStatus>> {
-  const { topology } = ring;
+export async function unfinishedShardingLayoutChanges(
+  member: RingMember,
+): Promise<Map<number, ShardingLayoutChangeStatus>> {
+  const { topology } = member.ring;
   const current = activeShardingLayoutChangeRequest(topology);
   if (current === undefined) return new Map();
-  const step = nextShardingLayoutChangeStep(topology);
-  const obstacle =
-    databasesClosedForShardingChange(topology) !== undefined
-      ? 'an interrupted change has left databases closed: repeat that command'
-      : (layouts.unavailableReason ??
-        (step === undefined || step.kind === 'edit' ? undefined : await layouts.check(step)));
+  const obstacle = await obstacleOf(member, current.db);
   return new Map(
     shardingLayoutChangeRequestsOf(topology).map((request) => [
       request.db,
@@ -39,6 +38,20 @@ export async function unfinishedShardingLayoutChanges({
       },
     ]),
   );
+}
+
+async function obstacleOf({ layouts, ring: { topology } }: RingMember, db: number): Promise<string | undefined> {
+  if (databasesClosedForShardingChange(topology) !== undefined)
+    return 'an interrupted change has left databases closed: repeat that command';
+  const step = nextShardingLayoutChangeStep(topology);
+  const obstacle =
+    layouts.unavailableReason ?? (step === undefined || step.kind === 'edit' ? undefined : await layouts.check(step));
+  if (obstacle !== undefined) return obstacle;
+  const failure = shardingLayoutSwitchFailureOf(topology, db);
+  if (failure !== undefined) return `attempt ${failure.count} failed and will be repeated: ${failure.reason}`;
+  const paused = unfinishedMemberChanges(topology).find(({ state }) => state === 'paused');
+  if (step !== undefined || paused === undefined) return undefined;
+  return `membership change ${paused.id} is paused: run torc moves resume ${paused.id}`;
 }
 
 /** The disk of one member. */

@@ -3,12 +3,14 @@
  * begins only after all members have completed the previous one:
  *
  * - `check`: the switch is likely to succeed. The database is not paused yet.
- * - `drain`: the member has paused its clients, and has no command in progress and no hint.
+ * - `drain`: the member has paused the old partitions' clients, and has no command in progress and no hint there.
  * - `freeze`: the member runs nothing more in the old partitions, even if it restarts or is elected.
  * - `confirm`: every replica has acknowledged an append that its leader sent during this step. No write can follow, so
  *   all replicas have the same records of the database for as long as the attempt lasts.
  */
 import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import type { PartitionHintStats } from '@torc/cluster/hints/hinted-handoff';
+import { ATTEMPT_TIMEOUT_MS, replyMarginMs } from '@torc/cluster/layout/attempt-timing';
 import type { Leadership } from '@torc/cluster/leadership';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
 import type { ShardingLayoutSwitch } from '@torc/cluster/layout/change-state';
@@ -19,9 +21,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 import { sleep } from '../time/sleep.ts';
 
 const POLL_MS = 2;
-
-/** A member stops waiting this long before the request's deadline, so that its reason arrives in time. */
-const REPLY_MS = 50;
+const ELECTION_POLL_MS = 20;
 
 export interface ShardingLayoutSwitchParticipantDeps
   extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
@@ -49,17 +49,16 @@ export class ShardingLayoutSwitchParticipant {
 
   /** Runs a step on all members. Resolves to the reason why it has failed, or to `undefined`. */
   async runOnAll(request: ShardingLayoutSwitchStepRequest, deadlineMs: number): Promise<string | undefined> {
-    const { leaders, ring } = this.#deps;
-    const { members } = ring.topology;
-    const { unavailableReason } = this;
-    if (unavailableReason !== undefined) return unavailableReason;
-    const reports = await Promise.all(members.map(({ actor }) => this.#ask(actor, request, deadlineMs)));
-    const at = reports.findIndex(({ obstacle }) => obstacle !== '');
-    if (at >= 0) return `${members[at]?.id} ${reports[at]?.obstacle}`;
-    if (request.step === 'drain' || request.step === 'freeze') return undefined;
-    const led = new Set(reports.flatMap((report) => report.led));
-    const { length } = leaders.partitions.involvedIn(request).filter((partition) => !led.has(partition));
-    return length === 0 ? undefined : `${length} partitions have no leader`;
+    const { clock, leaders } = this.#deps;
+    for (; ; await sleep(clock, ELECTION_POLL_MS)) {
+      const reports = this.unavailableReason ?? (await this.#askAll(request, deadlineMs));
+      if (typeof reports === 'string') return reports;
+      if (request.step === 'drain' || request.step === 'freeze') return undefined;
+      const led = new Set(reports.flatMap((report) => report.led));
+      const { length } = leaders.partitions.involvedIn(request).filter((partition) => !led.has(partition));
+      if (length === 0) return undefined;
+      if (!this.#mayWait(request, deadlineMs)) return `${length} partitions have no leader`;
+    }
   }
 
   /** The reason why some member cannot be asked, if there is one. */
@@ -75,6 +74,18 @@ export class ShardingLayoutSwitchParticipant {
     return `${ring.nameOf(actor)} runs a release that can change the layout only of empty databases: upgrade every member first`;
   }
 
+  /** Resolves to the first obstacle as soon as it is known, because waiting for the others would prolong the pause. */
+  #askAll(request: ShardingLayoutSwitchStepRequest, deadlineMs: number): Promise<Report[] | string> {
+    return new Promise((resolve, reject) => {
+      const reports = this.#deps.ring.topology.members.map(async ({ actor, id }) => {
+        const report = await this.#ask(actor, request, deadlineMs);
+        if (report.obstacle !== '') resolve(`${id} ${report.obstacle}`);
+        return report;
+      });
+      Promise.all(reports).then(resolve, reject);
+    });
+  }
+
   async #ask(actor: number, request: ShardingLayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
     const { peers, ring } = this.#deps;
     if (actor === ring.actor) return this.#serve(request, deadlineMs);
@@ -88,10 +99,15 @@ export class ShardingLayoutSwitchParticipant {
     for (; ; await sleep(clock, POLL_MS)) {
       if (peers.isClosed) return reportOf('is stopping');
       const report = this.#tryStep(request, appends);
-      // A check is repeated as a whole, and may take long to pass.
-      const isFinal = report.obstacle === '' || request.step === 'check';
-      if (isFinal || clock.monotonicMs() >= deadlineMs - REPLY_MS) return report;
+      if (report.obstacle === '' || !this.#mayWait(request, deadlineMs)) return report;
     }
+  }
+
+  /** Whether a step that has met an obstacle may still succeed. A check never waits: it is repeated as a whole. */
+  #mayWait({ epoch, step }: ShardingLayoutSwitchStepRequest, deadlineMs: number): boolean {
+    const { clock, leaders, ring } = this.#deps;
+    const timeoutMs = leaders.partitions.attempt?.timeoutMs ?? ATTEMPT_TIMEOUT_MS.min;
+    return step !== 'check' && ring.epoch <= epoch && clock.monotonicMs() < deadlineMs - replyMarginMs(timeoutMs);
   }
 
   #tryStep(request: ShardingLayoutSwitchStepRequest, appends: Map<string, number>): Report {
@@ -102,15 +118,23 @@ export class ShardingLayoutSwitchParticipant {
     if (!isCurrent || leaders.isPlacing) return reportOf('does not use the newest topology yet');
     switch (request.step) {
       case 'check':
-        return leaders.hintCount > 0 ? reportOf('holds undelivered writes') : this.#inspect(trusted, request);
+        // Writers at weak levels create hints all the time. Only a backlog would outlast the pause.
+        return this.#hintsOf(trusted, request).some(({ oldestMs }) => oldestMs > ATTEMPT_TIMEOUT_MS.max)
+          ? reportOf('holds a backlog of undelivered writes: see torc hints')
+          : this.#inspect(trusted, request);
       case 'drain':
         if (!router.isDrained()) return reportOf('has commands in progress');
-        return reportOf(leaders.hintCount > 0 ? 'holds undelivered writes' : '');
+        return reportOf(this.#hintsOf(trusted, request).length > 0 ? 'holds undelivered writes' : '');
       case 'freeze':
         return reportOf(leaders.freeze() ? '' : 'has a full disk');
       case 'confirm':
         return this.#inspect(trusted, request, appends);
     }
+  }
+
+  /** The hints of the database's old partitions. All others keep their partitions, so the switch does not affect them. */
+  #hintsOf({ hints }: Leadership, { db }: ShardingLayoutSwitch): PartitionHintStats[] {
+    return hints.held.filter(({ partition }) => this.#deps.leaders.partitions.spans(partition, db));
   }
 
   /**

@@ -5,10 +5,14 @@
  * The pause only spares clients an error. A command that is routed by an outdated layout is rejected by its leader.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
+import { abandonedAfterMs } from '@torc/cluster/layout/attempt-timing';
 import type { Partitions } from '../replication/partitions.ts';
 
-/** After this time commands proceed, and are treated as in any partition without a leader. */
-const MAX_PAUSE_MS = 2000;
+/**
+ * The time that the voters have to end an abandoned attempt. Commands then proceed, and are treated as in any partition
+ * without a leader.
+ */
+const ABORT_MS = 1000;
 
 interface Pause {
   readonly ended: Promise<undefined>;
@@ -35,7 +39,8 @@ export class ShardingLayoutSwitchCommandGate {
     if (partitions.attempt === undefined) return;
     let end: Pause['end'] = () => {};
     const ended = new Promise<undefined>((resolve) => (end = resolve));
-    this.#pause = { ended, end, timer: this.#clock.setTimer(MAX_PAUSE_MS, () => this.#end()) };
+    const maxPauseMs = abandonedAfterMs(partitions.attempt.timeoutMs) + ABORT_MS;
+    this.#pause = { ended, end, timer: this.#clock.setTimer(maxPauseMs, () => this.#end()) };
   }
 
   /** Returns a promise for the end of the pause, if the database is paused. */

@@ -1,4 +1,5 @@
 /** Computes the progress of a membership change from one member's topology and failure detector. */
+import { awaitsSharding } from '@torc/cluster/layout/shard-on-growth';
 import { freeBytesNeededToReceiveReplicas } from '@torc/cluster/moves/change-plan';
 import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cluster/moves/unfinished-member-changes';
 import { awaitedVoters } from '@torc/cluster/moves/voters';
@@ -65,6 +66,7 @@ function obstacleOf(
     .map(({ replicas }) => replicas.filter(({ counted }) => counted))
     .some((counted) => 2 * counted.filter(({ actor }) => down.has(actor)).length >= counted.length);
   if (partitions === 0) {
+    if (awaitsSharding(topology, change)) return 'database 0 to be sharded: see torc db';
     const awaited = change.kind === 'replicas' ? awaitedVoters(topology, (actor) => !down.has(actor)) : [];
     return awaited.length === 0 ? null : `${namesOf(awaited)} to come back up and vote, or to be removed`;
   }

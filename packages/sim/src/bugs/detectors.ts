@@ -297,7 +297,8 @@ const doublingRing: BugDetector = {
 const changingLayout: BugDetector = {
   name: 'layouts change: no write is lost',
   cost: 10,
-  run: async (seed, planted) => (await runEmptyDbShardingWorkload({ seed, planted, hasFaults: true })).violations,
+  run: async (seed, planted) =>
+    (await runEmptyDbShardingWorkload({ seed, planted, hasFaults: true, lacksSwitches: true })).violations,
 };
 
 const switchingRing: BugDetector = {

@@ -6,6 +6,7 @@
  * An acknowledged write must be readable until it is deleted, and no member may keep a key after its deletion.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import {
   databasesClosedForShardingChange,
   type ShardingLayout,
@@ -30,6 +31,8 @@ export interface EmptyDbShardingOptions {
   readonly seed: number;
   readonly planted?: readonly PlantedBug[];
   readonly hasFaults: boolean;
+  /** Whether the members seem to run release 0.2, so that the database is closed for each change. */
+  readonly lacksSwitches: boolean;
 }
 
 export interface EmptyDbShardingResult {
@@ -54,9 +57,10 @@ class EmptyShardingWorkload {
   #keys = 0;
   #isOver = false;
 
-  constructor({ planted = [], seed }: EmptyDbShardingOptions) {
+  constructor({ lacksSwitches, planted = [], seed }: EmptyDbShardingOptions) {
     const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
     const { random, world, violations } = createSmallRingFixture(seed, 'changing layout', { ...shape, planted });
+    if (lacksSwitches) for (const member of world.members) member.lacks = [FEATURE_SHARDING_LAYOUT_CHANGES];
     this.#random = random;
     this.#world = world;
     this.#violations = violations;

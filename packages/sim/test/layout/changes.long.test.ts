@@ -6,16 +6,22 @@ import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { runEmptyDbShardingWorkload } from '../../src/workloads/empty-database-sharding.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
-test('resharding a mostly empty database loses no write while members crash or lose their disks', async () => {
-  const { changes, violations, writes } = await runEmptyDbShardingWorkload({ seed: 1, hasFaults: true });
-  assert.deepEqual(violations, []);
-  assert.ok(changes >= 3 && writes >= 10, `only ${changes} changes and ${writes} writes succeeded`);
-});
+for (const lacksSwitches of [false, true]) {
+  test(`${lacksSwitches ? 'closing' : 'switching'} a mostly empty database loses no write while members crash or lose their disks`, async () => {
+    const { changes, violations, writes } = await runEmptyDbShardingWorkload({
+      seed: 1,
+      hasFaults: true,
+      lacksSwitches,
+    });
+    assert.deepEqual(violations, []);
+    assert.ok(changes >= 3 && writes >= 10, `only ${changes} changes and ${writes} writes succeeded`);
+  });
+}
 
 test('a database cannot be unsharded while a member runs an earlier release', async () => {
   const { world } = new SimRing({ ...SMALL_SHARDED, partitionBits: 2 });
   const [at, old] = world.members as [SimMember, SimMember];
-  old.lacks = ['databases'];
+  old.lacks = ['databases', 'layout-changes'];
   await world.start();
   await world.pass(2500);
   const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);

@@ -22,9 +22,10 @@ const DB = 1;
 const KEYS = Array.from({ length: 24 }, (_, n) => `key${n}`);
 const SET_ALL = ['MSET', ...KEYS.flatMap((key) => [key, 'value'])];
 
-async function newRing(): Promise<ClusterWorld> {
+/** By default the members seem to run release 0.2, so that an empty database is closed for its change. */
+async function newRing(lacks = ['layout-changes']): Promise<ClusterWorld> {
   const shape = { nodes: 5, partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 2) };
-  const { world } = new SimRing({ ...SMALL_SHARDED, ...shape });
+  const { world } = new SimRing({ ...SMALL_SHARDED, ...shape, lacks });
   await world.start();
   await world.pass(2500);
   return world;
@@ -155,14 +156,16 @@ test('a member on a disk image from before sharding drops its stale keys, even i
   assert.equal(outdated.running.node.engine.state(STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS), 0);
 });
 
-test('an MSET accepted by an isolated member on a pre-sharding disk image survives stale-key cleanup', async () => {
-  const world = await newRing();
-  const { outdated, cut } = await startOutdated(world);
-  await world.pass(12_000);
-  assert.equal(shardingLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
-  assert.equal(await ask(world, SET_ALL, outdated), 'OK');
-  cut.heal();
-  await world.pass(15_000);
-  assert.equal(await ask(world, ['EXISTS', ...KEYS]), KEYS.length);
-  assert.equal(totalKeyCount(world), 3 * KEYS.length);
-});
+for (const [protocol, lacks] of Object.entries({ closing: ['layout-changes'], switching: [] })) {
+  test(`an MSET accepted by an isolated member on an outdated disk survives stale-key cleanup after ${protocol}`, async () => {
+    const world = await newRing(lacks);
+    const { outdated, cut } = await startOutdated(world);
+    await world.pass(12_000);
+    assert.equal(shardingLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
+    assert.equal(await ask(world, SET_ALL, outdated), 'OK');
+    cut.heal();
+    await world.pass(15_000);
+    assert.equal(await ask(world, ['EXISTS', ...KEYS]), KEYS.length);
+    assert.equal(totalKeyCount(world), 3 * KEYS.length);
+  });
+}

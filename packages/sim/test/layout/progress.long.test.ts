@@ -1,0 +1,159 @@
+/** A layout change finishes on slow and busy rings, or says why it does not. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Level } from '@torc/base/consistency-level';
+import { hasShardingLayoutStagingClass, pendingShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
+import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { DatabaseApi } from '@torc/node/layout/database-api';
+import { MembershipApi } from '@torc/node/moves/membership-api';
+import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
+
+async function startRing(roundTripMs: number, options: SimRingOptions = {}): Promise<SimRing> {
+  const ring = await SimRing.start({ partitionBits: 2, partitionsPerMember: 0, hasFixedLatency: true, ...options });
+  const hosts = ring.world.members.map(({ host }) => host);
+  for (const [at, host] of hosts.entries())
+    ring.world.network.slow([host], hosts.slice(at + 1), { latencyFactor: roundTripMs / 2 });
+  await ring.world.pass(10 * roundTripMs);
+  await ring.write('n1', 'first', 'v', 'quorum');
+  return ring;
+}
+
+function membershipAt(ring: SimRing, id: string): MembershipApi {
+  return new MembershipApi(ring.node(id), ring.sim(id).clock);
+}
+
+function databasesAt(ring: SimRing, id: string): DatabaseApi {
+  return new DatabaseApi(ring.node(id), membershipAt(ring, id), ring.sim(id).clock);
+}
+
+function change(ring: SimRing, layout: ShardingLayout, withinMs: number): Promise<unknown> {
+  return ring.world.settle(databasesAt(ring, 'n1').changeLayout([0], layout, withinMs));
+}
+
+function failedAttempts({ probe }: SimRing): number {
+  return probe.counts.get('layout: an attempt was given up') ?? 0;
+}
+
+interface Writer {
+  readonly db: number;
+  readonly level: Level;
+}
+
+/**
+ * Runs `work` while each writer sets new keys through all members in turn. Checks that every write succeeds and reaches
+ * all its replicas, and returns the longest latency.
+ */
+async function whileWriting(
+  ring: SimRing,
+  writers: readonly Writer[],
+  intervalMs: number,
+  work: () => Promise<void>,
+): Promise<number> {
+  const { world } = ring;
+  const writes: Promise<{ db: number; key: string; outcome: string; tookMs: number }>[] = [];
+  const write = (round: number): void => {
+    for (const { db, level } of writers) {
+      const [key, beganMs] = [`${level}-${round}`, world.scheduler.nowMs()];
+      const sent = ring.startWrite(`n${1 + (round % world.members.length)}`, key, 'v', level, { db });
+      writes.push(sent.then(({ outcome }) => ({ db, key, outcome, tookMs: world.scheduler.nowMs() - beganMs })));
+    }
+    timer = world.clock.setTimer(intervalMs, () => write(round + 1));
+  };
+  let timer = world.clock.setTimer(0, () => write(0));
+  await work();
+  timer.cancel();
+  const results = await world.settle(Promise.all(writes));
+  await world.pass(5000);
+  for (const { db, key, outcome } of results) {
+    assert.equal(outcome, 'applied', `${key} in database ${db}`);
+    for (const id of ring.replicas(key, db)) assert.deepEqual(ring.storedValues(id, key, db), ['v'], `${key} at ${id}`);
+  }
+  return Math.max(...results.map(({ tookMs }) => tookMs));
+}
+
+/** Makes a member need this long to finish its commands in each attempt, as if it were overloaded. */
+function delayDrain(ring: SimRing, id: string, delayMs: () => number): void {
+  const { router, ring: view } = ring.node(id);
+  const isDrained = router.isDrained.bind(router);
+  let sinceMs = 0;
+  view.onChange(() => (sinceMs = ring.world.scheduler.nowMs()));
+  router.isDrained = () => ring.world.scheduler.nowMs() - sinceMs >= delayMs() && isDrained();
+}
+
+const HINTING_WRITERS = [0, 1, 2].flatMap((db) => (['one', 'local_quorum'] as const).map((level) => ({ db, level })));
+
+for (const { roundTripMs, intervalMs } of [
+  { roundTripMs: 20, intervalMs: 20 },
+  { roundTripMs: 200, intervalMs: 100 },
+]) {
+  test(`layouts change at the first attempt beside writers at one and local_quorum, ${roundTripMs} ms apart`, async () => {
+    const ring = await startRing(roundTripMs, { unsharded: [0, 1] });
+    await whileWriting(ring, HINTING_WRITERS, intervalMs, async () => {
+      for (const layout of ['sharded', 'unsharded'] as const)
+        assert.equal(await change(ring, layout, 1000 + 40 * roundTripMs), 'done');
+    });
+    assert.equal(failedAttempts(ring), 0);
+  });
+}
+
+test('a database moves to other members and back with round trips of 200 ms', async () => {
+  const ring = await startRing(200, { nodes: 4 });
+  await whileWriting(ring, [{ db: 0, level: 'quorum' }], 500, async () => {
+    for (const layout of ['unsharded', 'sharded'] as const) assert.equal(await change(ring, layout, 40_000), 'done');
+  });
+});
+
+test('attempts get more time on an overloaded ring, and every member reports why they failed', async () => {
+  const ring = await startRing(2);
+  delayDrain(ring, 'n2', () => 3000);
+  await whileWriting(ring, [{ db: 0, level: 'quorum' }], 200, async () => {
+    assert.equal(await change(ring, 'sharded', 3500), 'pending');
+    const [status] = await ring.world.settle(databasesAt(ring, 'n3').list());
+    assert.equal(status?.change?.obstacle, 'attempt 2 failed and will be repeated: n2 has commands in progress');
+    assert.equal(await change(ring, 'sharded', 15_000), 'done');
+  });
+  assert.equal(failedAttempts(ring), 3);
+});
+
+test('an addition is not done before database 0 is sharded, and says what it waits for', async () => {
+  const ring = await startRing(2);
+  let drainMs = Number.POSITIVE_INFINITY;
+  delayDrain(ring, 'n2', () => drainMs);
+  await ring.pipeline('n1')(...Array.from({ length: 20 }, (_, n) => `SET key${n} v`));
+  const membership = membershipAt(ring, 'n1');
+  const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'a', weight: 100 };
+  await ring.world.settle(membership.apply({ kind: 'add', node }));
+  await ring.world.pass(15_000);
+  const [addition] = membership.list();
+  assert.deepEqual([addition?.state, addition?.replicasLeft], ['running', 0]);
+  assert.match(addition?.waitsFor ?? '', /database 0 to be sharded/);
+  drainMs = 0;
+  await ring.world.until(() => membership.list()[0]?.state === 'done');
+  assert.ok(ring.node('n4').node.engine.valueCount(0) > 0);
+});
+
+test('empty databases change their layout without errors and without moves', async () => {
+  const ring = await startRing(2, { nodes: 5 });
+  const { world } = ring;
+  const reads: Promise<{ outcome: string }>[] = [];
+  ring.node('n2').ring.onChange((topology) => {
+    assert.ok(!hasShardingLayoutStagingClass(topology));
+    const read = { kind: 'read', db: 1, key: 'k', level: 'quorum', isPlain: true } as const;
+    reads.push(world.sleep(1).then(() => ring.sim('n2').ask(read)));
+  });
+  for (const layout of ['sharded', 'unsharded'] as const) {
+    await world.settle(databasesAt(ring, 'n1').setLayout([1, 2], layout));
+    for (const db of [1, 2]) assert.equal(shardingLayoutOf(world.topology, db), layout);
+  }
+  const results = await world.settle(Promise.all(reads));
+  assert.deepEqual([...new Set(results.map(({ outcome }) => outcome))], ['applied']);
+});
+
+test('a database that gets its first keys just before the pause is moved like any other', async () => {
+  const ring = await startRing(20, { nodes: 5 });
+  const { world } = ring;
+  await world.settle(databasesAt(ring, 'n1').changeLayout([1], 'sharded', 0));
+  await world.until(() => pendingShardingLayoutSwitchOf(ring.node('n1').ring.topology) !== undefined, { stepMs: 1 });
+  await whileWriting(ring, [{ db: 1, level: 'quorum' }], 1, () => world.pass(10));
+  assert.deepEqual([failedAttempts(ring), shardingLayoutOf(world.topology, 1)], [1, 'sharded']);
+});
