@@ -15,6 +15,7 @@ import { assert } from '@torc/base/assert';
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { NO_TASK_TIMER, TASK, type TaskTimer } from '@torc/base/ports/task-timer';
+import { SchedulerTimesReader } from '../process/scheduler-times.ts';
 import type { StallRecorder } from '../stalls/stall-recorder.ts';
 
 /** Node.js stores a timer delay in a signed 32-bit integer. */
@@ -29,6 +30,8 @@ export class SystemClock implements Clock {
   readonly lags: DurationHistogram = new DurationHistogram();
   /** Set while the node records stalls. */
   stallRecorder: StallRecorder | undefined;
+  /** Replaces `process.threadCpuUsage`, which needs Node 22.19. */
+  readonly #scheduler = 'threadCpuUsage' in process ? undefined : new SchedulerTimesReader();
   readonly #timers: Set<SystemTimer> = new Set();
   readonly #turnEnds: ((() => void) | undefined)[] = [];
   /** The index in `#turnEnds` of the first callback that has not run yet. `#tail` is the index after the last one. */
@@ -61,8 +64,10 @@ export class SystemClock implements Clock {
     return Date.now();
   }
 
-  /** Before Node 22.19, this includes the other threads of the process. */
+  /** Before Node 22.19, this includes the other threads of the process, except on Linux. */
   cpuMs(): number {
+    const times = this.#scheduler?.read();
+    if (times !== undefined) return times.runningMs;
     const { user, system } = (process as NewerProcess).threadCpuUsage?.() ?? process.cpuUsage();
     return (user + system) / 1000;
   }
@@ -87,6 +92,7 @@ export class SystemClock implements Clock {
   /** Stops the lag sampling and the stall recorder, and cancels all timers and pending callbacks. */
   close(): void {
     this.#closed = true;
+    this.#scheduler?.close();
     this.stallRecorder?.close();
     this.stallRecorder = undefined;
     clearTimeout(this.#sampler);

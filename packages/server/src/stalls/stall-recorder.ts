@@ -14,7 +14,8 @@ import { TASK, type Task, type TaskTimer } from '@torc/base/ports/task-timer';
 import { STALL_THRESHOLD_MS, type StallPart } from '@torc/commands/admin/info/stall-log';
 import { BACKGROUND_WORK_KINDS } from '@torc/node/pacing/shares';
 import { splitStall, type StallMeasurements } from './split-stall.ts';
-import type { SchedulerTimes, ThreadMonitor } from './thread-monitor.ts';
+import type { SchedulerTimes } from '../process/scheduler-times.ts';
+import type { ThreadMonitor } from './thread-monitor.ts';
 
 /** The names of the tasks, indexed by `Task`, followed by the kinds of background work. */
 const TASK_NAMES: readonly string[] = [...Object.keys(TASK), ...BACKGROUND_WORK_KINDS];

@@ -1,14 +1,6 @@
 /** Measures this thread for the stall recorder: its idle time, its scheduling and its garbage collections. */
-import { closeSync, openSync, readSync } from 'node:fs';
 import { type PerformanceEntry, performance, PerformanceObserver } from 'node:perf_hooks';
-import process from 'node:process';
-import { fallbackOnSystemError } from '../process/error-code.ts';
-
-/** The total time that the thread has run, and has waited for a CPU, since it started. */
-export interface SchedulerTimes {
-  readonly runningMs: number;
-  readonly runQueueMs: number;
-}
+import { type SchedulerTimes, SchedulerTimesReader } from '../process/scheduler-times.ts';
 
 export type CollectionListener = (beganMs: number, durationMs: number) => void;
 
@@ -28,9 +20,8 @@ export interface ThreadMonitor {
 export class SystemThreadMonitor implements ThreadMonitor {
   readonly #timing = performance.nodeTiming;
   readonly #observer = new PerformanceObserver((list) => this.#report(list.getEntries()));
-  readonly #text = Buffer.alloc(80);
+  readonly #scheduler = new SchedulerTimesReader();
   #listener: CollectionListener = () => {};
-  #schedstat = fallbackOnSystemError(undefined, () => openSync('/proc/thread-self/schedstat', 'r'));
 
   nowMs(): number {
     return performance.now();
@@ -41,14 +32,7 @@ export class SystemThreadMonitor implements ThreadMonitor {
   }
 
   schedulerTimes(): SchedulerTimes | undefined {
-    const descriptor = this.#schedstat;
-    if (descriptor === undefined) return undefined;
-    // Linux updates a thread's running time only every few ms. Asking for the process's CPU time updates it now.
-    process.cpuUsage();
-    const length = fallbackOnSystemError(0, () => readSync(descriptor, this.#text, 0, this.#text.length, 0));
-    const [runningNs = 0, runQueueNs = 0] = this.#text.toString('latin1', 0, length).split(' ').map(Number);
-    // A kernel that does not collect these statistics reports zeros.
-    return runningNs > 0 ? { runningMs: runningNs / 1e6, runQueueMs: runQueueNs / 1e6 } : undefined;
+    return this.#scheduler.read();
   }
 
   observeCollections(listener: CollectionListener): void {
@@ -66,8 +50,7 @@ export class SystemThreadMonitor implements ThreadMonitor {
 
   close(): void {
     this.#observer.disconnect();
-    if (this.#schedstat !== undefined) closeSync(this.#schedstat);
-    this.#schedstat = undefined;
+    this.#scheduler.close();
   }
 
   #report(entries: readonly PerformanceEntry[]): void {

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TASK } from '@torc/base/ports/task-timer';
 import { StallRecorder } from '../../src/stalls/stall-recorder.ts';
-import type { CollectionListener, SchedulerTimes, ThreadMonitor } from '../../src/stalls/thread-monitor.ts';
+import type { SchedulerTimes } from '../../src/process/scheduler-times.ts';
+import type { CollectionListener, ThreadMonitor } from '../../src/stalls/thread-monitor.ts';
 
 class ScriptedThread implements ThreadMonitor {
   readonly recorder: StallRecorder;
