@@ -155,6 +155,12 @@ export const FEATURE_DATABASE_WIDE_COMMANDS = 'whole-database';
 /** Feature: the node answers `prepare-switch`, so databases with data can change their layout. */
 export const FEATURE_SHARDING_LAYOUT_CHANGES = 'layout-changes';
 
+/**
+ * Feature: the node keeps the terms of partitions that a switch does not involve, and accepts the switch of an empty
+ * database to other replicas.
+ */
+export const FEATURE_SELECTIVE_SWITCHES = 'selective-switches';
+
 /** Feature: the node keeps the order of forwarded commands that follow one another in a message. */
 export const FEATURE_PIPELINED_FORWARDING = 'pipelines';
 
@@ -204,6 +210,7 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_USAGE_COUNTS,
   FEATURE_DATABASE_WIDE_COMMANDS,
   FEATURE_SHARDING_LAYOUT_CHANGES,
+  FEATURE_SELECTIVE_SWITCHES,
   FEATURE_PIPELINED_FORWARDING,
   FEATURE_TRACKING,
   FEATURE_SENTINEL,

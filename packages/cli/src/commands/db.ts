@@ -68,7 +68,7 @@ export function dbCommand(): Command {
       ['torc db uncache 15', 'stop doing so'],
     ],
     notes: [
-      'A change of layout needs every member to be up, and continues if you interrupt this command. Clients wait once or twice, usually for well under a second; an empty database answers UNAVAILABLE instead. "cancel" ends a change that has not taken effect. After a change, the ring may be unable to return to an earlier release.',
+      'A change of layout needs every member to be up, and continues if you interrupt this command. Clients wait once or twice, usually for well under a second. "cancel" ends a change that has not taken effect. After a change, the ring may be unable to return to an earlier release.',
     ],
   });
   return command.action((action: Action, list: string | undefined, flags: DbFlags) => {

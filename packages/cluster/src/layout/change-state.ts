@@ -139,7 +139,9 @@ function parseAttempt(text: string | undefined): ShardingLayoutSwitchAttempt | u
 }
 
 function attemptText(attempt: ShardingLayoutSwitchAttempt | undefined): string {
-  return attempt === undefined ? '' : `${attempt.epoch} ${attempt.db} ${attempt.to} ${attempt.timeoutMs}`;
+  if (attempt === undefined) return '';
+  const { db, epoch, timeoutMs, to } = attempt;
+  return `${epoch} ${db} ${to}${timeoutMs === ATTEMPT_TIMEOUT_MS.min ? '' : ` ${timeoutMs}`}`;
 }
 
 function parseFailure(text: string | undefined): ShardingLayoutSwitchFailure | undefined {

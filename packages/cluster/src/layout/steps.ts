@@ -11,8 +11,9 @@
  *    empty database needs only complete ones, so it can skip the staging class.
  * 2. A switch is the edit that directly follows the start of its attempt, so the members' reports describe the
  *    placements that it replaces.
- * 3. A switch, and the removal of the staging class, give every partition a placement number above all earlier ones. No
- *    append that was built under the old assignment of keys is accepted under the new one.
+ * 3. A switch gives the database's old and new partitions a placement number above all earlier ones, so no append that
+ *    was built under the old assignment of keys is accepted under the new one. The removal of an unused staging class
+ *    does that for all partitions.
  */
 import { assert } from '@torc/base/assert';
 import { databasesClosedForShardingChange, shardingLayoutOf } from '../topology/database-layout.ts';
@@ -54,6 +55,13 @@ const MAX_EMPTY_ATTEMPTS = 3;
 export type ShardingLayoutChangeStep =
   | ({ readonly kind: 'switch' | 'stage' } & ShardingLayoutSwitch)
   | { readonly kind: 'edit'; readonly next: Topology };
+
+export interface SwitchConditions {
+  /** No member had a key or page of the database after the step `confirm`. */
+  readonly isEmpty: boolean;
+  /** Every member can keep the terms of uninvolved partitions. Release 0.3 needs new placement numbers for all. */
+  readonly isSelective: boolean;
+}
 
 export interface ShardingLayoutChangeProgress {
   /** The number of hash ranges whose replicas are already those of the requested layout. */
@@ -178,20 +186,21 @@ export function abortShardingLayoutSwitch(
   });
 }
 
-/**
- * Returns the next topology, which completes the running attempt. `isEmpty` means that no member had a key or page of
- * the database after the step `confirm`.
- */
-export function completeShardingLayoutSwitch(topology: Topology, isEmpty = false): Topology {
+/** Returns the next topology, which completes the running attempt. */
+export function completeShardingLayoutSwitch(topology: Topology, { isEmpty, isSelective }: SwitchConditions): Topology {
   const attempt = pendingShardingLayoutSwitchOf(topology);
   assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
   assert(isEmpty || maySwitch(topology, attempt), 'a switch moves no record');
   const { db, to } = attempt;
+  const from = placementClassOfDatabase(topology, db);
+  const isInvolved = (name: string, index: number): boolean =>
+    (name === from || name === to) && (name !== UNSHARDED_PLACEMENT_CLASS || index === db);
+  const classes = isSelective ? renumbered(topology, isInvolved) : renumbered(topology);
   const isLast = to !== SHARDING_LAYOUT_STAGING_CLASS;
   const requests = shardingLayoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
   return withNextEpoch(topology, {
     buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
-    classes: renumbered(topology).filter(({ name }) => name !== SHARDING_LAYOUT_STAGING_CLASS || !isLast),
+    classes: classes.filter(({ name }) => name !== SHARDING_LAYOUT_STAGING_CLASS || !isLast),
     labels: labelsWithShardingLayoutChangeState(topology, {
       requests,
       attempt: undefined,
@@ -265,11 +274,16 @@ function byRange<T>(topology: Topology, placementClass: string, db: number, item
   );
 }
 
-function renumbered(topology: Topology): PlacementClassWithReplicas[] {
+function renumbered(
+  topology: Topology,
+  isSelected = (_placementClass: string, _index: number): boolean => true,
+): PlacementClassWithReplicas[] {
   const number = nextPlacementNumber(topology);
   return topology.classes.map((placed) => ({
     ...placed,
-    placements: placed.placements.map((placement) => (placement.number === 0 ? placement : { ...placement, number })),
+    placements: placed.placements.map((placement, index) =>
+      placement.number === 0 || !isSelected(placed.name, index) ? placement : { ...placement, number },
+    ),
   }));
 }
 

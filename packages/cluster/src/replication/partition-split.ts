@@ -10,8 +10,9 @@
  *    when it neither leads nor follows any partition, so that no write in progress loses a follower.
  * 4. The node that led the parent starts elections for the children at once.
  *
- * The partition of an unsharded database goes through the same steps, with itself as its only child. So do all
- * partitions when a database switches its layout, which is a split with no doubling.
+ * The partition of an unsharded database goes through the same steps, with itself as its only child. So do the old
+ * and new partitions of a database that switches its layout, which is a split with no doubling. The other partitions
+ * are then *kept*: their terms continue.
  */
 import { assert } from '@torc/base/assert';
 import { childPartitionsOf } from '../ring/doubling.ts';
@@ -21,6 +22,12 @@ import { type ReplicaConfiguration, Replica } from './replica.ts';
 import type { ReplicaMaintenance } from './replica-maintenance.ts';
 
 const NOT_PLACED: ReplicaConfiguration = { number: 0, replicas: [] };
+
+export interface Renumbering {
+  readonly doublings: number;
+  /** The partitions that are left alone. It is empty if there are doublings. */
+  readonly kept: ReadonlySet<number>;
+}
 
 export class PartitionSplit {
   readonly #context: ReplicationProtocolContext;
@@ -38,10 +45,11 @@ export class PartitionSplit {
    * Prepares for a partition split by stepping down as leader of each partition whose commands are all committed.
    * Returns true once the split would interrupt no command.
    */
-  resign(nowMs: number): boolean {
+  resign({ kept }: Renumbering, nowMs: number): boolean {
     this.#context.nowMs = nowMs;
     let isQuiet = true;
     for (const replica of this.#context.replicas.values()) {
+      if (kept.has(replica.partition)) continue;
       if (this.#maintenance.drain(replica.partition)) this.#resign(replica);
       else isQuiet = false;
     }
@@ -53,17 +61,24 @@ export class PartitionSplit {
    * calls `renumber`, which must switch the storage layer to the new partition numbers. Each new partition stays
    * inactive until it is given its replica configuration. Partitions for which `exists` is then false are forgotten.
    */
-  apply(doublings: number, renumber: () => void, nowMs: number, exists = (_partition: number): boolean => true): void {
+  apply(
+    { doublings, kept }: Renumbering,
+    renumber: () => void,
+    nowMs: number,
+    exists: (partition: number) => boolean,
+  ): void {
     const context = this.#context;
-    const [replicas, placements] = [[...context.replicas.values()], [...context.placements]];
+    assert(doublings === 0 || kept.size === 0, 'a doubling renumbers every partition');
+    const replicas = [...context.replicas.values()].filter(({ partition }) => !kept.has(partition));
+    const placements = [...context.placements].filter(([partition]) => !kept.has(partition));
     context.nowMs = nowMs;
     for (const replica of replicas) {
       this.#resign(replica);
       context.stopFollowing(replica, context.options.leaseMs);
     }
     renumber();
-    context.replicas.clear();
-    context.placements.clear();
+    for (const { partition } of replicas) context.replicas.delete(partition);
+    for (const [partition] of placements) context.placements.delete(partition);
     for (const [whole, placement] of placements) {
       for (const partition of childPartitionsOf(whole, doublings).filter(exists))
         context.placements.set(partition, placement);

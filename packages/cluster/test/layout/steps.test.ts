@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import {
   nextShardingLayoutChangeStep,
+  abortShardingLayoutSwitch,
   beginShardingLayoutSwitch,
   withShardingLayoutChangeRequests,
   withShardingLayoutStagingClass,
@@ -14,13 +15,17 @@ import { withNextEpoch } from '../../src/topology/edits.ts';
 import {
   hasShardingLayoutStagingClass,
   isShardingRequested,
+  pendingShardingLayoutSwitchOf,
+  shardingLayoutSwitchFailureOf,
   shardingLayoutChangeRequestsOf,
   SHARDING_LAYOUT_STAGING_CLASS,
 } from '../../src/layout/change-state.ts';
+import { withLabel } from '../../src/topology/labels.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import { type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
 const TO_UNSHARDED = { db: 0, to: UNSHARDED_PLACEMENT_CLASS };
+const AS_IN_0_3 = { isEmpty: false, isSelective: false };
 
 function ringOf(members: number): Topology {
   return buildInitialTopology({
@@ -42,7 +47,7 @@ function numbersOf({ classes }: Topology): number[] {
 test("unsharding a database takes one step if no data must move, and raises every replica set's version", () => {
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextShardingLayoutChangeStep(before), { kind: 'switch', ...TO_UNSHARDED });
-  const after = completeShardingLayoutSwitch(beginShardingLayoutSwitch(before, TO_UNSHARDED, 0));
+  const after = completeShardingLayoutSwitch(beginShardingLayoutSwitch(before, TO_UNSHARDED, 0), AS_IN_0_3);
   assert.deepEqual([shardingLayoutChangeRequestsOf(after), nextShardingLayoutChangeStep(after)], [[], undefined]);
   assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
   assert.deepEqual([isShardingRequested(after, 0), isShardingRequested(requested(after, 'sharded'), 0)], [false, true]);
@@ -50,7 +55,7 @@ test("unsharding a database takes one step if no data must move, and raises ever
 
 test("switching a database's sharding layout fails if the topology was edited after the switch began", () => {
   const attempt = beginShardingLayoutSwitch(requested(ringOf(3), 'unsharded'), TO_UNSHARDED, 0);
-  assert.throws(() => completeShardingLayoutSwitch(withNextEpoch(attempt, {})), /directly follows/);
+  assert.throws(() => completeShardingLayoutSwitch(withNextEpoch(attempt, {}), AS_IN_0_3), /directly follows/);
 });
 
 test('unsharding a database does not proceed while a replica is being rebuilt', () => {
@@ -66,4 +71,27 @@ test('unsharding a database onto other nodes creates a temporary replica placeme
   const step = nextShardingLayoutChangeStep(requested(staging, 'sharded'));
   assert.ok(step?.kind === 'edit' && !hasShardingLayoutStagingClass(step.next));
   assert.ok(Math.min(...numbersOf(step.next)) > Math.max(...numbersOf(staging)));
+});
+
+test("an attempt's timeout follows the round trip, and doubles up to a limit after attempts that used it up", () => {
+  let topology = requested(ringOf(3), 'unsharded');
+  const timeoutsMs = [10, 2400, 4800, 8000, 8000].map((elapsedMs) => {
+    const begun = beginShardingLayoutSwitch(topology, TO_UNSHARDED, 200);
+    const attempt = pendingShardingLayoutSwitchOf(begun) ?? assert.fail('no attempt has begun');
+    topology = abortShardingLayoutSwitch(begun, attempt, 'slow', elapsedMs) ?? assert.fail('the attempt goes on');
+    return attempt.timeoutMs;
+  });
+  assert.deepEqual(timeoutsMs, [2400, 2400, 4800, 8000, 8000]);
+  assert.equal(shardingLayoutSwitchFailureOf(requested(topology, 'sharded'), 0), undefined);
+});
+
+test('an attempt that release 0.3 has begun and ended is recorded once, with a printable reason', () => {
+  const before = requested(ringOf(3), 'unsharded');
+  const begun = withLabel(before, 'layout-attempt', `${before.epoch + 1} 0 unsharded`);
+  const attempt = pendingShardingLayoutSwitchOf(begun) ?? assert.fail('no attempt has begun');
+  const ended = withLabel(begun, 'layout-attempt', undefined);
+  const recorded = abortShardingLayoutSwitch(ended, attempt, 'n1 is\nslow', 0) ?? assert.fail('nothing was recorded');
+  const expected = { db: 0, count: 1, epoch: attempt.epoch, neededMs: 500, reason: 'n1 is?slow' };
+  assert.deepEqual(shardingLayoutSwitchFailureOf(recorded, 0), expected);
+  assert.equal(abortShardingLayoutSwitch(recorded, attempt, 'again', 0), undefined);
 });

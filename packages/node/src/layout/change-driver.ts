@@ -5,6 +5,7 @@
  * Giving an attempt up is always safe. A voter therefore does so for every attempt that seems to have lost its driver.
  */
 import type { Timer } from '@torc/base/ports/clock';
+import { FEATURE_SELECTIVE_SWITCHES } from '@torc/base/ports/transport';
 import { abandonedAfterMs, attemptBackoffMs } from '@torc/cluster/layout/attempt-timing';
 import {
   maySwitch,
@@ -48,7 +49,7 @@ const STEPS_IF_EMPTY = ['drain', ...STEPS] as const;
 const INTERRUPTED = 'the topology changed meanwhile: see torc topology';
 const ABANDONED = 'its coordinator did not finish it in time';
 
-export interface ShardingLayoutChangeDriverDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
+export interface ShardingLayoutChangeDriverDeps extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
   readonly changes: TopologyChangeProposer;
   readonly databases: Pick<DatabaseSurvey, 'collect'>;
   readonly participant: ShardingLayoutSwitchParticipant;
@@ -96,6 +97,11 @@ export class ShardingLayoutChangeDriver {
     return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + timeoutMs);
   }
 
+  get #isSelective(): boolean {
+    const { peers, ring } = this.#deps;
+    return ring.others.every((actor) => peers.knownFeatures.has(actor, FEATURE_SELECTIVE_SWITCHES));
+  }
+
   async #advance(): Promise<void> {
     const { changes, clock, ring } = this.#deps;
     const attempt = pendingShardingLayoutSwitchOf(ring.topology);
@@ -110,7 +116,7 @@ export class ShardingLayoutChangeDriver {
     }
     if (clock.monotonicMs() < this.#nextAttemptMs) return;
     const { epoch, topology } = ring;
-    const direct = switchOfEmptyDatabase(topology);
+    const direct = this.#isSelective ? switchOfEmptyDatabase(topology) : undefined;
     const skipsStaging = direct !== undefined && (await this.#contentsOf(step.db)) === undefined;
     const change = skipsStaging ? direct : step;
     const askedMs = clock.monotonicMs();
@@ -155,7 +161,8 @@ export class ShardingLayoutChangeDriver {
     }
     const contents = mustBeEmpty ? await this.#contentsOf(db) : undefined;
     if (contents !== undefined) return contents;
-    await this.#propose((now) => (now.epoch === epoch ? completeShardingLayoutSwitch(now, mustBeEmpty) : undefined));
+    const conditions = { isEmpty: mustBeEmpty, isSelective: this.#isSelective };
+    await this.#propose((now) => (now.epoch === epoch ? completeShardingLayoutSwitch(now, conditions) : undefined));
     return lastShardingLayoutSwitchOf(ring.topology)?.epoch === epoch ? undefined : 'the voters did not agree in time';
   }
 

@@ -132,7 +132,7 @@ export class ShardingLayoutSwitchParticipant {
     }
   }
 
-  /** The hints of the database's old partitions. All others keep their partitions, so the switch does not affect them. */
+  /** The hints of the database's old partitions. The switch does not affect any others. */
   #hintsOf({ hints }: Leadership, { db }: ShardingLayoutSwitch): PartitionHintStats[] {
     return hints.held.filter(({ partition }) => this.#deps.leaders.partitions.spans(partition, db));
   }

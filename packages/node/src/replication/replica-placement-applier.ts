@@ -13,6 +13,7 @@ import {
   RESTORED_REPLICA_STATE,
   type ReplicaConfiguration,
 } from '@torc/cluster/replication/replica';
+import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
@@ -29,8 +30,8 @@ import { PersistedShardingLayoutSwitchState } from './persisted-sharding-layout-
 
 export interface PlacementApplierDeps
   extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'recoveryStatus' | 'engine'> {
-  /** Splits all partitions `times` times, which may be 0, and calls `renumber` once to switch to the new numbering. */
-  split(times: number, renumber: () => void): void;
+  /** Ends the terms of the partitions, splits them, and calls `renumber` once to switch to the new numbering. */
+  split(renumbering: Renumbering, renumber: () => void): void;
   /** Called after the layout of an empty database has changed, so that its keys belong to other partitions. */
   onLayoutChange(): void;
 }
@@ -144,17 +145,26 @@ export class ReplicaPlacementApplier {
     maintenance.freeze((partition) => applies && partitions.isSwitching(partition));
   }
 
-  /** Whether the newest topology assigns stored keys to other partitions, so that all terms must end at once. */
+  /** Whether the newest topology assigns stored keys to other partitions, so that their terms must end at once. */
   #mustRenumber(): boolean {
     const [before, now] = [this.#current, this.#deps.ring.topology];
     if (now.partitionBits !== before.partitionBits || now.classes.length < before.classes.length) return true;
     return lastShardingLayoutSwitchOf(now)?.epoch !== lastShardingLayoutSwitchOf(before)?.epoch;
   }
 
+  /** A switch raises the placement numbers of all partitions whose keys it changes, so the others can be kept. */
+  #renumbering(): Renumbering {
+    const next = new Partitions(this.#deps.ring.topology);
+    const doublings = next.bits - this.partitions.bits;
+    const kept = new Set<number>();
+    for (const { partition, placement } of next.all())
+      if (doublings === 0 && this.#numbers.get(partition) === placement.number) kept.add(partition);
+    return { doublings, kept };
+  }
+
   #refreshPartitions(): void {
     const { topology } = this.#deps.ring;
     if (this.#current === topology) return;
-    const doublings = topology.partitionBits - this.partitions.bits;
     const renumber = (): void => {
       this.#current = topology;
       this.partitions = new Partitions(topology);
@@ -166,16 +176,20 @@ export class ReplicaPlacementApplier {
       return;
     }
     this.#renumbersAtMs = undefined;
-    this.#numbers.clear();
-    this.#draining.clear();
-    this.#deps.split(doublings, renumber);
+    const renumbering = this.#renumbering();
+    for (const partition of this.#numbers.keys()) {
+      if (renumbering.kept.has(partition)) continue;
+      this.#numbers.delete(partition);
+      this.#draining.delete(partition);
+    }
+    this.#deps.split(renumbering, renumber);
   }
 
   #waitsToRenumber(leadership: Leadership): boolean {
     if (!this.#mustRenumber()) return false;
     const nowMs = this.#deps.clock.monotonicMs();
     this.#renumbersAtMs ??= nowMs + DRAIN_MS;
-    return !leadership.split.resign(nowMs) && nowMs < this.#renumbersAtMs;
+    return !leadership.split.resign(this.#renumbering(), nowMs) && nowMs < this.#renumbersAtMs;
   }
 
   #placeNewest(leadership: Leadership, store: EngineReplicaStore): void {

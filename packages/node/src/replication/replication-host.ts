@@ -22,6 +22,7 @@ import {
   type RateLimitedWorkKind,
 } from '@torc/cluster/replication/protocol-context';
 import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluster/replication/outbox';
+import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
@@ -84,8 +85,8 @@ export interface ReplicationObserver {
    * waiting on the old instance.
    */
   onRestart(): void;
-  /** Called after the partitions have been split and renumbered. */
-  onSplit(): void;
+  /** Called after the partitions have been split and renumbered, except those in `kept`. */
+  onSplit(kept: ReadonlySet<number>): void;
 }
 
 /** Counters since startup. */
@@ -153,7 +154,7 @@ export class ReplicationHost {
     this.#placing = new ReplicaPlacementApplier({
       ...deps,
       engine,
-      split: (times, renumber) => this.#split(times, renumber),
+      split: (renumbering, renumber) => this.#split(renumbering, renumber),
       onLayoutChange: () => this.#onLayoutChange(),
     });
     this.store = new EngineReplicaStore(node, partitions);
@@ -365,19 +366,21 @@ export class ReplicationHost {
   }
 
   /**
-   * Splits every partition `times` times, and switches all state that is indexed by partition to the new partition
-   * numbers in one synchronous step.
+   * Splits the partitions, and switches all state that is indexed by partition to the new partition numbers in one
+   * synchronous step.
    */
-  #split(times: number, renumber: () => void): void {
+  #split(renumbering: Renumbering, renumber: () => void): void {
     const renumberAll = (): void => {
       renumber();
       this.store.onSplit();
     };
-    this.#protocol.split.apply(times, renumberAll, this.#deps.clock.monotonicMs(), (one) => this.partitions.has(one));
+    this.#protocol.split.apply(renumbering, renumberAll, this.#deps.clock.monotonicMs(), (one) =>
+      this.partitions.has(one),
+    );
     this.#regroupHints();
     this.recovery.damage.onSplit();
-    this.#observer?.onSplit();
-    this.#deps.probe.reached(times > 0 ? 'doubling: replicas split' : 'layout: partitions reassigned');
+    this.#observer?.onSplit(renumbering.kept);
+    this.#deps.probe.reached(renumbering.doublings > 0 ? 'doubling: replicas split' : 'layout: partitions reassigned');
   }
 
   #onLayoutChange(): void {

@@ -234,14 +234,15 @@ export class LeaderExecutor {
 
   /**
    * Call after a split has renumbered the partitions. Commands that are still waiting for their keys to load from disk
-   * are returned to their senders to be routed again.
+   * are returned to their senders to be routed again, except in the `kept` partitions.
    */
-  onSplit(): void {
-    const loading = [...this.#loading.values()];
-    this.#loading.clear();
-    this.#deps.node.keyLocks.closeAll('outdated');
+  onSplit(kept: ReadonlySet<number>): void {
+    const isAffected = (partition: number | undefined): boolean => partition === undefined || !kept.has(partition);
+    const loading = [...this.#loading].filter(([, { partition }]) => isAffected(partition));
+    for (const [id] of loading) this.#loading.delete(id);
+    for (const lock of this.#deps.node.keyLocks.all) if (isAffected(lock.partition)) lock.close('outdated');
     this.expiredDeletes.abandon();
-    for (const request of loading) request.end('elsewhere');
+    for (const [, request] of loading) request.end('elsewhere');
   }
 
   #run(leadership: Leadership, request: ForwardedRequest, nowMs: number): number {

@@ -306,9 +306,9 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#executor.returnAllToSenders();
   }
 
-  onSplit(): void {
+  onSplit(kept: ReadonlySet<number>): void {
     this.#coordinator.onSplit((rangeId) => this.#deps.partitions().ofRange(rangeId));
-    this.#executor.onSplit();
+    this.#executor.onSplit(kept);
   }
 
   #share(deps: RouterDeps): Shared {

@@ -1,6 +1,7 @@
-/** Database layouts while a ring is upgraded from release 0.2, and while a member returns to that release. */
+/** Database layouts while a ring is upgraded from release 0.2 or 0.3, and while a member returns to 0.2. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
@@ -11,6 +12,7 @@ import type { DatabaseStatus } from '../../src/status.ts';
 
 const TIMEOUT_MS = 60_000;
 const release = installEarlierRelease('d78ca06f');
+const releaseWithSwitches = installEarlierRelease('968d9d48');
 
 /** Runs the commands in database 1, and returns their replies. It repeats them if an election got in the way. */
 function ask({ port }: TorcProcess, ...lines: string[]): Promise<string[]> {
@@ -89,4 +91,34 @@ test('in a rolling upgrade, DBSIZE and FLUSHDB work, and whether sharding is saf
   await n3.restartRelease(release.checkout);
   await until('the record has a gap', TIMEOUT_MS, async () => (await verdictAt(n1)) === 'unknown');
   assert.match((await ask(n1, 'MULTI', 'KEYS *', 'EXEC')).join(), /not allowed inside a transaction/);
+});
+
+test('beside members of 0.3, layout changes lose no write, whichever release drives them', {
+  skip: releaseWithSwitches.missing,
+}, async () => {
+  await using ring = await TorcRing.start({ checkout: releaseWithSwitches.checkout, flags: FEW_PARTITIONS });
+  const keys = ['first'];
+  await ask(ring.node(1), 'SET first v');
+  // The first node drives the changes, and the third one is never upgraded.
+  for (const node of [ring.node(2), ring.node(1)]) {
+    await node.stop();
+    await node.upgrade();
+    await waitUntilReplicasCaughtUp(ring.nodes);
+    const changes = { areDone: false };
+    const writers = ring.nodes.map(async (at) => {
+      for (; !changes.areDone; await sleep(10)) {
+        const key = `key${keys.length}`;
+        keys.push(key);
+        assert.deepEqual(await ask(at, `SET ${key} v`), ['OK']);
+      }
+    });
+    try {
+      for (const layout of ['sharded', 'unsharded']) await changeLayout(node, 1, layout);
+    } finally {
+      changes.areDone = true;
+      await Promise.all(writers);
+    }
+  }
+  assert.deepEqual(await ask(ring.node(3), `EXISTS ${keys.join(' ')}`), [String(keys.length)]);
+  await ring.run('torc verify');
 });

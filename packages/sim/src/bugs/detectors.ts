@@ -41,7 +41,11 @@ import { runPipelineOrderWorkload } from '../workloads/pipeline-ordering.ts';
 import { runPubSubWorkload } from '../workloads/pubsub.ts';
 import { runRenameWhileSharding } from '../workloads/rename-while-sharding.ts';
 import { runMerkleCatchUpWorkload } from '../workloads/merkle-catch-up.ts';
-import { runRestartOnOutdatedDiskScenario, runOnlineShardingWorkload } from '../workloads/online-sharding.ts';
+import {
+  runWriteBeforeSwitchScenario,
+  runRestartOnOutdatedDiskScenario,
+  runOnlineShardingWorkload,
+} from '../workloads/online-sharding.ts';
 import { runRollingUpgradeWorkload } from '../workloads/rolling-upgrade.ts';
 import {
   runLaggingFollowerHintScenario,
@@ -412,7 +416,11 @@ const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'leader-ignores-database-layout': changingLayout,
   'layout-change-trusts-first-check': changingLayout,
   'switch-trusts-majority': switchingRing,
-  'switch-without-freeze': switchingRing,
+  'switch-without-freeze': {
+    name: 'writes just before a switch: on every replica',
+    cost: 10,
+    run: runWriteBeforeSwitchScenario,
+  },
   'switch-keeps-outdated-disk': {
     name: 'a disk from before a switch: rebuilt',
     cost: 10,

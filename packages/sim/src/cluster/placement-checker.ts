@@ -80,7 +80,7 @@ export class PlacementChecker {
     this.#newest = topology;
     this.#partitions = new Partitions(topology);
     if (doublings > 0) this.#onSplit(before, doublings, isNext);
-    // The switch of a layout ends the term of every leader.
+    // The switch of a layout may end the term of every leader.
     if (
       lastShardingLayoutSwitchOf(topology)?.epoch !== lastShardingLayoutSwitchOf(previous)?.epoch ||
       topology.classes.length !== previous.classes.length

@@ -57,6 +57,14 @@ export function runRestartOnOutdatedDiskScenario(
   return new OnlineShardingWorkload({ seed, planted, members: 3, changes: 1, faults: [] }).runOutdated();
 }
 
+/** Clients write between `confirm` and the switch, while a follower is cut off. It must get these writes too. */
+export function runWriteBeforeSwitchScenario(
+  seed: number,
+  planted: readonly PlantedBug[] = [],
+): Promise<readonly string[]> {
+  return new OnlineShardingWorkload({ seed, planted, members: 3, changes: 1, faults: [] }).runLateWrites();
+}
+
 class OnlineShardingWorkload {
   readonly #options: OnlineShardingOptions;
   readonly #ring: ReturnType<typeof createSmallRingFixture>;
@@ -111,6 +119,30 @@ class OnlineShardingWorkload {
     await world.pass(1000);
     outdated.restoreDisk(image);
     await world.settle(outdated.start());
+    await this.#check();
+    return this.#ring.violations;
+  }
+
+  async runLateWrites(): Promise<readonly string[]> {
+    const world = this.#world;
+    await world.start();
+    await world.pass(2500);
+    const [driver, , follower] = world.members as [SimMember, SimMember, SimMember];
+    const { changes, ring } = driver.running;
+    const propose = changes.propose.bind(changes);
+    const writes: Promise<void>[] = [];
+    changes.propose = async (change, deadlineMs) => {
+      if (pendingShardingLayoutSwitchOf(ring.topology) === undefined) return propose(change, deadlineMs);
+      const cut = world.network.isolate([follower.host]);
+      for (let left = 16; left > 0; left -= 1) writes.push(this.#setNew(driver, DB));
+      await world.sleep(30);
+      const isAgreed = await propose(change, deadlineMs);
+      world.network.reset([follower.host]);
+      cut.heal();
+      return isAgreed;
+    };
+    await this.#change();
+    await world.settle(Promise.all(writes));
     await this.#check();
     return this.#ring.violations;
   }

@@ -121,7 +121,7 @@ test('an addition is not done before database 0 is sharded, and says what it wai
   delayDrain(ring, 'n2', () => drainMs);
   await ring.pipeline('n1')(...Array.from({ length: 20 }, (_, n) => `SET key${n} v`));
   const membership = membershipAt(ring, 'n1');
-  const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'a', weight: 100 };
+  const node = { id: 'n4', host: 'n4', address: 'n4', rack: 'r', dc: 'a', weight: 100 };
   await ring.world.settle(membership.apply({ kind: 'add', node }));
   await ring.world.pass(15_000);
   const [addition] = membership.list();
@@ -156,4 +156,29 @@ test('a database that gets its first keys just before the pause is moved like an
   await world.until(() => pendingShardingLayoutSwitchOf(ring.node('n1').ring.topology) !== undefined, { stepMs: 1 });
   await whileWriting(ring, [{ db: 1, level: 'quorum' }], 1, () => world.pass(10));
   assert.deepEqual([failedAttempts(ring), shardingLayoutOf(world.topology, 1)], [1, 'sharded']);
+});
+
+test('an unsharded database is not delayed while another one changes its layout', async () => {
+  const ring = await startRing(200);
+  // The first command on a connection takes an extra round trip.
+  for (const { id } of ring.world.members) await ring.write(id, 'first', 'v', 'strict', { db: 1 });
+  const longestMs = await whileWriting(ring, [{ db: 1, level: 'strict' }], 50, async () => {
+    for (const layout of ['sharded', 'unsharded'] as const) assert.equal(await change(ring, layout, 9000), 'done');
+  });
+  // One round trip to the leader, and one to its followers.
+  assert.ok(longestMs < 450, `a write took ${longestMs} ms`);
+});
+
+test('beside a member of release 0.3, a switch renumbers all partitions, and an empty database is staged', async () => {
+  const ring = await startRing(2, { nodes: 4, absent: ['n4'] });
+  const { world } = ring;
+  await ring.startNode('n4', ['selective-switches']);
+  await world.pass(3000);
+  const numbers = (): number[] =>
+    world.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
+  const highest = Math.max(...numbers());
+  await world.settle(databasesAt(ring, 'n1').changeLayout([1], 'sharded', 0));
+  await world.until(() => shardingLayoutOf(world.topology, 1) === 'sharded', { stepMs: 1 });
+  assert.ok(hasShardingLayoutStagingClass(world.topology));
+  assert.ok(Math.min(...numbers()) > highest);
 });
