@@ -95,10 +95,15 @@ for (const [fixture, formatNumber, before] of [
 test('a version 6 topology in the middle of sharding a database decodes from and encodes to its fixture', () => {
   const requested = withShardingLayoutChangeRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
   const staged = completeShardingLayoutSwitch(
-    beginShardingLayoutSwitch(withShardingLayoutStagingClass(requested, 1), {
-      db: 1,
-      to: SHARDING_LAYOUT_STAGING_CLASS,
-    }),
+    beginShardingLayoutSwitch(
+      withShardingLayoutStagingClass(requested, 1),
+      {
+        db: 1,
+        to: SHARDING_LAYOUT_STAGING_CLASS,
+      },
+      0,
+    ),
+    { isEmpty: false, isSelective: false },
   );
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
   const read = decodeTopology(bytes);

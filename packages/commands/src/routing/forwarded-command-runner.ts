@@ -120,6 +120,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     call.origin.partition = partition;
     const command = this.#decode(body);
     const isAdmitted = command !== undefined && this.#admits(partition, command);
+    if (typeof isAdmitted !== 'boolean') return isAdmitted;
     // What this node has prepared as the leader is not valid for a run on copies of the records.
     const prepared = keyspace === node.keyspace ? this.#prepared.get(body) : undefined;
     // A result is used once. A retry may have the same body, and the first attempt's writes may have been rolled back.
@@ -155,14 +156,19 @@ export class ForwardedCommandRunner implements CommandRunner {
   /**
    * Checks that the command was routed by the current layout of each database that it uses. Otherwise writes an error
    * reply. The sender's topology may be outdated, or the layout may have changed while the command was in transit.
+   *
+   * While the database is paused, the sender may be ahead instead, and already know of the switch. A leader then returns
+   * a promise for the end of the pause.
    */
-  #admits(partition: number, command: Command): boolean {
+  #admits(partition: number, command: Command): boolean | Promise<void> {
     const call = this.#call;
     const leaders = this.#server.ringHost?.leaders;
     if (leaders === undefined || this.#skipsLayoutCheck) return true;
     const db = misroutedDatabase(call, command, leaders, partition);
-    if (db !== undefined) call.reply.error(unroutableError(leaders, db));
-    return db === undefined;
+    if (db === undefined) return true;
+    const pause = call.keyspace === this.#server.node.keyspace ? leaders.pauseOf(db) : undefined;
+    if (pause === undefined) call.reply.error(unroutableError(leaders, db));
+    return pause ?? false;
   }
 
   async #remember(body: Uint8Array, waiting: Promise<CommandPreparationResult>): Promise<void> {
