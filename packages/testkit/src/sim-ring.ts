@@ -263,7 +263,11 @@ function topologyOf(options: SimRingOptions): Topology {
     buildInitialTopology({
       partitionBits: Math.log2(DEFAULT_PARTITION_COUNT),
       ...options,
-      ...initialShardingLayouts(unsharded === undefined ? {} : { unsharded }, members.length, buckets),
+      ...initialShardingLayouts(
+        unsharded === undefined ? { replicas: { replicaCount, replicaCountByDc } } : { unsharded },
+        members.length,
+        buckets,
+      ),
       members,
       classes: [{ name: 'main', replicaCount, replicaCountByDc }],
       buckets: buckets.map((bucket) => ({ ...bucket, placementClass: 'main' })),

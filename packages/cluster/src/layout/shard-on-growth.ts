@@ -4,6 +4,7 @@
  */
 import { labelOf, withLabel } from '../topology/labels.ts';
 import type { MemberChange } from '../topology/member-change.ts';
+import type { ReplicationFactor } from '../topology/replication-factor.ts';
 import type { Label, Topology } from '../topology/topology.ts';
 import { shardingLayoutChangeRequestsOf } from './change-state.ts';
 
@@ -13,6 +14,18 @@ export const SHARD_ON_GROWTH_LABEL: Label = { key: 'shard-on-growth', value: Str
 
 export function isShardOnGrowthEnabled(topology: Topology): boolean {
   return labelOf(topology, SHARD_ON_GROWTH_LABEL.key) !== undefined;
+}
+
+/**
+ * Whether a sharded database would use more of these members than an unsharded one. With counts per data centre, each
+ * is judged alone, and members elsewhere store nothing.
+ */
+export function hasMoreMembersThanReplicas(
+  members: readonly { readonly dc: string }[],
+  { replicaCount, replicaCountByDc }: ReplicationFactor,
+): boolean {
+  if (replicaCountByDc.length === 0) return members.length > replicaCount;
+  return replicaCountByDc.some((one) => members.filter(({ dc }) => dc === one.dc).length > one.replicaCount);
 }
 
 /** Whether the change is an addition whose node has yet to get its share of database 0. */

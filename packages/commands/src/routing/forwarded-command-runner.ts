@@ -157,8 +157,8 @@ export class ForwardedCommandRunner implements CommandRunner {
    * Checks that the command was routed by the current layout of each database that it uses. Otherwise writes an error
    * reply. The sender's topology may be outdated, or the layout may have changed while the command was in transit.
    *
-   * While the database is paused, the sender may be ahead instead, and already know of the switch. A leader then returns
-   * a promise for the end of the pause.
+   * While the database is paused, the sender may be ahead instead, and already know of the switch. A leader then
+   * returns a promise for the end of the pause.
    */
   #admits(partition: number, command: Command): boolean | Promise<void> {
     const call = this.#call;

@@ -3,12 +3,17 @@ import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type MemberChangePlan, planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { shardingLayoutOf, unshardedDatabases, withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
-import { AUTO_SHARDED_DATABASE as DB, isShardOnGrowthEnabled } from '@torc/cluster/layout/shard-on-growth';
+import {
+  AUTO_SHARDED_DATABASE as DB,
+  hasMoreMembersThanReplicas,
+  isShardOnGrowthEnabled,
+} from '@torc/cluster/layout/shard-on-growth';
+import { replicationFactorOf } from '@torc/cluster/topology/replication-factor';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { assessShardingSafety } from './sharding-safety.ts';
 import { shardingMayBreakClients } from '../databases/multi-slot-usage-record.ts';
 import type { RingMember } from '../member.ts';
-import type { MemberChangeRequest } from '../membership/change-results.ts';
+import type { JoiningNode, MemberChangeRequest } from '../membership/change-results.ts';
 
 export interface ShardOnGrowthDecision {
   readonly shards: boolean;
@@ -20,8 +25,12 @@ export const DECISION_NOT_TO_SHARD: ShardOnGrowthDecision = { shards: false, not
 
 const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Its transactions and scripts then need their keys in one hash slot. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
 
-/** `added` is the number of members that the ring is about to gain. */
-export async function decideShardOnGrowth(member: RingMember, added: number): Promise<ShardOnGrowthDecision> {
+const NOT_SPREAD = `database ${DB} stays unsharded, so some nodes hold none of its keys: torc db shows whether torc db shard ${DB} is safe`;
+
+/** The members that the ring is about to gain. */
+type Joiners = readonly Pick<JoiningNode, 'dc'>[];
+
+export async function decideShardOnGrowth(member: RingMember, added: Joiners): Promise<ShardOnGrowthDecision> {
   if (!exceedsReplicaCount(member.ring.topology, added)) return DECISION_NOT_TO_SHARD;
   const { warnings } = await assessShardingSafety(member.node, DB);
   const obstacle = obstacleOf(member);
@@ -30,9 +39,9 @@ export async function decideShardOnGrowth(member: RingMember, added: number): Pr
   return { shards: false, notes: [stays, ...warnings] };
 }
 
-/** Whether the addition of another member may shard database 0. */
-export function mayShardDatabaseOnNextJoin(topology: Topology): boolean {
-  return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, 1);
+/** Whether the addition of a member in this data centre may shard database 0. */
+export function mayShardDatabaseOnNextJoin(topology: Topology, dc: string): boolean {
+  return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, [{ dc }]);
 }
 
 /** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
@@ -55,7 +64,8 @@ export function planMemberChangeWithSharding(
   const plan = shards
     ? planMemberChange(withShardingLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
     : planMemberChange(topology, request, diskUsages);
-  const others = request.kind === 'add' ? otherUnshardedDatabaseNotes(topology, diskUsages) : [];
+  const others = request.kind === 'add' ? otherUnshardedDatabaseNotes(topology, [request.node], diskUsages) : [];
+  if (request.kind === 'replicas' && exceedsReplicaCount(topology, [], request.factor)) others.push(NOT_SPREAD);
   return {
     ...plan,
     epoch: topology.epoch,
@@ -65,22 +75,31 @@ export function planMemberChangeWithSharding(
 }
 
 /** Whether database 0 is unsharded and not changing, and the ring would have more members than replicas. */
-function exceedsReplicaCount(topology: Topology, added: number): boolean {
-  const members = topology.members.filter(({ state }) => state !== 'leaving').length + added;
+function exceedsReplicaCount(topology: Topology, added: Joiners, factor = replicationFactorOf(topology)): boolean {
   const isChanging = shardingLayoutChangeRequestsOf(topology).some(({ db }) => db === DB);
   return (
-    shardingLayoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0)
+    shardingLayoutOf(topology, DB) === 'unsharded' &&
+    !isChanging &&
+    hasMoreMembersThanReplicas(membersAfter(topology, added), factor)
   );
 }
 
+function membersAfter({ members }: Topology, added: Joiners): { readonly dc: string }[] {
+  return [...members.filter(({ state }) => state !== 'leaving'), ...added];
+}
+
 /** Warns that the unsharded databases with data, other than database 0, do not spread over a new node. */
-function otherUnshardedDatabaseNotes(topology: Topology, diskUsages: ReadonlyMap<string, DiskUsage>): string[] {
-  const memberCount = topology.members.filter(({ state }) => state !== 'leaving').length;
+function otherUnshardedDatabaseNotes(
+  topology: Topology,
+  added: Joiners,
+  diskUsages: ReadonlyMap<string, DiskUsage>,
+): string[] {
+  if (!hasMoreMembersThanReplicas(membersAfter(topology, added), replicationFactorOf(topology))) return [];
   const usages = [...diskUsages.values()];
   const databases = unshardedDatabases(topology).filter(
     (db) => db !== DB && usages.some(({ unshardedBytes }) => (unshardedBytes?.get(db) ?? 0) > 0),
   );
-  if (databases.length === 0 || memberCount < (topology.classes[0]?.replicaCount ?? 0)) return [];
+  if (databases.length === 0) return [];
   return [
     `database ${databases.join(', ')} stays unsharded, so the new node gets a whole copy or nothing: torc db shows whether torc db shard is safe`,
   ];

@@ -151,7 +151,7 @@ export class MembershipApi {
         }),
       );
       // Nodes that join at the same time may each have found too few members.
-      if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, 0)).shards)
+      if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, [])).shards)
         await catchTopologyError(() => this.#requestSharding());
       return this.#statusOf(asked.idIn(ring.topology) ?? 0);
     });
@@ -253,8 +253,10 @@ export class MembershipApi {
     });
   }
 
-  #decideSharding({ kind }: MemberChangeRequest): Promise<ShardOnGrowthDecision> {
-    return kind === 'add' ? decideShardOnGrowth(this.#member, 1) : Promise.resolve(DECISION_NOT_TO_SHARD);
+  #decideSharding(request: MemberChangeRequest): Promise<ShardOnGrowthDecision> {
+    return request.kind === 'add'
+      ? decideShardOnGrowth(this.#member, [request.node])
+      : Promise.resolve(DECISION_NOT_TO_SHARD);
   }
 
   #requestSharding(): Promise<void> {

@@ -171,12 +171,12 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     ];
   }
 
-  #refusalIfTooOld({ node }: PeerListEntry, release: SupportedPeerFeatures): RefusedTopologyChange | undefined {
+  #refusalIfTooOld({ dc, node }: PeerListEntry, release: SupportedPeerFeatures): RefusedTopologyChange | undefined {
     const { topology } = this.#deps.view;
     const { allowsCollections, formatNumber } = topology;
     const lacks = (feature: string): boolean => release.features?.includes(feature) !== true;
     const changesLayouts =
-      formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology);
+      formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology, dc);
     if (
       (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
       (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES))

@@ -1,11 +1,12 @@
-/** An automatic request to shard database 0 stops at a use that would fail, and an operator's request does not. */
+/** When database 0 is sharded automatically. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
+import { parseReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
-import { SimRing } from '@torc/testkit/sim-ring';
+import { nodesInDc, SimRing } from '@torc/testkit/sim-ring';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, BOTH_LAYOUTS } from '../databases/two-layouts.ts';
 
@@ -25,4 +26,28 @@ test('a past cross-slot RENAME blocks automatic sharding of database 0, but not 
   await world.settle(databases.setLayout([0], 'sharded'));
   assert.equal(shardingLayoutOf(world.topology, 0), 'sharded');
   assert.deepEqual(await runPipeline(world, n2, 0, 'GET b'), ['1']);
+});
+
+for (const [replicas, counts, dc, shards] of [
+  ['2', { a: 2 }, 'a', true],
+  ['5', { a: 4 }, 'a', false],
+  ['a=2,b=1', { a: 2, b: 1 }, 'b', true],
+  ['a=3', { a: 3 }, 'b', false],
+] as const) {
+  test(`with ${replicas} replicas on ${JSON.stringify(counts)}, a new node in ${dc} ${shards ? 'shards' : 'does not shard'} database 0`, async () => {
+    const members = Object.entries(counts).flatMap(([name, count]) => nodesInDc(name, count));
+    const ring = await SimRing.start({ members, partitionBits: 2, ...parseReplicationFactor(replicas) });
+    const membership = new MembershipApi(ring.node('a1'), ring.sim('a1').clock);
+    const node = { id: 'new', host: 'new', address: 'new', rack: 'r', dc, weight: 100 };
+    const plan = await ring.world.settle(membership.plan({ kind: 'add', node }));
+    assert.equal(shardingLayoutOf(ring.world.topology, 0), 'unsharded');
+    assert.deepEqual('refused' in plan ? plan : plan.shards, shards ? [0] : []);
+  });
+}
+
+test('the plan for fewer replicas than members warns that database 0 stays unsharded', async () => {
+  const ring = await SimRing.start({ partitionBits: 2 });
+  const membership = new MembershipApi(ring.node('n1'), ring.sim('n1').clock);
+  const plan = await ring.world.settle(membership.plan({ kind: 'replicas', factor: parseReplicationFactor('2') }));
+  assert.match(JSON.stringify(plan), /database 0 stays unsharded, so some nodes hold none of its keys/);
 });
