@@ -93,7 +93,7 @@ test('the test-case shrinker returns nothing for a simulation plan that does not
 
 test('parsing an invalid simulation plan throws an error that names the problem', () => {
   const change = (part: object): unknown => ({ ...drawn(1), ...part });
-  assert.throws(() => parsePlan(change({ format: 2 })), /format/);
+  assert.throws(() => parsePlan(change({ format: 3 })), /format/);
   assert.throws(() => parsePlan(change({ faults: [{ ...drawn(1).faults[0], kind: 'flood' }] })), /flood/);
   assert.throws(() => parsePlan(change({ faults: [{ ...drawn(1).faults[0], node: 17 }] })), /17/);
   assert.throws(() => parsePlan(undefined), /plan/);
