@@ -1,7 +1,7 @@
 /**
  * Builds the initial topology of a cluster whose members are known in advance. The result is identical byte for byte,
  * whatever the order in which the members are listed. Nodes that start together therefore all compute the same
- * topology, and form a single cluster.
+ * topology, and form a single cluster. A founder on a new disk computes it again, so no release may change the result.
  */
 import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { chooseVoters } from '@torc/cluster/moves/voters';
