@@ -136,7 +136,8 @@ export function peerSettingsForOneMemberRing(
     if (certificates !== undefined && node === undefined) {
       throw new PeerListError('--tls-cluster needs a node certificate: create one with torc cert node');
     }
-    const own = ownMemberEntry(node === undefined ? {} : { node }, address);
+    const { zone: rack } = options;
+    const own = ownMemberEntry({ ...(node !== undefined && { node }), ...(rack !== undefined && { rack }) }, address);
     return { node: own.node, members: [own], mayFound: true, isSoleFounder: true, address };
   } catch (error) {
     if (!(error instanceof PeerListError || error instanceof UnsafeBindError)) throw error;

@@ -1,6 +1,8 @@
 /** `--replicas` and `--zone` in each way to create a ring of processes, and operators' mistakes with them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { fetchTorcProcessStatus, planRing, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
@@ -33,6 +35,14 @@ test('listed founders form a ring once they agree on --replicas, and record thei
   await n2.restartWith(...second, '--replicas', '3');
   await n2.waitForOutput(/n2 has --replicas 3, but the ring keeps 5: use torc replicas/);
   assert.deepEqual(await replicaCountsOf(n2), [5, 5]);
+
+  using client = await RawRespClient.connect(n1.port);
+  await until('the factor is 2', 60_000, async () =>
+    replyToText(await client.command('TORC.CHANGE', 'APPLY', 'REPLICAS', '2')).includes('"factor":"2"'),
+  );
+  await n1.restartWith(...first, '--replicas', '5');
+  assert.deepEqual(await replicaCountsOf(n1), [2, 2]);
+  assert.doesNotMatch(n1.output, /setting-differs/, 'a founder is right to keep its original flag');
 });
 
 test("nodes that join get the founder's replicas, even on a new disk in another zone", LIMIT, async () => {
@@ -53,13 +63,14 @@ test("nodes that join get the founder's replicas, even on a new disk in another 
   assert.deepEqual(await replicaCountsOf(n2), [2]);
 });
 
-test('a standalone node grows with its own --replicas, unless torc add has one', LIMIT, async () => {
+test('a standalone node grows in its zone, and with its own --replicas unless torc add has one', LIMIT, async () => {
   await using ring = new TorcRing();
-  const first = await ring.startStandalone('--replicas', '1');
+  const first = await ring.startStandalone('--replicas', '1', '--zone', 'a');
   const add = `torc add 127.0.0.1:${(await ring.standby('n2', '--replicas', '2')).port}`;
   const { text: plan } = await ring.run(`${add} --dry-run`);
   assert.match(plan, /only one replica.*n2 has --replicas 2, but the ring keeps 1/s);
   assert.match((await ring.run(`${add} --replicas east=3 --yes`, 1)).err, /names east, but .* only in dc1/);
   await ring.run(`${add} --replicas 5 --yes --no-wait`);
   assert.deepEqual(await replicaCountsOf(first), [5, 5]);
+  assert.equal((await fetchTorcProcessStatus(first)).ring?.members[0]?.rack, 'a');
 });

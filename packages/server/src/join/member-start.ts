@@ -64,12 +64,12 @@ export class MemberStart implements DiskHistoryListener {
     const { runtime, peers, enrolled, options } = this.#deps;
     if (options.replicas === undefined) return;
     const kept = replicationFactorOf(enrolled.topology);
-    for (const difference of replicaDifferences(
-      peers.node,
-      { replicas: formatReplicationFactor(options.replicas) },
-      kept,
-    ))
-      runtime.log.emit('setting-differs', { difference });
+    // A listed founder must keep its flag after `torc replicas`: on a new disk, it derives the ring's id from it.
+    if (!peers.choice.isConfiguredRing(enrolled.topology.clusterId)) {
+      const own = { replicas: formatReplicationFactor(options.replicas) };
+      for (const difference of replicaDifferences(peers.node, own, kept))
+        runtime.log.emit('setting-differs', { difference });
+    }
     const shortage = replicaShortage(enrolled.topology.members, kept);
     if (shortage !== undefined) runtime.log.emit('too-few-hosts', { shortage });
   }

@@ -67,6 +67,11 @@ export class ShardingLayoutSelector {
       this.#watch?.onWrongRing(clusterId);
   }
 
+  /** Whether the ring with this id was created with exactly this node's settings. */
+  isConfiguredRing(clusterId: string): boolean {
+    return this.#candidates[0]?.clusterId === clusterId;
+  }
+
   close(): void {
     this.#watch = undefined;
     this.#timer?.cancel();
