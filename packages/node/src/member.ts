@@ -333,7 +333,7 @@ function gossipOf(
   });
   const ports = { clock, probe, random: random.fork('gossip'), stamps: parts.stamps };
   const gossip: GossipHost = new GossipHost({ ...ports, ring, peers, boot: start.boot, facts: () => facts.read() });
-  parts.pacer.ringLoad = () => ringLoadOf(ring, gossip);
+  parts.pacer.ringLoad = () => ringLoadOf(ring.topology.members.map(({ actor }) => gossip.factsIfAlive(actor)));
   return { gossip, horizon };
 }
 

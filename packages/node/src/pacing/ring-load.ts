@@ -1,6 +1,5 @@
 /** Summarizes the members' gossip about their clients, for background work that affects the whole ring. */
-import type { GossipHost } from '../membership/gossip-host.ts';
-import type { RingView } from '../membership/ring-view.ts';
+import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
 
 /**
  * Below this total rate a ring counts as idle, because its pacers would mostly measure the commits of the background
@@ -14,10 +13,10 @@ export interface RingLoad {
   readonly lowestAllowance: number;
 }
 
-export function ringLoadOf(ring: Pick<RingView, 'topology'>, gossip: Pick<GossipHost, 'factsIfAlive'>): RingLoad {
+/** `statuses` has `undefined` for a member that is down. */
+export function ringLoadOf(statuses: readonly (GossipedMemberStatus | undefined)[]): RingLoad {
   let [commandsPerSecond, throttlePercent] = [0, 0];
-  for (const { actor } of ring.topology.members) {
-    const facts = gossip.factsIfAlive(actor);
+  for (const facts of statuses) {
     if (facts === undefined || facts.commandsPerSecond === 0) continue;
     commandsPerSecond += facts.commandsPerSecond;
     throttlePercent = Math.max(throttlePercent, facts.throttlePercent);
