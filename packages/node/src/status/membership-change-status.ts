@@ -60,13 +60,13 @@ function obstacleOf(
   if (leaver !== undefined && down.has(leaver.actor) && !change.isDead && !holdsReplicas(topology, leaver.actor)) {
     return `${leaver.id} to come back up and deliver its hints: if it is permanently gone, run torc remove again`;
   }
+  if (partitions === 0 && awaitsSharding(topology, change)) return 'database 0 to be sharded: see torc db';
   if (down.size === 0) return null;
   const lacksMajority = topology.classes
     .flatMap(({ placements }) => placements)
     .map(({ replicas }) => replicas.filter(({ counted }) => counted))
     .some((counted) => 2 * counted.filter(({ actor }) => down.has(actor)).length >= counted.length);
   if (partitions === 0) {
-    if (awaitsSharding(topology, change)) return 'database 0 to be sharded: see torc db';
     const awaited = change.kind === 'replicas' ? awaitedVoters(topology, (actor) => !down.has(actor)) : [];
     return awaited.length === 0 ? null : `${namesOf(awaited)} to come back up and vote, or to be removed`;
   }
