@@ -8,7 +8,8 @@ import { outOfServiceDcs, membersInService, withDcOutOfServiceState } from '../t
 import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
 import { type DataCentreFenceResult, fenceDataCentre } from './fence.ts';
 import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
-import { mergeMemberChanges, appendToMemberChangeLog } from './unfinished-member-changes.ts';
+import { neededReversalOf, type ReplicationChangeReversal, withReplicationFactor } from './replication-change.ts';
+import { mergeMemberChanges, appendToMemberChangeLog, remainingMovesOf } from './unfinished-member-changes.ts';
 import {
   type MemberChangeRequestOrigin,
   MemberChangeRefusal,
@@ -41,6 +42,8 @@ export interface DcEvacuationFenceOrFailbackRequest {
 export interface DcEvacuationFenceOrFailbackPlan extends Omit<DataCentreFenceResult, 'classes'> {
   /** The topology with the request applied but the rebalance not yet started. Its epoch is unchanged. */
   readonly topology: Topology;
+  /** Set if the request reverses a change of the replication factor. `topology` then has the resulting factor. */
+  readonly reversal: ReplicationChangeReversal | undefined;
 }
 
 /**
@@ -68,13 +71,14 @@ export function planDcEvacuationFenceOrFailback(
   }
   const untouched: DataCentreFenceResult = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
   const { classes, ...counts } = action === 'fence' ? fenceDataCentre(marked, dc, sound) : untouched;
-  const topology = {
-    ...marked,
-    classes: planTargetReplicas({ ...marked, classes }),
-    voters: chooseVoters(marked, sound),
-  };
+  const reversal = action === 'failback' ? undefined : neededReversalOf(marked);
+  const applied = { ...marked, classes, voters: chooseVoters(marked, sound) };
+  const topology =
+    reversal === undefined
+      ? { ...applied, classes: planTargetReplicas(applied) }
+      : withReplicationFactor(applied, reversal.factor);
   if (action === 'evacuate') requireOtherPlace(topology, dc);
-  return { topology, ...counts };
+  return { topology, reversal, ...counts };
 }
 
 /** Returns the next topology, in which the rebalance has started. */
@@ -86,12 +90,17 @@ export function startDcEvacuationFenceOrFailback(
 ): Topology {
   const next = startMemberChange(change.topology, DC_REBALANCE_REQUEST, asker, replicaBytes);
   const risk = change.atRisk > 0 ? `: ${change.atRisk} partitions may have lost writes` : '';
-  const begun = appendToMemberChangeLog(
-    next.changes?.at(-1) as MemberChange,
-    asker.wallMs,
-    `for the ${NOUNS[action]} of ${dc}${risk}`,
-  );
-  return { ...next, changes: mergeMemberChanges(next, [begun]) };
+  const cause = `for the ${NOUNS[action]} of ${dc}`;
+  const begun = appendToMemberChangeLog(next.changes?.at(-1) as MemberChange, asker.wallMs, `${cause}${risk}`);
+  const updated = [begun];
+  if (change.reversal !== undefined) {
+    const reversed = change.reversal.change;
+    const { replicas, drops } = remainingMovesOf(next, reversed, new Set());
+    const sized = { ...reversed, replicas: replicas + drops, bytes: Math.round(replicas * replicaBytes) };
+    const line = `${reversed.state === 'running' ? 'resumed' : 'cancelled'} ${cause}`;
+    updated.push(appendToMemberChangeLog(sized, asker.wallMs, line));
+  }
+  return { ...next, changes: mergeMemberChanges(next, updated) };
 }
 
 function validateRequest(

@@ -108,8 +108,10 @@ interface MoveContext extends ReplicaMovePlanningInputs {
   readonly dead: readonly number[];
   /** Whether a paused membership change blocks replica moves to or from this member. */
   readonly isPaused: (actor: number) => boolean;
-  /** The state of the open change of the replication factor, if there is one. */
-  readonly factorChange: MemberChange['state'] | undefined;
+  /** The members that paused changes name. Unlike a pause of the whole ring, this also keeps them from being spares. */
+  readonly pausedMembers: ReadonlySet<number>;
+  /** The open change of the replication factor, if there is one. */
+  readonly factorChange: MemberChange | undefined;
 }
 
 interface Unsettled {
@@ -118,6 +120,8 @@ interface Unsettled {
   readonly actors: readonly number[];
   readonly classTargets: PlacementClassTargetReplicas;
   readonly home: readonly number[];
+  /** The number of replicas that the partition should have for now. */
+  readonly size: number;
   /** The newly added replica, which does not count towards majorities yet. */
   readonly added: number | undefined;
   /** Whether a replica must be dropped before another can be added. */
@@ -156,12 +160,16 @@ export function nextReplicaMoveSteps(
       reported.push({ ...one, caughtUp: served?.caughtUp ?? [] });
   }
   const { maxRebuilds = MAX_CONCURRENT_REPLICA_REBUILDS } = situation;
-  const steps = reported
-    .filter(isMoving)
-    .map((one) => continueMove(one, outlook, reports))
-    .filter(({ length }) => length > 0);
   // When the replication factor falls, all partitions have a surplus at once, and each drop costs an election.
-  edits.push(...(outlook.factorChange === undefined ? steps : steps.slice(0, maxRebuilds)).flat());
+  let dropsLeft = outlook.factorChange === undefined ? Number.POSITIVE_INFINITY : maxRebuilds;
+  for (const one of reported.filter(isMoving)) {
+    const step = continueMove(one, outlook, reports);
+    const dropsHealthy = step.some(
+      (edit) => edit.kind === 'drop' && edit.from !== one.added && isHealthy(one, edit.from, reports),
+    );
+    if (dropsHealthy) dropsLeft -= 1;
+    if (!dropsHealthy || dropsLeft >= 0) edits.push(...step);
+  }
   // Compute how many more replica transfers may start. An existing transfer counts against the limit only if its
   // partition's leader has sent a report, because no data is transferred without a leader. One that ends in this step
   // is followed by the next in the same step, which halves the number of topologies.
@@ -200,7 +208,8 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
     away: new Set([...away, ...dead]),
     steady: open.length > paused.length || hasShardingLayoutStagingClass(topology) ? new Set(up) : steady,
     isPaused: (actor) => isAllPaused || subjects.has(actor),
-    factorChange: unfinishedReplicationChange(topology)?.state,
+    pausedMembers: subjects,
+    factorChange: unfinishedReplicationChange(topology),
   };
 }
 
@@ -217,11 +226,32 @@ function unsettledOf(outlook: MoveContext): Unsettled[] {
       const actors = placement.replicas.map(({ actor }) => actor);
       const added = placement.replicas.find(({ counted }) => !counted)?.actor;
       const hosts = new Set(actors.map((actor) => members.get(actor)?.host));
-      const hasSurplus = actors.length > Math.min(home.length, hosts.size);
-      const one = { at: { placementClass: name, partition }, placement, actors, classTargets, home, added, hasSurplus };
+      const size = wantedSizeOf(placement, home, outlook);
+      const hasSurplus = actors.length > Math.min(size, hosts.size);
+      const one = {
+        at: { placementClass: name, partition },
+        placement,
+        actors,
+        classTargets,
+        home,
+        size,
+        added,
+        hasSurplus,
+      };
       return mayStep(one, outlook) ? [one] : [];
     });
   });
+}
+
+/** While a fall of the replication factor is paused, a partition that has not begun to shrink keeps its old size. */
+function wantedSizeOf(
+  { replicas }: PartitionPlacement,
+  home: readonly number[],
+  { factorChange }: MoveContext,
+): number {
+  if (factorChange?.state !== 'paused' || factorChange.factors === undefined) return home.length;
+  const former = factorChange.factors.from.replicaCount;
+  return replicas.length >= former ? Math.max(former, home.length) : home.length;
 }
 
 function isAtRest({ replicas }: PartitionPlacement, home: readonly number[], { away }: MoveContext): boolean {
@@ -235,7 +265,7 @@ function mayStep(one: Unsettled, outlook: MoveContext): boolean {
   const { actors, home } = one;
   if (actors.some((actor) => outlook.dead.includes(actor)) || wantsSpare(one, outlook)) return true;
   if (one.added !== undefined || isMisordered(one) || needsUnanimousVote(one.placement)) return true;
-  if (outlook.factorChange === 'paused') return false;
+  if (outlook.factorChange?.state === 'paused') return false;
   const going = actors.filter((actor) => !home.includes(actor));
   if (one.hasSurplus) return actors.length > home.length + 1 || !isShrinkPaused(one, outlook);
   const comes = (actor: number): boolean =>
@@ -255,14 +285,16 @@ function isShrinkPaused({ actors, classTargets, home }: Unsettled, { isPaused, t
 }
 
 /**
- * Whether one of the partition's replicas should be rebuilt on a spare node. There are two such cases:
+ * Whether one of the partition's replicas should be rebuilt on a spare node. There are three such cases:
  * - The node of a current replica has been down for a long time.
  * - A replica has to move off its node, but one of the partition's target nodes has been down for a long time.
+ * - The replication factor is rising, and one of the partition's target nodes has been down for a long time.
  */
-function wantsSpare({ actors, classTargets, home }: Unsettled, { away }: MoveContext): boolean {
-  if (home.length < MIN_REPLICAS_TO_USE_SPARE_NODE) return false;
+function wantsSpare({ actors, classTargets, home, size }: Unsettled, { away, factorChange }: MoveContext): boolean {
+  if (size < MIN_REPLICAS_TO_USE_SPARE_NODE) return false;
   const mustGo = actors.some((actor) => !classTargets.nodeOf.has(actor));
-  return actors.some((actor) => away.has(actor)) || (mustGo && home.some((actor) => away.has(actor)));
+  const mustGrow = factorChange !== undefined && factorChange.state !== 'paused' && actors.length < size;
+  return actors.some((actor) => away.has(actor)) || ((mustGo || mustGrow) && home.some((actor) => away.has(actor)));
 }
 
 function isMoving({ added, hasSurplus }: Unsettled): boolean {
@@ -295,13 +327,18 @@ function deadOfPair(
   return reports.reached?.(at, other) === placement.number ? gone : undefined;
 }
 
+/**
+ * Whether a replica is caught up and its member has replied to the latest status poll. The leader's report alone is not
+ * enough, because an idle leader does not notice that a follower has failed.
+ */
+function isHealthy({ caughtUp }: Reported, actor: number, { rooms }: MemberDiskAndReplicaReports): boolean {
+  return caughtUp.includes(actor) && rooms.has(actor);
+}
+
 /** Returns the next step for a partition with a move in progress. */
-function continueMove(one: Reported, outlook: MoveContext, { rooms }: MemberDiskAndReplicaReports): ReplicaEdit[] {
-  const { actors, added, at, home, caughtUp } = one;
-  // Count a member as caught up only if it has also replied to the latest status poll. `rooms` has an entry for each
-  // member that replied. The leader's report alone is not enough, because an idle leader does not notice that a
-  // follower has failed.
-  const isCaughtUp = (actor: number): boolean => caughtUp.includes(actor) && rooms.has(actor);
+function continueMove(one: Reported, outlook: MoveContext, reports: MemberDiskAndReplicaReports): ReplicaEdit[] {
+  const { actors, added, at, home } = one;
+  const isCaughtUp = (actor: number): boolean => isHealthy(one, actor, reports);
   const drop = (from: number): ReplicaEdit[] => [{ ...at, kind: 'drop', from }];
   if (added === undefined) {
     if (outlook.flaws?.dropsAllSurplus === true && home.every(isCaughtUp))
@@ -319,7 +356,7 @@ function continueMove(one: Reported, outlook: MoveContext, { rooms }: MemberDisk
   const surplus = one.hasSurplus ? surplusOf(one, actors, outlook) : undefined;
   const isUnwanted =
     surplus === undefined ? isAway(one, added, outlook) || !one.classTargets.nodeOf.has(added) : added === surplus;
-  if (isUnwanted || rooms.get(added) === 'none') return drop(added);
+  if (isUnwanted || reports.rooms.get(added) === 'none') return drop(added);
   if (!isCaughtUp(added) && outlook.flaws?.countsUnfilled !== true) return [];
   const order = [...home.filter((actor) => actors.includes(actor)), ...actors.filter((actor) => !home.includes(actor))];
   return [
@@ -371,25 +408,46 @@ function receiverOf(
   { rooms }: MemberDiskAndReplicaReports,
   held: ReadonlyMap<number, number>,
 ): number | undefined {
-  const { down, isPaused, members, steady, topology } = outlook;
+  const { down, isPaused, members, pausedMembers, steady, topology } = outlook;
   const { actors, classTargets, home } = one;
+  // Use no substitute nodes if more than a third of the members are down. That suggests a network partition or a lost
+  // site, and the remaining members have no capacity for extra copying.
+  const mayUseSpare = wantsSpare(one, outlook) && 3 * down.size <= topology.members.length;
+  const isRepair = mayUseSpare && actors.some((actor) => isAway(one, actor, outlook));
   const takes = (actor: number): boolean => {
-    if (actors.includes(actor) || !steady.has(actor) || rooms.get(actor) !== 'enough' || isPaused(actor)) return false;
-    if (actors.length < home.length && home.includes(actor)) return true;
+    if (actors.includes(actor) || !steady.has(actor) || rooms.get(actor) !== 'enough') return false;
+    if (isRepair ? pausedMembers.has(actor) : isPaused(actor)) return false;
+    if (actors.length < home.length) return home.includes(actor) || mayStandIn(one, actor, outlook);
     const surplus = surplusOf(one, [...actors, actor], outlook);
     return surplus !== actor && (!isPaused(surplus) || isAway(one, surplus, outlook));
   };
   const returned = home.find(takes);
-  // Use no substitute nodes if more than a third of the members are down. That suggests a network partition or a lost
-  // site, and the remaining members have no capacity for extra copying.
-  if (returned !== undefined || !wantsSpare(one, outlook) || 3 * down.size > topology.members.length) return returned;
-  if (actors.length < home.length) return undefined;
+  if (returned !== undefined || !mayUseSpare) return returned;
   // Do not put the substitute replica on a host where a member is meant to hold this partition permanently. A host may
   // hold only one replica of a partition, so the substitute would keep that member from getting its replica back.
   const hosts = new Set([...home, ...actors].map((actor) => members.get(actor)?.host));
   const load = ({ actor, weight }: Member): number => (held.get(actor) ?? 0) / weight;
   const spares = classTargets.domains.nodes.filter(({ host }) => !hosts.has(host));
   return spares.sort((a, b) => load(a) - load(b)).find(({ actor }) => takes(actor))?.actor;
+}
+
+/**
+ * Whether a spare may receive a replica that a rising replication factor has planned for a member that has been down
+ * for a long time. It must leave room for the other planned replicas, and spread the partition as well as that member.
+ */
+function mayStandIn(
+  { actors, classTargets, home }: Unsettled,
+  spare: number,
+  { away, factorChange, members }: MoveContext,
+): boolean {
+  const expected = [...new Set([...actors, ...home.filter((actor) => !away.has(actor))])];
+  if (factorChange === undefined || expected.length >= home.length) return false;
+  const penaltyWith = (receiver: number): number =>
+    replicaSpreadPenalty(
+      classTargets,
+      [...expected, receiver].flatMap((actor) => members.get(actor) ?? []),
+    );
+  return home.every((actor) => expected.includes(actor) || penaltyWith(spare) <= penaltyWith(actor));
 }
 
 function heldBy({ classes }: Topology): Map<number, number> {

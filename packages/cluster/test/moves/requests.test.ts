@@ -66,15 +66,16 @@ function replicasOf(factor: string): MemberChangeRequest {
 function stepped(
   topology: Topology,
   down: ReadonlySet<number> = new Set(),
+  away: ReadonlySet<number> = new Set(),
 ): { next: Topology | undefined; adds: number } {
   const up = new Set(topology.members.map(({ actor }) => actor).filter((actor) => !down.has(actor)));
   const edits = nextReplicaMoveSteps(
-    { topology, targetPlacement: targetPlacementOf(topology), down, away: new Set(), steady: up },
+    { topology, targetPlacement: targetPlacementOf(topology), down, away, steady: up },
     {
       rooms: new Map([...up].map((actor) => [actor, 'enough'])),
       served: (name, partition) => {
         const { number = 0, replicas = [] } = placementClassNamed(topology, name).placements[partition] ?? {};
-        return { placement: number, caughtUp: replicas.map(({ actor }) => actor) };
+        return { placement: number, caughtUp: replicas.map(({ actor }) => actor).filter((actor) => !away.has(actor)) };
       },
     },
   );
@@ -88,10 +89,15 @@ function stepped(
   return { next, adds: edits.filter(({ kind }) => kind === 'add').length };
 }
 
-function settled(first: Topology, maxSteps = 500, down: readonly number[] = []): { topology: Topology; adds: number } {
+function settled(
+  first: Topology,
+  maxSteps = 500,
+  down: readonly number[] = [],
+  away: readonly number[] = [],
+): { topology: Topology; adds: number } {
   let [topology, adds] = [first, 0];
   for (let count = 0; count < maxSteps; count += 1) {
-    const step = stepped(topology, new Set(down));
+    const step = stepped(topology, new Set(down), new Set(away));
     if (step.next === undefined) break;
     [topology, adds] = [step.next, adds + step.adds];
   }
@@ -391,6 +397,77 @@ test('neither a rebalance nor its cancellation ends a change of the replication 
   const begun = startMemberChange(ringOf(hostsIn('aaabbb')), replicasOf('b=3'), ASKER);
   const cancelled = cancelMemberChange(startMemberChange(begun, { kind: 'rebalance' }, ASKER), 2, ASKER) as Topology;
   assert.equal(outcomeOf(settled(cancelled).topology), 'b=3: bbb: done,cancelled');
+});
+
+for (const action of ['fence', 'evacuate'] as const) {
+  test(`${action} reverses a change of the replication factor only if that saves replicas`, () => {
+    const request = { action, dc: 'b' };
+    const begin = (from: string, to: string): Topology => {
+      const { replicaCount, replicaCountByDc } = parseReplicationFactor(from);
+      return startMemberChange(ringOf(hostsIn('aaabb'), replicaCount, replicaCountByDc), replicasOf(to), ASKER);
+    };
+    const spreading = begin('a=3', 'a=1,b=2');
+    const cancelling = cancelMemberChange(settled(begin('a=1,b=2', 'a=3'), 3).topology, 1, ASKER);
+    for (const [topology, outcome, warning] of [
+      [spreading, 'a=3: aaa: cancelled,done', /^change 1 will be cancelled.*a=1,b=2 .* only 1 of its 3 replicas/],
+      [setMemberChangePaused(spreading, 1, true, ASKER), 'a=3: aaa: cancelled,done', /will be cancelled/],
+      [cancelling, 'a=3: aaa: done,done', /^change 1 will be resumed/],
+      [begin('a=3', 'a=2'), 'a=2: aa: done,done', /^$/],
+      [begin('a=3', 'a=3,b=2'), 'a=3,b=2: aaa: done,done', /^$/],
+    ] as const) {
+      const plan = planDcEvacuationFenceOrFailback(topology as Topology, request, new Set([1, 2, 3]));
+      const next = startDcEvacuationFenceOrFailback(plan, request, ASKER, 0);
+      assert.equal(next.epoch - 1, topology?.epoch);
+      assert.equal(outcomeOf(settled(next, 500, action === 'fence' ? [4, 5] : []).topology), outcome);
+      assert.match(plan.reversal?.warning ?? '', warning);
+    }
+  });
+}
+
+for (const [name, from, request, size] of [
+  ['rebalance', 3, { kind: 'rebalance' }, 3],
+  ['rise from 3 to 5 replicas', 3, replicasOf('5'), 5],
+  ['fall from 5 to 3 replicas', 5, replicasOf('3'), 5],
+  ['fall from 3 replicas to 1', 3, replicasOf('1'), 3],
+] as const) {
+  test(`during a paused ${name}, spares replace dead replicas and other partitions stay in place`, () => {
+    const paused = setMemberChangePaused(
+      startMemberChange(ringOf(7, from), request, ASKER),
+      1,
+      true,
+      ASKER,
+    ) as Topology;
+    const dead = from === 5 ? [1, 2] : [1];
+    const isDead = (actor: number): boolean => dead.includes(actor);
+    const after = countedRows(settled(paused, 500, dead, dead).topology);
+    for (const [at, row] of countedRows(paused).entries()) {
+      if (row.some(isDead)) assert.deepEqual([after[at]?.length, after[at]?.some(isDead)], [size, false]);
+      else assert.deepEqual(new Set(after[at]), new Set(row));
+    }
+  });
+}
+
+test('while the replication factor rises, spares stand in for dead receivers of their own data centre', () => {
+  const ring = ringOf(hostsIn('aaaabbb'), 3, [{ dc: 'a', replicaCount: 3 }]);
+  const rising = startMemberChange(ring, replicasOf('a=3,b=2'), ASKER);
+  const spared = settled(rising, 500, [1, 5], [1, 5]).topology;
+  assert.match(outcomeOf(spared), /: aaabb:/);
+  assert.deepEqual(new Set(countedRows(spared).flat()), new Set([2, 3, 4, 6, 7]));
+  assert.deepEqual(countedRows(settled(spared).topology), rising.classes[0]?.homes);
+  assert.match(outcomeOf(settled(rising, 500, [5, 6], [5, 6]).topology), /: aaab: running/);
+});
+
+test('the limit on drops does not hold back those of dead replicas', () => {
+  const falling = startMemberChange(ringOf(5, 5, [], 6), replicasOf('3'), ASKER);
+  assert.deepEqual(new Set(countedRows(settled(falling, 1, [5], [5]).topology).flat()), new Set([1, 2, 3, 4]));
+});
+
+test('the limit on drops does not keep rebuilt replicas from counting', () => {
+  const rising = startMemberChange(ringOf(2, 1, [], 6), replicasOf('2'), ASKER);
+  const adds = countedRows(rising).map(
+    ([holder], partition) => ({ kind: 'add', placementClass: 'main', partition, to: holder === 1 ? 2 : 1 }) as const,
+  );
+  assert.equal(outcomeOf(settled(changeReplicas(rising, adds), 1).topology), '2: dd: running');
 });
 
 test('a version 7 topology is decoded from and encoded to the bytes of its fixture', () => {

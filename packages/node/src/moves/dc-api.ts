@@ -135,14 +135,15 @@ export class DcApi {
 
   #planOf(request: DcEvacuationFenceOrFailbackRequest, { gone, sound, diskUsages }: RingSurvey): DatacenterChangePlan {
     const last = this.#member.ring.topology;
-    const { topology, changed, atRisk, stranded } = planDcEvacuationFenceOrFailback(last, request, sound);
+    const { topology, changed, atRisk, stranded, reversal } = planDcEvacuationFenceOrFailback(last, request, sound);
     const plan = planMemberChange(topology, DC_REBALANCE_REQUEST, diskUsages);
     const copies = topology.classes.map(({ name, homes }, at) => ({
       placementClass: name,
       before: (last.classes[at]?.homes?.[0] ?? last.classes[at]?.placements[0]?.replicas)?.length ?? 0,
       after: homes?.[0]?.length ?? 0,
     }));
-    return { ...plan, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
+    const warnings = reversal === undefined ? plan.warnings : [reversal.warning, ...plan.warnings];
+    return { ...plan, warnings, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
   }
 
   async #survey({ action }: DcEvacuationFenceOrFailbackRequest): Promise<RingSurvey> {
