@@ -8,7 +8,7 @@ import {
 } from '@torc/cluster/moves/requests';
 import type { ReplicationSummary } from '@torc/cluster/placement/fault-tolerance';
 import type { MemberChange } from '@torc/cluster/topology/member-change';
-import { TopologyError } from '@torc/cluster/topology/topology';
+import { type Topology, TopologyError } from '@torc/cluster/topology/topology';
 import type { TopologyChange } from './topology-change-proposer.ts';
 
 export type { MemberChangePlan, MemberChangeRequest, JoiningNode };
@@ -71,6 +71,8 @@ export interface MembershipChangeOptions {
   readonly freeBytes?: number;
   /** Further warnings for the plan and for the change's log, in printable ASCII. */
   readonly notes?: readonly string[];
+  /** A check of the topology that the proposal changes, which may be newer than the one that the caller saw. */
+  readonly refusalIn?: (topology: Topology) => RefusedTopologyChange | undefined;
 }
 
 /** Runs `work`, and converts a `TopologyError` into a `RefusedTopologyChange` result. */

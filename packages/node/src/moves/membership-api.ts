@@ -135,10 +135,10 @@ export class MembershipApi {
       const { ring } = this.#member;
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
-      planMemberChangeWithSharding(sharding, ring.topology, request, diskUsages);
+      const plan = planMemberChangeWithSharding(sharding, ring.topology, request, diskUsages);
       if (sharding.shards) await this.#shardFirst();
       const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes: options.notes ?? [] };
-      const replicaBytes = replicaBytesOf(ring.topology, diskUsages);
+      const replicaBytes = plan.bytes / Math.max(plan.replicas, 1);
       const asked = new ProposedMembershipChange(ring.topology, origin, {
         kind: request.kind,
         node: subjectOf(request),
@@ -147,6 +147,8 @@ export class MembershipApi {
         asked.idempotent((now) => {
           // A node of an older release may have joined since the plan.
           if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, now);
+          const refusal = options.refusalIn?.(now);
+          if (refusal !== undefined) throw new MemberChangeRefusal(refusal.refused, refusal.message);
           return startMemberChange(withAddresses(now, options), request, origin, replicaBytes);
         }),
       );

@@ -130,7 +130,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
         `${asker.node} is not a member and has not been added to the ring with "torc add"`,
       );
     if (!this.#deps.mayJoin(asker.node)) return this.#waitForAdd(asker);
-    const options = { addresses: this.#addresses(), freeBytes, notes: this.#notesOn(asker, description) };
+    const options = this.#joinOptions(asker, freeBytes, description);
     const refusal = this.#refusalIfTooOld(asker, description) ?? this.#addressConflict(asker);
     const outcome = refusal ?? (await this.#deps.ring.growth.admit(toJoiningNode(asker), options));
     if (!('refused' in outcome)) return joinAdmittedAnswer(outcome.topology);
@@ -158,8 +158,16 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const request: MemberChangeRequest =
       order.kind === 'add' ? { kind: 'add', node } : { kind: 'replace', node: order.node, by: node };
     const refusal = this.#refusalIfTooOld(member, candidate) ?? this.#addressConflict(member);
-    const notes = this.#notesOn(member, candidate);
-    return refusal ?? { request, options: { addresses: this.#addresses(), freeBytes, notes } };
+    return refusal ?? { request, options: this.#joinOptions(member, freeBytes, candidate) };
+  }
+
+  #joinOptions(joiner: PeerListEntry, freeBytes: number, description: JoinerDescription): MembershipChangeOptions {
+    return {
+      addresses: this.#addresses(),
+      freeBytes,
+      notes: this.#notesOn(joiner, description),
+      refusalIn: (topology) => this.#refusalIfTooOld(joiner, description, topology),
+    };
   }
 
   #notesOn({ node }: PeerListEntry, description: JoinerDescription): string[] {
@@ -171,8 +179,11 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     ];
   }
 
-  #refusalIfTooOld({ dc, node }: PeerListEntry, release: SupportedPeerFeatures): RefusedTopologyChange | undefined {
-    const { topology } = this.#deps.view;
+  #refusalIfTooOld(
+    { dc, node }: PeerListEntry,
+    release: SupportedPeerFeatures,
+    topology = this.#deps.view.topology,
+  ): RefusedTopologyChange | undefined {
     const { allowsCollections, formatNumber } = topology;
     const lacks = (feature: string): boolean => release.features?.includes(feature) !== true;
     const changesLayouts =
