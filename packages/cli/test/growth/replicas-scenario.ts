@@ -19,10 +19,13 @@ export async function ask({ port }: TorcProcess, line: string): Promise<string> 
 export class ReplicasScenario implements AsyncDisposable {
   readonly #ring: TorcRing;
   readonly #load: ReadVerifyingWorkload;
+  /** A request is retried only once, so it must not go from one dying node to another. */
+  #lostPorts: readonly number[] = [];
 
   constructor(ring: TorcRing, clients: number = 2) {
     this.#ring = ring;
-    this.#load = new ReadVerifyingWorkload({ ports: () => ring.servingPorts, clients, thinkMs: 30, valueBytes: 100 });
+    const ports = (): number[] => ring.servingPorts.filter((port) => !this.#lostPorts.includes(port));
+    this.#load = new ReadVerifyingWorkload({ ports, clients, thinkMs: 30, valueBytes: 100 });
   }
 
   /** Waits until the load has made further requests. None so far may have failed. */
@@ -57,7 +60,9 @@ export class ReplicasScenario implements AsyncDisposable {
   async survivesLossOf(...names: readonly string[]): Promise<void> {
     const lost = names.map((name) => this.#ring.node(name));
     await waitUntilReplicasCaughtUp(this.#ring.nodes);
+    this.#lostPorts = lost.map(({ port }) => port);
     await Promise.all(lost.map((node) => node.kill()));
+    this.#lostPorts = [];
     await this.#ring.waitForFailover();
     await this.serves();
     await Promise.all(lost.map((node) => node.restart()));
