@@ -240,7 +240,7 @@ export async function waitUntilReplicasCaughtUp(nodes: readonly TorcProcess[]): 
   await waitForStatus('all replicas are caught up', nodes, isCaughtUp);
 }
 
-export async function fetchTorcProcessStatus({ port }: TorcProcess): Promise<NodeStatus> {
+export async function fetchTorcProcessStatus({ port }: Pick<TorcProcess, 'port'>): Promise<NodeStatus> {
   using client = await RawRespClient.connect(port);
   return JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as NodeStatus;
 }
