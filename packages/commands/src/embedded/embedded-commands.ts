@@ -149,7 +149,10 @@ export class EmbeddedCommands {
     const { clock, node } = this.#server;
     assert(node.member !== undefined, 'a node of a ring is a member');
     const pause = ringHost.leaders.pauseOf(call.db);
-    if (pause !== undefined) await pause;
+    if (pause !== undefined) {
+      await pause;
+      caller.check();
+    }
     const leftMs = caller.leftMs - Math.min(DEADLINE_MARGIN_MS, caller.leftMs / 2);
     const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API_OPTIONS, deadlineMs: leftMs });
     call.origin.deadlineMs = clock.monotonicMs() + leftMs;

@@ -11,6 +11,7 @@
 import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import type { PartitionHintStats } from '@torc/cluster/hints/hinted-handoff';
 import { ATTEMPT_TIMEOUT_MS, replyMarginMs } from '@torc/cluster/layout/attempt-timing';
+import { maySwitch } from '@torc/cluster/layout/steps';
 import type { Leadership } from '@torc/cluster/leadership';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
 import type { ShardingLayoutSwitch } from '@torc/cluster/layout/change-state';
@@ -94,13 +95,27 @@ export class ShardingLayoutSwitchParticipant {
   }
 
   async #serve(request: ShardingLayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
-    const { clock, peers } = this.#deps;
+    const { clock, peers, ring } = this.#deps;
     const appends = new Map<string, number>();
     for (; ; await sleep(clock, POLL_MS)) {
       if (peers.isClosed) return reportOf('is stopping');
       const report = this.#tryStep(request, appends);
+      const hasDrained = request.step === 'drain' && report.obstacle === '';
+      if (hasDrained && !maySwitch(ring.topology, request)) return this.#flushLinks(deadlineMs);
       if (report.obstacle === '' || !this.#mayWait(request, deadlineMs)) return report;
     }
+  }
+
+  /**
+   * Waits until the copies of this member's hints have arrived, so that the next `drain` of an empty database finds
+   * them. A connection keeps the order of its messages, so the reply to any request proves that.
+   */
+  async #flushLinks(deadlineMs: number): Promise<Report> {
+    const { peers, ring } = this.#deps;
+    const { others } = ring;
+    const answers = await Promise.all(others.map((actor) => peers.ask(actor, { kind: 'ask-databases' }, deadlineMs)));
+    const silent = others.find((_, at) => typeof answers[at] === 'string');
+    return reportOf(silent === undefined ? '' : `got no reply from ${ring.nameOf(silent)}`);
   }
 
   /** Whether a step that has met an obstacle may still succeed. A check never waits: it is repeated as a whole. */

@@ -4,9 +4,14 @@ import { test } from 'node:test';
 import type { Level } from '@torc/base/consistency-level';
 import { hasShardingLayoutStagingClass, pendingShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
+import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
+import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
+import { DATA_COMMANDS } from '@torc/commands/data-commands';
+import { CommandTable } from '@torc/commands/table/command-table';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
-import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
+import { nodesInDc, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
 async function startRing(roundTripMs: number, options: SimRingOptions = {}): Promise<SimRing> {
   const ring = await SimRing.start({ partitionBits: 2, partitionsPerMember: 0, hasFixedLatency: true, ...options });
@@ -181,4 +186,55 @@ test('beside a member of release 0.3, a switch renumbers all partitions, and an 
   await world.until(() => shardingLayoutOf(world.topology, 1) === 'sharded', { stepMs: 1 });
   assert.ok(hasShardingLayoutStagingClass(world.topology));
   assert.ok(Math.min(...numbers()) > highest);
+});
+
+test('late copies of hints do not restore the keys of an emptied database after its switch', async () => {
+  const ring = await SimRing.start({
+    members: [...nodesInDc('a', 6), ...nodesInDc('b', 1)],
+    replicaCount: 4,
+    replicaCountByDc: [
+      { dc: 'a', replicaCount: 3 },
+      { dc: 'b', replicaCount: 1 },
+    ],
+    partitionBits: 5,
+    partitionsPerMember: 0,
+    hasFixedLatency: true,
+  });
+  const { world } = ring;
+  const driver = world.members.find(({ running }) => running.changes.isLeading)?.id ?? '';
+  const followersOf = (db: number): string[] =>
+    ring.replicas('k', db).filter((id) => ![driver, 'b1', ring.leader('k', db)].includes(id));
+  const db = [1, 2, 3, 4, 5, 6].find((one) => followersOf(one).length >= 2) ?? assert.fail();
+  const [from = '', to = ''] = followersOf(db);
+  const keys = Array.from({ length: 20 }, (_, n) => `key${n}`);
+  const stall = world.network.cutOneWay([ring.sim(from).host], [ring.sim(to).host]);
+  await world.settle(Promise.all(keys.map((key) => ring.startWrite(from, key, 'v', 'local_quorum', { db }))));
+  await world.pass(20);
+  const run = ring.pipeline(driver);
+  assert.deepEqual(await run(`SELECT ${db}`, `DEL ${keys.join(' ')}`), ['OK', keys.length]);
+  await world.settle(databasesAt(ring, driver).changeLayout([db], 'sharded', 0));
+  await world.pass(300);
+  stall.heal();
+  await world.until(() => shardingLayoutOf(world.topology, db) === 'sharded');
+  await world.pass(3000);
+  assert.deepEqual(await run(`EXISTS ${keys.join(' ')}`), [0]);
+});
+
+test('an embedded write that is aborted during the pause does not run after it', async () => {
+  const ring = await startRing(2);
+  const { world } = ring;
+  delayDrain(ring, 'n2', () => 200);
+  await change(ring, 'sharded', 0);
+  await world.until(() => ring.node('n1').router.pauseOf(0) !== undefined);
+  const abort = new AbortController();
+  const check = (): void => abort.signal.throwIfAborted();
+  const caller = { leftMs: 5000, mayHaveTakenEffect: false, check, whenInterrupted() {} };
+  const server = ring.sim('n1').server?.resp.info ?? assert.fail();
+  const host = Object.assign(server, { table: new CommandTable(DATA_COMMANDS), batches: new BatchDurabilityWaiters() });
+  const commands = new EmbeddedCommands(host, new DecodingReplyBuffer());
+  const ended = Promise.allSettled([commands.ask(['SET', 'k', 'v'], 0, 'quorum', caller)]);
+  abort.abort();
+  assert.equal(caller.mayHaveTakenEffect, false);
+  await world.settle(ended);
+  assert.deepEqual(await ring.pipeline('n1')('GET k'), [null]);
 });
