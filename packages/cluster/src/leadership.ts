@@ -209,6 +209,11 @@ export class Leadership {
     return replicationOverviewOf(this.#context);
   }
 
+  /** The current extension of timeouts (`adaptive-timeout.ts`). */
+  get extraTimeoutMs(): number {
+    return this.#context.timeouts.extraMs;
+  }
+
   get isPlaced(): boolean {
     return this.#context.placements.size > 0;
   }

@@ -38,7 +38,10 @@ export interface PlacementApplierDeps
 
 const UNMARKED: PartitionStateAtStartup = { mark: { promised: NO_TERM, copy: RESTORED_REPLICA_STATE }, backlog: [] };
 
-/** The longest time that a change of a partition's replicas, or a split, waits for running commands to finish. */
+/**
+ * How long a change of a partition's replicas, or a split, waits for running commands to finish. The wait is extended
+ * while commits are slow, because an interrupted write has an unknown outcome.
+ */
 const DRAIN_MS = 500;
 
 export class ReplicaPlacementApplier {
@@ -124,7 +127,7 @@ export class ReplicaPlacementApplier {
         store.expediteDrops();
         continue;
       }
-      if (!leadership.maintenance.drain(partition) && nowMs < untilMs) continue;
+      if (!leadership.maintenance.drain(partition) && nowMs < untilMs + leadership.extraTimeoutMs) continue;
       this.#draining.delete(partition);
       leadership.place(partition, placement, undefined, nowMs);
     }
@@ -189,7 +192,9 @@ export class ReplicaPlacementApplier {
     if (!this.#mustRenumber()) return false;
     const nowMs = this.#deps.clock.monotonicMs();
     this.#renumbersAtMs ??= nowMs + DRAIN_MS;
-    return !leadership.split.resign(this.#renumbering(), nowMs) && nowMs < this.#renumbersAtMs;
+    return (
+      !leadership.split.resign(this.#renumbering(), nowMs) && nowMs < this.#renumbersAtMs + leadership.extraTimeoutMs
+    );
   }
 
   #placeNewest(leadership: Leadership, store: EngineReplicaStore): void {
