@@ -15,6 +15,9 @@ const LAST_EDIT_MS = 2000;
 
 const BACKOFF_MS = { first: 1000, max: 16_000 };
 
+/** Once even the longest timeout is too short, clients get this multiple of each pause before the next one. */
+const BACKOFF_PER_PAUSE = 10;
+
 /** `roundTripMs` is the time in which all members have just answered. `neededMs` comes from `timeoutAfterFailureMs`. */
 export function attemptTimeoutMs(roundTripMs: number, neededMs = 0): number {
   const { min, max } = ATTEMPT_TIMEOUT_MS;
@@ -37,6 +40,8 @@ export function abandonedAfterMs(timeoutMs: number): number {
 }
 
 /** The delay before the next attempt. It doubles with each failure, because every attempt pauses clients. */
-export function attemptBackoffMs(failureCount: number): number {
-  return Math.min(BACKOFF_MS.first * 2 ** (failureCount - 1), BACKOFF_MS.max);
+export function attemptBackoffMs(failureCount: number, timeoutMs: number, elapsedMs: number): number {
+  const backoffMs = Math.min(BACKOFF_MS.first * 2 ** (failureCount - 1), BACKOFF_MS.max);
+  if (timeoutMs < ATTEMPT_TIMEOUT_MS.max) return backoffMs;
+  return Math.max(backoffMs, BACKOFF_PER_PAUSE * Math.min(elapsedMs, timeoutMs));
 }

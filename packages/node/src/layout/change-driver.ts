@@ -145,9 +145,10 @@ export class ShardingLayoutChangeDriver {
     const beganMs = clock.monotonicMs();
     const reason = await this.#complete(attempt);
     if (reason === undefined) return probe.reached('layout: an attempt passed all steps');
-    await this.#abort(attempt, ring.epoch === attempt.epoch ? reason : INTERRUPTED, clock.monotonicMs() - beganMs);
+    const elapsedMs = clock.monotonicMs() - beganMs;
+    await this.#abort(attempt, ring.epoch === attempt.epoch ? reason : INTERRUPTED, elapsedMs);
     const failureCount = shardingLayoutSwitchFailureOf(ring.topology, attempt.db)?.count ?? 1;
-    this.#nextAttemptMs = clock.monotonicMs() + attemptBackoffMs(failureCount);
+    this.#nextAttemptMs = clock.monotonicMs() + attemptBackoffMs(failureCount, attempt.timeoutMs, elapsedMs);
   }
 
   /** Runs the steps and the switch. Resolves to the reason why that has failed, or to `undefined`. */

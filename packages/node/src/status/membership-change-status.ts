@@ -60,7 +60,8 @@ function obstacleOf(
   if (leaver !== undefined && down.has(leaver.actor) && !change.isDead && !holdsReplicas(topology, leaver.actor)) {
     return `${leaver.id} to come back up and deliver its hints: if it is permanently gone, run torc remove again`;
   }
-  if (partitions === 0 && awaitsSharding(topology, change)) return 'database 0 to be sharded: see torc db';
+  if (partitions === 0 && awaitsSharding(topology, change))
+    return 'database 0 to be sharded: see torc db, or keep it unsharded with torc db cancel 0';
   if (down.size === 0) return null;
   const lacksMajority = topology.classes
     .flatMap(({ placements }) => placements)

@@ -85,6 +85,14 @@ function delayDrain(ring: SimRing, id: string, delayMs: () => number): void {
   router.isDrained = () => ring.world.scheduler.nowMs() - sinceMs >= delayMs() && isDrained();
 }
 
+const TWO_DCS = {
+  replicaCount: 4,
+  replicaCountByDc: [
+    { dc: 'a', replicaCount: 3 },
+    { dc: 'b', replicaCount: 1 },
+  ],
+};
+
 const HINTING_WRITERS = [0, 1, 2].flatMap((db) => (['one', 'local_quorum'] as const).map((level) => ({ db, level })));
 
 for (const { roundTripMs, intervalMs } of [
@@ -100,6 +108,36 @@ for (const { roundTripMs, intervalMs } of [
     assert.equal(failedAttempts(ring), 0);
   });
 }
+
+test('layouts change beside writers at local_quorum in two data centres, where that level makes hints', async () => {
+  const members = ['a', 'a', 'a', 'b'].map((dc, at) => ({
+    id: `n${at + 1}`,
+    host: `n${at + 1}`,
+    rack: 'r',
+    dc,
+    weight: 100,
+  }));
+  const ring = await startRing(20, { ...TWO_DCS, members, unsharded: [0, 1] });
+  await whileWriting(
+    ring,
+    HINTING_WRITERS.filter(({ level }) => level === 'local_quorum'),
+    20,
+    async () => {
+      await ring.world.until(() => ring.node('n4').leaders.hintCount > 0, { withinMs: 1000 });
+      for (const layout of ['sharded', 'unsharded'] as const) assert.equal(await change(ring, layout, 2000), 'done');
+    },
+  );
+  assert.equal(failedAttempts(ring), 0);
+});
+
+test('attempts that fail even with the longest timeout pause clients for at most a tenth of the time', async () => {
+  const ring = await startRing(2);
+  delayDrain(ring, 'n2', () => Number.POSITIVE_INFINITY);
+  await change(ring, 'sharded', 0);
+  await ring.world.until(() => failedAttempts(ring) === 5, { stepMs: 500 });
+  await ring.world.pass(70_000);
+  assert.equal(failedAttempts(ring), 5);
+});
 
 test('a database moves to other members and back with round trips of 200 ms', async () => {
   const ring = await startRing(200, { nodes: 4 });
@@ -191,11 +229,7 @@ test('beside a member of release 0.3, a switch renumbers all partitions, and an 
 test('late copies of hints do not restore the keys of an emptied database after its switch', async () => {
   const ring = await SimRing.start({
     members: [...nodesInDc('a', 6), ...nodesInDc('b', 1)],
-    replicaCount: 4,
-    replicaCountByDc: [
-      { dc: 'a', replicaCount: 3 },
-      { dc: 'b', replicaCount: 1 },
-    ],
+    ...TWO_DCS,
     partitionBits: 5,
     partitionsPerMember: 0,
     hasFixedLatency: true,
