@@ -15,6 +15,9 @@ import type { RingView } from '../membership/ring-view.ts';
 /** How long a command waits for a leader, or for a majority to become reachable, before it runs without a leader. */
 export const LEADER_WAIT_MS = 1000;
 
+/** For this long after its return, a peer is the last guess for a leader: it is still starting, and leads nothing. */
+const RETURNING_MS = 3000;
+
 export interface PartitionRoutingTableDeps {
   readonly ring: Pick<RingView, 'actor' | 'member' | 'nameOf' | 'dcOf' | 'topology'>;
   readonly peers: Pick<Peers, 'areAllUp' | 'isConnected' | 'isDown' | 'incompatible'>;
@@ -32,6 +35,8 @@ export class PartitionRoutingTable {
   readonly #reportedLeaders = new Map<number, number>();
   /** Unreachable peers, with the time since which they have been unreachable. */
   readonly #unreachableSinceMs = new Map<number, number>();
+  /** The time at which each peer last returned. -Infinity if it has stayed reachable since it was first reached. */
+  readonly #returnedMs = new Map<number, number>();
   readonly #demands = new Map<Level, PartitionMap<QuorumRequirements | UnsatisfiableConsistencyLevel>>();
   #demandsOf: Partitions | undefined;
   #reportedFor: Partitions | undefined;
@@ -48,8 +53,7 @@ export class PartitionRoutingTable {
     this.#forgetDropped();
     if (this.#unreachableSinceMs.size === 0 && peers.areAllUp(nowMs)) return;
     for (const { actor } of ring.topology.members) {
-      if (actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor)))
-        this.#unreachableSinceMs.delete(actor);
+      if (actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor))) this.#onReachable(actor);
       else if (!this.#unreachableSinceMs.has(actor)) this.#unreachableSinceMs.set(actor, nowMs);
     }
   }
@@ -136,7 +140,8 @@ export class PartitionRoutingTable {
     // No leader is known. If this node has a replica, the command waits, because this node will be told who the next
     // leader is. Otherwise the command is sent to a node that has a replica, which redirects it to the leader.
     if (leadership?.hasCompleteReplica(partition) === true || !this.hasMajority(partition)) return undefined;
-    return this.#othersOf(partition)[0];
+    const others = this.#othersOf(partition);
+    return others.find((node) => this.#nowMs - (this.#returnedMs.get(node) ?? -Infinity) >= RETURNING_MS) ?? others[0];
   }
 
   /**
@@ -156,14 +161,24 @@ export class PartitionRoutingTable {
     );
   }
 
+  #onReachable(node: number): void {
+    const wasUnreachable = this.#unreachableSinceMs.delete(node);
+    if (!this.#returnedMs.has(node)) this.#returnedMs.set(node, Number.NEGATIVE_INFINITY);
+    else if (wasUnreachable) {
+      this.#returnedMs.set(node, this.#nowMs);
+      for (const [partition, leader] of this.#reportedLeaders)
+        if (leader === node) this.#reportedLeaders.delete(partition);
+    }
+  }
+
   /** Forgets reported leaders whose replicas have moved away, and members that were removed. */
   #forgetDropped(): void {
     const partitions = this.#deps.partitions();
     if (this.#reportedFor === partitions) return;
     if (this.#reportedFor?.bits !== partitions.bits) this.#reportedLeaders.clear();
     this.#reportedFor = partitions;
-    for (const node of this.#unreachableSinceMs.keys())
-      if (this.#deps.ring.member(node) === undefined) this.#unreachableSinceMs.delete(node);
+    for (const times of [this.#unreachableSinceMs, this.#returnedMs])
+      for (const node of times.keys()) if (this.#deps.ring.member(node) === undefined) times.delete(node);
     for (const [partition, leader] of this.#reportedLeaders) {
       if (!partitions.countedOf(partition).includes(leader)) this.#reportedLeaders.delete(partition);
     }
