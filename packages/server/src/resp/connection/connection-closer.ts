@@ -20,6 +20,7 @@ export class ConnectionCloser {
   /** Whether the server is shutting down, so that new commands are rejected instead of being discarded. */
   isFinishing = false;
   #hasInputEnded = false;
+  #refusalBytes = 0;
   /** Bytes received while unauthenticated. */
   #anonymousBytes = 0;
   readonly #parts: ConnectionParts;
@@ -59,11 +60,20 @@ export class ConnectionCloser {
   /** Rejects the complete commands that have not started, so the client can send them to another node. */
   refuseRest(): void {
     const { call, connection, input } = this.#parts;
-    while (call.reply.end < MAX_REFUSAL_BYTES && input.next() === COMMAND_READY) {
-      if (call.session.replies === 'on') this.#replies.error(errors.NODE_STOPPING_ERROR);
+    const { reply, session } = call;
+    call.replyBegin = reply.end;
+    const maxEnd = reply.end + MAX_REFUSAL_BYTES - this.#refusalBytes;
+    let count = 0;
+    while (reply.end < maxEnd && input.next() === COMMAND_READY) {
+      if (session.replies !== 'on') continue;
+      reply.error(errors.NODE_STOPPING_ERROR);
+      count += 1;
     }
+    this.#refusalBytes += reply.end - call.replyBegin;
+    // The errors are passed on together, so that they take one place in the queue behind forwarded commands.
+    if (count > 0) this.#replies.commandsRejected(count);
     input.keep();
-    if (call.reply.end >= MAX_REFUSAL_BYTES) this.#discardInput();
+    if (this.#refusalBytes >= MAX_REFUSAL_BYTES) this.#discardInput();
     this.#flow.stopCommands();
     if (!this.hasPendingReplies) connection.flush();
   }
