@@ -21,7 +21,7 @@ test("both layouts get each data centre's replicas, and no data centre has a maj
   assert.equal(topology.classes.length, 2);
   for (const { replicas } of topology.classes.flatMap(({ placements }) => placements))
     assert.equal(dcsOf(replicas.map(({ actor }) => actor)), 'abbcc');
-  assert.equal(dcsOf(topology.voters), 'aabbc');
+  assert.equal(dcsOf(topology.voters), 'abbcc');
 });
 
 test('database 0 starts sharded only if there are more members than replicas', () => {
