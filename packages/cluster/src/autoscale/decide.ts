@@ -6,6 +6,8 @@
  * 3. It does not remove a node if that would push the others close to the threshold for growing.
  * 4. A threshold must be exceeded continuously for some time. A gap in the observations restarts that timer.
  * 5. It adds no node for a load that an unsharded database causes. It shards that database instead, if it may.
+ * 6. It changes nothing while one of the provider's nodes is in a data centre without replicas. Further nodes would
+ *    join there too, and would not lower the load.
  */
 import { type Policy, type LoadSignal, LOAD_SIGNALS } from './policy.ts';
 
@@ -14,8 +16,10 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
   readonly nodes: number;
   /** The number of members that did not report their load. The load figures are computed from the remaining members. */
   readonly silent: number;
-  /** The replication factor, below which the ring cannot shrink. Releases before 0.4 do not report it. */
+  /** The replication factor, which is also a minimum for the ring's size. Releases before 0.4 do not report it. */
   readonly replicas?: number;
+  /** The members in data centres that the replication factor omits. Absent if there are none. */
+  readonly withoutReplicas?: readonly MemberWithoutReplicas[];
   /** The hottest partition's share of all accesses. */
   readonly hotPartition: number;
   /** Whether a member is being added, removed or replaced, a layout is changing, or replicas are moving. */
@@ -23,6 +27,13 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
   readonly isReplicated: boolean;
   /** The unsharded databases that have data or accesses. Absent if there are none. */
   readonly unsharded?: readonly UnshardedDatabaseLoad[];
+}
+
+interface MemberWithoutReplicas {
+  readonly node: string;
+  readonly dc: string;
+  /** Whether it is one of the provider's nodes. Only an autoscaler with a provider sets this. */
+  readonly isManaged?: boolean;
 }
 
 export interface UnshardedDatabaseLoad {
@@ -55,6 +66,7 @@ export interface AutoscalerState {
 export type DecisionReason =
   | 'changing'
   | 'no-majority'
+  | 'wrong-dc'
   | 'below-min'
   | 'above-max'
   | 'steady'
@@ -142,10 +154,19 @@ function nextState(
 
 function decisionOf(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMetrics): ScalingDecision {
   const { maxNodes, minNodes } = policy;
-  const { nodes, silent } = seen;
+  const { nodes, replicas = 0, silent } = seen;
   if (seen.isChanging) return hold('changing', 'a membership change is in progress');
   if (!hasMajority(seen)) return hold('no-majority', `${silent} of ${nodes} members did not report their load`);
-  if (nodes < minNodes) return { action: 'add', reason: 'below-min', text: `min-nodes is ${minNodes}` };
+  const misplaced = seen.withoutReplicas?.find(({ isManaged }) => isManaged === true);
+  if (misplaced !== undefined) {
+    const { dc, node } = misplaced;
+    const cure = `make the provider pass --dc and run torc remove ${node}, or give ${dc} replicas with torc replicas`;
+    return hold('wrong-dc', `${node} is in data centre ${dc}, which gets no replicas: ${cure}`);
+  }
+  if (storingNodes(seen) < Math.max(minNodes, replicas) && nodes < maxNodes) {
+    const text = replicas > minNodes ? `each of the ${replicas} replicas needs a node` : `min-nodes is ${minNodes}`;
+    return { action: 'add', reason: 'below-min', text };
+  }
   if (nodes > maxNodes)
     return (
       neededForReplicas(seen, `max-nodes is ${maxNodes}`) ??
@@ -208,19 +229,26 @@ function shrinking(
   lowMs: number,
 ): ScalingDecision {
   const text = 'the load is below all thresholds';
-  if (seen.nodes <= minNodes) return hold('at-min', `${text}, and min-nodes is ${minNodes}`);
+  const nodes = storingNodes(seen);
+  if (nodes <= minNodes) return hold('at-min', `${text}, and min-nodes is ${minNodes}`);
   const needed = neededForReplicas(seen, text);
   if (needed !== undefined) return needed;
   if (lowMs < shrink.forMs) return hold('falling', `${text}, but for less than ${timeText(shrink.forMs)}`);
-  const after = (signal: LoadSignal): number => (seen[signal] * seen.nodes) / (seen.nodes - 1);
+  const after = (signal: LoadSignal): number => (seen[signal] * nodes) / (nodes - 1);
   const tight = LOAD_SIGNALS.find((signal) => after(signal) > HEADROOM * (grow.thresholds[signal] ?? Infinity));
   if (tight !== undefined)
     return hold('no-headroom', `removing a node would raise the load to ${formatLoadSignal(tight, after(tight))}`);
   return degraded(seen) ?? paused(memory, shrink.pauseMs, text) ?? { action: 'remove', reason: 'low', text };
 }
 
-function neededForReplicas({ nodes, replicas = 0 }: ClusterLoadMetrics, text: string): ScalingDecision | undefined {
-  return nodes > replicas ? undefined : hold('at-min', `${text}, but each of the ${replicas} replicas needs a node`);
+function neededForReplicas(seen: ClusterLoadMetrics, text: string): ScalingDecision | undefined {
+  const { replicas = 0 } = seen;
+  if (storingNodes(seen) > replicas) return undefined;
+  return hold('at-min', `${text}, but each of the ${replicas} replicas needs a node`);
+}
+
+function storingNodes({ nodes, withoutReplicas = [] }: ClusterLoadMetrics): number {
+  return nodes - withoutReplicas.length;
 }
 
 function degraded({ isReplicated, silent }: ClusterLoadMetrics): ScalingDecision | undefined {

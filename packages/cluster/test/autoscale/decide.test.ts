@@ -177,16 +177,38 @@ test('high disk usage adds a node, unless an unsharded database alone exceeds th
   assert.equal(decisionFor({ eventLoop: 0.9 }, 0.75, 'pinned'), 'add high');
 });
 
+function decisionAfterCalmDay(seen: Partial<ClusterLoadMetrics>, policy: Partial<Policy> = {}): ScalingDecision {
+  const nowMs = 24 * HOUR_MS;
+  const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, lowSinceMs: 0 };
+  return decideScaling({ ...DEFAULT_POLICY, ...policy }, memory, { ...CALM, ...seen }, nowMs).decision;
+}
+
 test('the ring does not shrink below its replication factor, whatever the policy allows', () => {
-  const decisionFor = (nodes: number, policy = DEFAULT_POLICY): ScalingDecision => {
-    const nowMs = 24 * HOUR_MS;
-    const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, lowSinceMs: 0 };
-    return decideScaling(policy, memory, { ...CALM, nodes, replicas: 5 }, nowMs).decision;
-  };
-  assert.equal(decisionFor(6).action, 'remove');
-  assert.equal(decisionFor(5).reason, 'at-min');
+  assert.equal(decisionAfterCalmDay({ nodes: 6, replicas: 5 }).action, 'remove');
+  assert.equal(decisionAfterCalmDay({ nodes: 5, replicas: 5 }).reason, 'at-min');
   assert.match(
-    decisionFor(5, { ...DEFAULT_POLICY, maxNodes: 4 }).text,
+    decisionAfterCalmDay({ nodes: 5, replicas: 5 }, { maxNodes: 4 }).text,
     /is 4, but each of the 5 replicas needs a node/,
   );
+});
+
+test('the ring grows to its replication factor, but not beyond max-nodes', () => {
+  assert.deepEqual(decisionAfterCalmDay({ nodes: 3, replicas: 5 }), {
+    action: 'add',
+    reason: 'below-min',
+    text: 'each of the 5 replicas needs a node',
+  });
+  assert.equal(decisionAfterCalmDay({ nodes: 4, replicas: 5 }, { maxNodes: 4 }).action, 'hold');
+});
+
+test('members without replicas count neither towards the minimum size nor as headroom', () => {
+  const withoutReplicas = ['w1', 'w2'].map((node) => ({ node, dc: 'west' }));
+  const reasonFor = (seen: Partial<ClusterLoadMetrics>, policy?: Partial<Policy>): string =>
+    decisionAfterCalmDay({ nodes: 6, replicas: 3, withoutReplicas, ...seen }, policy).reason;
+  assert.equal(reasonFor({}), 'low');
+  assert.equal(reasonFor({}, { minNodes: 4 }), 'at-min');
+  assert.equal(reasonFor({ replicas: 4 }), 'at-min');
+  assert.equal(reasonFor({ replicas: 5 }), 'below-min');
+  const shrink = { ...DEFAULT_POLICY.shrink, thresholds: { eventLoop: 0.5 } };
+  assert.equal(reasonFor({ eventLoop: 0.4 }, { shrink }), 'no-headroom');
 });

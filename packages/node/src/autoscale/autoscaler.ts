@@ -182,7 +182,7 @@ export class Autoscaler {
   }
 
   async #scale(): Promise<void> {
-    const { clock, policy, ring } = this.#deps;
+    const { clock, policy, provider, ring } = this.#deps;
     const before = this.#memory ?? this.#beginTerm();
     const snapshot = await ring.observe();
     if (!this.#isActive) return;
@@ -190,7 +190,8 @@ export class Autoscaler {
     if (!this.#isActive) return;
     const isBusy = [...this.#nonMembers.values()].some(({ state }) => state !== 'unknown');
     const isOutdated = ring.members.length !== snapshot.observation.nodes;
-    const inputs = isBusy || isOutdated ? { ...snapshot.observation, isChanging: true } : snapshot.observation;
+    const observed = withManagedNodesMarked(snapshot.observation, provider);
+    const inputs = isBusy || isOutdated ? { ...observed, isChanging: true } : observed;
     const { decision, memory } = decideScaling(policy, before, inputs, clock.monotonicMs());
     this.#memory = memory;
     this.#record({ timeMs: clock.wallMs(), ...decision, ...(await this.#act(decision)), inputs });
@@ -296,6 +297,15 @@ export class Autoscaler {
     if (problem !== this.#lastProblem) this.#deps.listener.failed(problem);
     this.#lastProblem = problem;
   }
+}
+
+function withManagedNodesMarked(seen: ClusterLoadMetrics, provider: NodeProvider | undefined): ClusterLoadMetrics {
+  if (seen.withoutReplicas === undefined || provider === undefined) return seen;
+  const withoutReplicas = seen.withoutReplicas.map((member) => ({
+    ...member,
+    isManaged: managedNodesAmong([member.node], provider).length > 0,
+  }));
+  return { ...seen, withoutReplicas };
 }
 
 function outcomeOf({ name }: ManagedNode, problem: string | undefined): Outcome {

@@ -3,6 +3,7 @@ import type { ClusterLoadMetrics, UnshardedDatabaseLoad } from '@torc/cluster/au
 import { replicaSpreadViolationOnRemoval } from '@torc/cluster/autoscale/spread-violation';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { replicationFactorOf } from '@torc/cluster/topology/replication-factor';
+import type { Member, Topology } from '@torc/cluster/topology/topology';
 import { isShardingLayoutChangeManualOnly } from '@torc/cluster/layout/shard-on-growth';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import type { MemberDatabaseStatsReport, MissingMemberReportReason } from '../databases/database-survey.ts';
@@ -67,10 +68,13 @@ export class ScalableRingAdapter implements ScalableRing {
     );
     const haveAllAnswered = loads.length === members.length;
     const isReplicated = haveAllAnswered && areWhole && loads.every(({ lagging }) => lagging === 0);
+    const empty = membersWithoutReplicas({ classes, members });
+    const storing = [...byActor].filter(([actor]) => !empty.some((one) => one.actor === actor)).map(([, load]) => load);
     return {
       observation: {
-        ...loadObservation(members.length, loads),
+        ...loadObservation(members.length, loads, storing),
         replicas: replicationFactorOf({ classes }).replicaCount,
+        ...(empty.length > 0 && { withoutReplicas: empty.map(({ id, dc }) => ({ node: id, dc })) }),
         isChanging,
         isReplicated,
         ...(unsharded.length > 0 && { unsharded }),
@@ -101,6 +105,11 @@ export class ScalableRingAdapter implements ScalableRing {
     const change = await this.#databases.changeLayout([db], 'sharded', 0);
     return typeof change === 'string' ? undefined : change.message;
   }
+}
+
+function membersWithoutReplicas({ classes, members }: Pick<Topology, 'classes' | 'members'>): Member[] {
+  const dcs = replicationFactorOf({ classes }).replicaCountByDc.map(({ dc }) => dc);
+  return dcs.length === 0 ? [] : members.filter(({ dc }) => !dcs.includes(dc));
 }
 
 /** `loads` and `reports` are keyed by numeric node id. */
@@ -140,23 +149,25 @@ function totalHeat(loads: readonly MemberLoad[]): number {
 
 /**
  * Summarizes the members' load reports for the autoscaler. `nodes` is the number of members, and `loads` has a report
- * from each one that answered.
+ * from each one that answered. `storing` omits the members without replicas, which would dilute the means. Their
+ * clients' commands still count, because the other members execute them.
  */
 function loadObservation(
   nodes: number,
   loads: readonly MemberLoad[],
+  storing: readonly MemberLoad[],
 ): Omit<ClusterLoadMetrics, 'isChanging' | 'isReplicated'> {
   const maxOf = (valueOf: (load: MemberLoad) => number): number => Math.max(0, ...loads.map(valueOf));
-  const mean = (valueOf: (load: MemberLoad) => number): number => sum(loads.map(valueOf)) / Math.max(1, loads.length);
+  const perStoringNode = (values: readonly number[]): number => sum(values) / Math.max(1, storing.length);
   const heat = [...ringHeat(loads).values()];
   const hottest = heat.reduce((max, one) => Math.max(max, one), 0);
   return {
     nodes,
     silent: nodes - loads.length,
     disk: thousandths(maxOf(({ dataBytes, freeBytes }) => dataBytes / Math.max(1, dataBytes + freeBytes))),
-    eventLoop: thousandths(mean(({ busyPermille }) => busyPermille / 1000)),
+    eventLoop: thousandths(perStoringNode(storing.map(({ busyPermille }) => busyPermille / 1000))),
     p99Ms: maxOf(({ p99Us }) => p99Us / 1000),
-    commands: Math.round(mean(({ commandsPerSecond }) => commandsPerSecond)),
+    commands: Math.round(perStoringNode(loads.map(({ commandsPerSecond }) => commandsPerSecond))),
     hotPartition: thousandths(hottest / totalHeat(loads)),
   };
 }

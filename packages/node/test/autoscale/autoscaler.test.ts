@@ -27,6 +27,8 @@ class World {
   commands = 50;
   isChanging = false;
   unsharded: readonly UnshardedDatabaseLoad[] = [];
+  /** The names of the nodes that are in a data centre without replicas once they are members. */
+  misplaced: readonly string[] = [];
   readonly down = new Set<string>();
   /** The provider's running nodes. */
   readonly running = new Set<string>();
@@ -90,7 +92,11 @@ function ringOf(world: World, self: string): ScalableRing {
     const { commands, down, isChanging, members } = world;
     const figures = { disk: 0, eventLoop: 0, p99Ms: 0, hotPartition: 0, commands, unsharded: world.unsharded };
     const states = { nodes: members.length, silent: down.size, isChanging, isReplicated: down.size === 0 };
-    return { observation: { ...figures, ...states }, isUnanimous: down.size === 0 && world.fault !== 'disagree' };
+    const withoutReplicas = members
+      .filter((node) => world.misplaced.includes(node))
+      .map((node) => ({ node, dc: 'dc1' }));
+    const isUnanimous = down.size === 0 && world.fault !== 'disagree';
+    return { observation: { ...figures, ...states, withoutReplicas }, isUnanimous };
   };
   return {
     self,
@@ -209,6 +215,19 @@ test('a failed start is retried after a pause, and a failed stop does not block 
   world.fault = 'stop-fails';
   await world.until(() => world.members.length === 3);
   assert.equal(world.events[1], 'auto-2 is not a member, and could not be stopped: no rights');
+});
+
+test('the autoscaler holds while one of its own nodes is in a data centre without replicas', async () => {
+  const world = new World();
+  [world.commands, world.misplaced] = [500, ['n3', 'auto-1']];
+  await world.scheduler.runFor(120_000);
+  assert.deepEqual(world.events, ['n1 runs', 'start auto-1']);
+  assert.match(
+    world.autoscalers.get('n1')?.status.decisions.at(-1)?.text ?? '',
+    /^auto-1 is in data centre dc1, which gets no replicas: .*--dc.*torc remove auto-1/,
+  );
+  world.misplaced = ['n3'];
+  await world.until(() => world.members.includes('auto-2'));
 });
 
 test('an autoscaler without a node provider reports recommendations and starts no node', async () => {

@@ -1,4 +1,4 @@
-/** The autoscaler's view of an unsharded database, and its sharding of one. */
+/** The autoscaler's view of unsharded databases and of members without replicas, and its sharding of a database. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
@@ -6,7 +6,7 @@ import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import { ScalableRingAdapter } from '@torc/node/autoscale/scalable-ring-adapter';
 import { HeatMeter } from '@torc/node/balancing/heat-meter';
-import { SimRing } from '@torc/testkit/sim-ring';
+import { nodesInDc, SimRing } from '@torc/testkit/sim-ring';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, BOTH_LAYOUTS, UNSHARDED } from './two-layouts.ts';
 
@@ -27,4 +27,22 @@ test('a cross-slot RENAME stops the autoscaler from sharding a database until TO
   assert.equal(await world.settle(scaled.shard(UNSHARDED)), undefined);
   assert.ok(await world.scheduler.runUntil(() => shardingLayoutOf(world.topology, UNSHARDED) === 'sharded', 30_000));
   assert.deepEqual(await runPipeline(world, n2, UNSHARDED, 'GET k999', 'DBSIZE'), ['v', '1000']);
+});
+
+test('a member in a data centre without replicas is reported, and does not lower the mean load', async () => {
+  const ring = await SimRing.start({
+    members: [...nodesInDc('east', 3), ...nodesInDc('west', 1)],
+    replicaCountByDc: [{ dc: 'east', replicaCount: 3 }],
+    partitionBits: 2,
+    partitionsPerMember: 0,
+  });
+  for (const { id, clock, running } of ring.world.members) {
+    const loop = { share: id === 'west1' ? 0 : 0.8, close: () => {} };
+    running.heat.survey.source = { meter: new HeatMeter(clock.monotonicMs()), canAutoscale: true, loop };
+  }
+  const { clock, running } = ring.sim('east1');
+  const growth = new MembershipApi(running, clock);
+  const scaled = new ScalableRingAdapter(running, growth, new DatabaseApi(running, growth, clock));
+  const { eventLoop, nodes, withoutReplicas } = (await ring.world.settle(scaled.observe())).observation;
+  assert.deepEqual([nodes, eventLoop, withoutReplicas], [4, 0.8, [{ node: 'west1', dc: 'west' }]]);
 });
