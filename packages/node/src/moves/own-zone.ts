@@ -6,6 +6,7 @@
  *    would receive a replica of every partition.
  * 2. Once no member is in the default rack, a rebalance spreads the replicas over the zones. Each start checks whether
  *    that is still necessary, so a crash between the two steps only delays it.
+ * 3. A restart does not repeat a rebalance that an operator has cancelled, unless the member's zone has changed.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { replicaSpreadPenalty, targetPlacementOf } from '@torc/cluster/placement/target-placement';
@@ -58,6 +59,8 @@ function needsRebalance(topology: Topology, hasRackChanged: boolean): boolean {
   if (topology.members.some(({ rack, state }) => rack === DEFAULT_RACK && state === 'active')) return false;
   // Replicas that were placed for the former racks may be well spread, but still uneven.
   if (hasRackChanged) return topology.members.length > replicationFactorOf(topology).replicaCount;
+  const state = topology.changes?.findLast(({ kind }) => kind === 'rebalance')?.state;
+  if (state === 'cancelling' || state === 'cancelled') return false;
   return [...targetPlacementOf(topology).values()].some((targets) =>
     targets.replicas.some((actors) => {
       const holders = actors.flatMap((actor) => memberOf(topology, actor) ?? []);

@@ -63,6 +63,20 @@ test('the next start rebalances if the last member stopped after it had recorded
   assert.equal(running.ring.topology.changes?.[0]?.kind, 'rebalance');
 });
 
+test('a restart does not repeat a rebalance that was cancelled', async () => {
+  const names = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
+  const ring = await startRing(names);
+  const { clock, running } = ring.sim('a1');
+  const membership = new MembershipApi(running, clock);
+  const states = (): string[] => membership.list().map(({ state }) => state);
+  for (const id of names.toReversed()) await adopt(ring, id);
+  await ring.world.settle(membership.cancel(1));
+  await adopt(ring, 'a1');
+  await ring.world.until(() => states()[0] === 'cancelled');
+  await adopt(ring, 'a1');
+  assert.deepEqual(states(), ['cancelled']);
+});
+
 test('well spread replicas are still rebalanced if the default rack made their shares uneven', async () => {
   const names = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
   const ring = await startRing(names, (id) => (id === 'a1' ? DEFAULT_RACK : id.charAt(0)), 5);
