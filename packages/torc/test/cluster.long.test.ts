@@ -169,10 +169,12 @@ describe('cluster', () => {
       assert.equal(String(await session.get('k', { level: 'strict' })), 'kept');
     }));
 
-  it('a write at each_quorum is readable at local_one in another data centre', () =>
-    withCluster({ nodes: 3, dcs: ['a', 'b', 'c'] }, async (ring) => {
+  it('with a replica in each of two data centres, a write at each_quorum is readable at local_one in the other', () =>
+    withCluster({ nodes: 3, dcs: ['a', 'b', 'c'], replicas: 'a=1,c=1' }, async (ring) => {
       await ring.node(1).store.put('k', 'v', { level: 'each_quorum' });
       assert.equal(String(await ring.node(3).store.get('k', { level: 'local_one' })), 'v');
+      const { homes } = await ring.node(2).store.put('k', 'w', { level: 'all' });
+      assert.deepEqual(homes.toSorted(), ['n1', 'n3']);
     }));
 
   it('an invalid node count, data centre list, node number or bucket name is rejected', async () => {

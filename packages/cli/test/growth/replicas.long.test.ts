@@ -39,7 +39,7 @@ test(
   },
 );
 
-test('a ring of 0.3 goes to 2 replicas and to 1 after its upgrade, and these behave as documented', {
+test('a ring of 0.3 goes to 2 replicas, 1 and 3 after its upgrade, and 2 and 1 behave as documented', {
   ...options,
   skip: skipUnlessTorc || release.missing,
 }, async () => {
@@ -82,4 +82,7 @@ test('a ring of 0.3 goes to 2 replicas and to 1 after its upgrade, and these beh
   await Promise.all([first.restart(), second.restart()]);
   await waitUntilReplicasCaughtUp(ring.nodes);
   await scenario.assertNothingLost(1);
+
+  await ring.run('torc replicas 3 --yes');
+  await scenario.assertNothingLost(3);
 });

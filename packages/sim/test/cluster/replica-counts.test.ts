@@ -71,6 +71,32 @@ test('N = 5 tolerates two failures, WAIT counts four followers, and the level tw
   assert.equal(await ask(ring, second, 'two', 'SET k minority'), 'UNAVAILABLE');
 });
 
+test('N = 5 rebuilds two lost disks while strict serves, and the rebuilt replicas then count', async () => {
+  const [ring, leader, second, third] = await startRing(5);
+  const lost = [leader, second];
+  for (const id of lost) {
+    await ring.stopNode(id);
+    ring.sim(id).loseDisk();
+  }
+  await ring.world.pass(FAILOVER_MS);
+  let count = 0;
+  const increment = async (): Promise<void> => {
+    count += 1;
+    assert.equal(await ask(ring, third, 'strict', 'INCR {k}n'), String(count));
+  };
+  await increment();
+  await ring.world.settle(Promise.all(lost.map((id) => ring.sim(id).start())));
+  const untilMs = ring.world.scheduler.nowMs() + 2 * FAILOVER_MS;
+  while (ring.world.scheduler.nowMs() < untilMs) {
+    await increment();
+    await ring.world.pass(50);
+  }
+  for (const id of lost) assert.deepEqual(ring.storedValues(id, 'k'), ['old']);
+
+  await cutOff(ring, ...ring.replicas('k').filter((id) => id !== third && !lost.includes(id)));
+  await increment();
+});
+
 test('N = 2 has no leader while a replica is down, but loses nothing with one disk', async () => {
   const [ring, leader, follower] = await startRing(2);
   assert.equal(await ask(ring, leader, 'three', 'SET k new'), 'LEVEL');

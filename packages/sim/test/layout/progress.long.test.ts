@@ -107,28 +107,25 @@ for (const { roundTripMs, intervalMs } of [
     });
     assert.equal(failedAttempts(ring), 0);
   });
-}
 
-test('layouts change beside writers at local_quorum in two data centres, where that level makes hints', async () => {
-  const members = ['a', 'a', 'a', 'b'].map((dc, at) => ({
-    id: `n${at + 1}`,
-    host: `n${at + 1}`,
-    rack: 'r',
-    dc,
-    weight: 100,
-  }));
-  const ring = await startRing(20, { ...TWO_DCS, members, unsharded: [0, 1] });
-  await whileWriting(
-    ring,
-    HINTING_WRITERS.filter(({ level }) => level === 'local_quorum'),
-    20,
-    async () => {
+  test(`layouts change in two data centres, where writers at local_quorum make hints, ${roundTripMs} ms apart`, async () => {
+    const members = ['a', 'a', 'a', 'b'].map((dc, at) => ({
+      id: `n${at + 1}`,
+      host: `n${at + 1}`,
+      rack: 'r',
+      dc,
+      weight: 100,
+    }));
+    const ring = await startRing(roundTripMs, { ...TWO_DCS, members, unsharded: [0, 1] });
+    const writers = HINTING_WRITERS.filter(({ level }) => level === 'local_quorum');
+    await whileWriting(ring, writers, intervalMs, async () => {
       await ring.world.until(() => ring.node('n4').leaders.hintCount > 0, { withinMs: 1000 });
-      for (const layout of ['sharded', 'unsharded'] as const) assert.equal(await change(ring, layout, 2000), 'done');
-    },
-  );
-  assert.equal(failedAttempts(ring), 0);
-});
+      for (const layout of ['sharded', 'unsharded'] as const)
+        assert.equal(await change(ring, layout, 1000 + 40 * roundTripMs), 'done');
+    });
+    assert.equal(failedAttempts(ring), 0);
+  });
+}
 
 test('attempts that fail even with the longest timeout pause clients for at most a tenth of the time', async () => {
   const ring = await startRing(2);
@@ -139,9 +136,10 @@ test('attempts that fail even with the longest timeout pause clients for at most
   assert.equal(failedAttempts(ring), 5);
 });
 
-test('a database moves to other members and back with round trips of 200 ms', async () => {
+test('a database moves to other members and back beside writers at one, local_quorum and quorum, 200 ms apart', async () => {
   const ring = await startRing(200, { nodes: 4 });
-  await whileWriting(ring, [{ db: 0, level: 'quorum' }], 500, async () => {
+  const writers = (['one', 'local_quorum', 'quorum'] as const).map((level) => ({ db: 0, level }));
+  await whileWriting(ring, writers, 100, async () => {
     for (const layout of ['unsharded', 'sharded'] as const) assert.equal(await change(ring, layout, 40_000), 'done');
   });
 });
