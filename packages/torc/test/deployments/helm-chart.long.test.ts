@@ -93,6 +93,7 @@ const MISTAKES: readonly (readonly [values: object, message: RegExp])[] = [
   [{ replicaCount: 1 }, /replicaCount.* 3/],
   [{ replicationFactor: 5 }, /replicaCount \(3\) must be at least replicationFactor \(5\)/],
   [{ replicationFactor: 5, autoscaling: { enabled: true } }, /autoscaling\.minNodes \(3\) must be at least/],
+  [{ replicationFactor: 'east=3' }, /\("east=3"\) must be an unquoted number: all pods are in one data centre/],
   [{ settings: { replicas: 5 } }, /settings\.replicas cannot be set/],
   [{ persistence: { size: '20GB' } }, /persistence.size.*Gi/],
   [{ memory: '4gb' }, /memory \(4gb\) must be below resources\.limits\.memory \(2Gi\)/],

@@ -31,6 +31,11 @@
   {{- fail (print "the ring cannot be named " $name ": set fullnameOverride to at most 40 letters, digits and dashes, beginning with a letter") -}}
 {{- end -}}
 
+{{- /* The schema admits a string only so that a value such as east=3 gets this explanation. */ -}}
+{{- if kindIs "string" .Values.replicationFactor -}}
+  {{- fail (print "replicationFactor (" (quote .Values.replicationFactor) ") must be an unquoted number: all pods are in one data centre, whose racks are their zones") -}}
+{{- end -}}
+
 {{- with dig "limits" "memory" "" .Values.resources -}}
   {{- if ge (include "torc.bytes" $.Values.memory | int64) (include "torc.bytes" . | int64) -}}
     {{- fail (print "memory (" $.Values.memory ") must be below resources.limits.memory (" . "), or the pods would be killed: raise the limit to at least 1Gi more than the budget") -}}
