@@ -9,6 +9,7 @@
  * 6. It changes nothing while one of the provider's nodes is in a data centre without replicas. Further nodes would
  *    join there too, and would not lower the load.
  */
+import { DEFAULT_REPLICAS } from '../topology/replication-factor.ts';
 import { type Policy, type LoadSignal, LOAD_SIGNALS } from './policy.ts';
 
 /** The inputs of a decision. The field names are part of the public interface. */
@@ -16,7 +17,7 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
   readonly nodes: number;
   /** The number of members that did not report their load. The load figures are computed from the remaining members. */
   readonly silent: number;
-  /** The replication factor, which is also a minimum for the ring's size. Releases before 0.4 do not report it. */
+  /** The replication factor, below which the ring cannot shrink. Releases before 0.4 do not report it. */
   readonly replicas?: number;
   /** The members in data centres that the replication factor omits. Absent if there are none. */
   readonly withoutReplicas?: readonly MemberWithoutReplicas[];
@@ -163,8 +164,10 @@ function decisionOf(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMe
     const cure = `make the provider pass --dc and run torc remove ${node}, or give ${dc} replicas with torc replicas`;
     return hold('wrong-dc', `${node} is in data centre ${dc}, which gets no replicas: ${cure}`);
   }
-  if (storingNodes(seen) < Math.max(minNodes, replicas) && nodes < maxNodes) {
-    const text = replicas > minNodes ? `each of the ${replicas} replicas needs a node` : `min-nodes is ${minNodes}`;
+  // A ring with the default factor may be smaller than that on purpose, so only a higher factor overrides `min-nodes`.
+  const growsToFactor = replicas > Math.max(minNodes, DEFAULT_REPLICAS.replicaCount);
+  if (storingNodes(seen) < (growsToFactor ? replicas : minNodes) && nodes < maxNodes) {
+    const text = growsToFactor ? `each of the ${replicas} replicas needs a node` : `min-nodes is ${minNodes}`;
     return { action: 'add', reason: 'below-min', text };
   }
   if (nodes > maxNodes)

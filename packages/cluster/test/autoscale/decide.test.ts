@@ -199,6 +199,7 @@ test('the ring grows to its replication factor, but not beyond max-nodes', () =>
     text: 'each of the 5 replicas needs a node',
   });
   assert.equal(decisionAfterCalmDay({ nodes: 4, replicas: 5 }, { maxNodes: 4 }).action, 'hold');
+  assert.equal(decisionAfterCalmDay({ nodes: 1, replicas: 3 }, { minNodes: 1 }).reason, 'at-min');
 });
 
 test('members without replicas count neither towards the minimum size nor as headroom', () => {
