@@ -19,7 +19,7 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
   readonly silent: number;
   /** The replication factor, below which the ring cannot shrink. Releases before 0.4 do not report it. */
   readonly replicas?: number;
-  /** The members in data centres that the replication factor omits. Absent if there are none. */
+  /** Members that store no data, because their data centre has no replicas. Absent if there are none. */
   readonly withoutReplicas?: readonly MemberWithoutReplicas[];
   /** The hottest partition's share of all accesses. */
   readonly hotPartition: number;
@@ -33,7 +33,7 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
 interface MemberWithoutReplicas {
   readonly node: string;
   readonly dc: string;
-  /** Whether it is one of the provider's nodes. Only an autoscaler with a provider sets this. */
+  /** Whether the autoscaler's provider manages this node. Absent if the policy has no provider. */
   readonly isManaged?: boolean;
 }
 
@@ -164,7 +164,7 @@ function decisionOf(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMe
     const cure = `make the provider pass --dc and run torc remove ${node}, or give ${dc} replicas with torc replicas`;
     return hold('wrong-dc', `${node} is in data centre ${dc}, which gets no replicas: ${cure}`);
   }
-  // A ring with the default factor may be smaller than that on purpose, so only a higher factor overrides `min-nodes`.
+  // Only a factor above the default overrides `min-nodes`, so that a policy can keep a ring at one or two nodes.
   const growsToFactor = replicas > Math.max(minNodes, DEFAULT_REPLICAS.replicaCount);
   if (storingNodes(seen) < (growsToFactor ? replicas : minNodes) && nodes < maxNodes) {
     const text = growsToFactor ? `each of the ${replicas} replicas needs a node` : `min-nodes is ${minNodes}`;

@@ -184,7 +184,7 @@ export class Compactor {
     });
   }
 
-  /** Whether exclusive work should hurry, because merges are behind, space is short or another operation waits. */
+  /** Whether exclusive work must not be paced: merges are behind, space is short, or another operation is waiting. */
   get isNeeded(): boolean {
     // After every flush, the compaction loop waits for its turn, even if it has nothing to merge.
     const isAwaited = this.#waiting > (this.#running === undefined ? 0 : 1) || this.#requested.isPending;
