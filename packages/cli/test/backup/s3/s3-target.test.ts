@@ -15,9 +15,9 @@ import { S3Target } from '../../../src/backup/s3/s3-target.ts';
 const NAMES = Array.from({ length: 10 }, (_, index) => `folder/${index}`);
 const RETRY_AT_ONCE: RetryTiming = { ...RETRY_TIMING, pausesMs: [0], timeLimitMs: 20_000 };
 
-const server = new MockS3();
-const endpoint = await server.listen();
-const byName = endpoint.replace('127.0.0.1', 'localhost');
+let server = new MockS3();
+let endpoint: string;
+let byName: string;
 let target: S3Target;
 let notes: string[];
 
@@ -44,8 +44,12 @@ function replyWith(...replies: readonly (S3Reply | Promise<S3Reply>)[]): void {
   server.intercept = (_, serve) => left.shift() ?? serve();
 }
 
+/** Each test has its own server, because a request that an earlier test aborted can still arrive. */
 async function setUp(): Promise<void> {
-  server.reset();
+  server[Symbol.dispose]();
+  server = new MockS3();
+  endpoint = await server.listen();
+  byName = endpoint.replace('127.0.0.1', 'localhost');
   notes = [];
   for (const name of NAMES) server.objects.set(`torc/${name}`, Buffer.from(name));
   await reopen(STATIC_KEYS);
