@@ -67,8 +67,8 @@ export class Compactor {
   readonly #flusher: Pick<Flusher, 'writeBytesPerSecond'>;
   #running: Promise<void> | undefined;
   #exclusiveQueue: Promise<unknown> = Promise.resolve();
-  /** Number of `exclusively` calls whose work has not started. */
-  #waiting = 0;
+  /** The `exclusively` calls whose work has not started. */
+  readonly #waiting = new Set<{ readonly isUrgent: () => boolean }>();
   /** Number of merges in progress. They share the rate limit equally. */
   #merges = 0;
   #retry: Timer | undefined;
@@ -187,15 +187,19 @@ export class Compactor {
   /** Whether exclusive work must not be paced: merges are behind, space is short, or another operation is waiting. */
   get isNeeded(): boolean {
     // After every flush, the compaction loop waits for its turn, even if it has nothing to merge.
-    const isAwaited = this.#waiting > (this.#running === undefined ? 0 : 1) || this.#requested.isPending;
+    const isAwaited = this.#waiting.size > (this.#running === undefined ? 0 : 1) || this.#requested.isPending;
     return isAwaited || this.tierBacklog > 1 || this.isUrgent || this.#isDiskFull || this.#context.isClosed();
   }
 
-  /** Runs `work` with no compaction step or other exclusive work in progress. */
-  exclusively<T>(work: () => Promise<T>): Promise<T> {
-    this.#waiting += 1;
+  /**
+   * Runs `work` with no compaction step or other exclusive work in progress. While `isUrgent` returns true, the step
+   * that it waits for does not yield to clients.
+   */
+  exclusively<T>(work: () => Promise<T>, isUrgent: () => boolean = () => true): Promise<T> {
+    const waiter = { isUrgent };
+    this.#waiting.add(waiter);
     const done = this.#exclusiveQueue.then(() => {
-      this.#waiting -= 1;
+      this.#waiting.delete(waiter);
       return work();
     });
     this.#exclusiveQueue = Promise.allSettled([done]);
@@ -427,7 +431,8 @@ export class Compactor {
       tierBacklog: this.tierBacklog,
       writeBytesPerSecond: this.#flusher.writeBytesPerSecond,
       isDiskFull: this.#isDiskFull || this.isUrgent,
-      isAwaited: this.#waiting > 0,
+      isAwaited: [...this.#waiting].some(({ isUrgent }) => isUrgent()),
+      canWait: this.#merges > 0 && this.#waiting.size === 0 && !this.#requested.isPending && this.hasSpareSpace,
     };
     const totalRate = compactionRateLimit(options.compactionBytesPerSecond, share, need);
     control.setRate('compaction', Math.ceil(totalRate / Math.max(this.#merges, 1)));

@@ -26,6 +26,9 @@ const MANY_RUNS = 10;
  */
 const WRITE_RATE_MULTIPLE = 16;
 
+/** A merge that can wait is never slowed below this multiple of the write rate. */
+const MIN_WRITE_RATE_MULTIPLE = 4;
+
 /** From this `tierBacklog` on, compaction never has a limit. Writes are throttled only beyond it (`pressure.ts`). */
 const BEHIND_MERGES = 1.5;
 
@@ -42,6 +45,8 @@ export interface CompactionUrgency {
    * compaction step to finish.
    */
   readonly isAwaited: boolean;
+  /** Whether the job is a merge that was not requested, blocks no other operation, and has disk space to spare. */
+  readonly canWait: boolean;
 }
 
 /** Returns the compaction rate limit in bytes per second, or 0 for no limit. */
@@ -50,6 +55,12 @@ export function compactionRateLimit(settingBytes: number, share: number, need: C
   if (settingBytes === 0 || need.isDiskFull || need.tierBacklog >= BEHIND_MERGES) return 0;
   const yieldsToClients = share < 1 && !isAwaited;
   if (runs >= MANY_RUNS && !yieldsToClients) return 0;
+  if (need.canWait && runs <= FEW_RUNS) {
+    // After a node has joined or the ring has restarted, all members merge at once. Squaring the share nearly stops
+    // those merges while clients are delayed, and keeps their speed otherwise.
+    const rate = Math.max(settingBytes * share ** 2, MIN_WRITE_RATE_MULTIPLE * need.writeBytesPerSecond);
+    return Math.ceil(Math.min(rate, settingBytes * share));
+  }
   const forRuns = runs >= MANY_RUNS ? Infinity : (settingBytes * (runs - FEW_RUNS)) / (MANY_RUNS - FEW_RUNS);
   const guaranteed = isAwaited ? settingBytes : Math.min(forRuns, WRITE_RATE_MULTIPLE * need.writeBytesPerSecond);
   return Math.ceil(Math.max(settingBytes * share, guaranteed));

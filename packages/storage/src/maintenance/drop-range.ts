@@ -102,6 +102,8 @@ export async function dropKeyRanges(
     return drops.length;
   } finally {
     snapshot.close();
+    // A paced drop can take longer than the compactor waits for the next one.
+    if (pacing !== undefined) compactor.expectDrops();
   }
 }
 

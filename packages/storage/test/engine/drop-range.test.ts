@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
 import type { KeyRange } from '../../src/key.ts';
+import type { DropPacing } from '../../src/maintenance/drop-range.ts';
 import { NEEDS_DISK_ERROR } from '../../src/read/needs-disk.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
@@ -193,3 +194,47 @@ for (const writesMeanwhile of [false, true]) {
     assert.ok(compactor.bytesOut - writtenBytes < 1.2 * heldBytes);
   });
 }
+
+const MERGE_RATE = 256 * 1024;
+
+/** Opens an engine with one table, whose merges get the smallest share of their rate. */
+async function openWithDelayedClients() {
+  const world = new World({ seed: 7 });
+  const engine = await world.open({ codec: 0, bottomCodec: 0, compactionBytesPerSecond: MERGE_RATE });
+  for (let n = 1; n <= 2000; n += 1) put(engine, keyOf(`key ${n}`, 0), recordOf(n, 'v'.repeat(100)));
+  await world.turn();
+  await world.scheduler.runFor(3_600_000);
+  engine.parts.control.rates.share = () => 1 / 16;
+  const drop = (number: number, pacing?: DropPacing) =>
+    engine.dropRanges([{ range: partOf(number), isDue: () => true }], pacing);
+  return { world, engine, drop };
+}
+
+test('a paced drop lets the merge that it waits for yield to clients, until the drop becomes urgent', async (t) => {
+  const { world, engine, drop } = await openWithDelayedClients();
+  const { mock } = t.mock.method(engine.parts.control, 'setRate');
+  const rateAfter = async (ms: number) => {
+    await world.scheduler.runFor(ms);
+    return mock.calls.at(-1)?.arguments[1] ?? Number.NaN;
+  };
+  await world.scheduler.settle(drop(0));
+  assert.ok((await rateAfter(100_000)) < MERGE_RATE / 16);
+  let isUrgent = false;
+  const dropping = drop(2, { isUrgent: () => isUrgent, pause: () => engine.pause() });
+  assert.equal(await rateAfter(500), MERGE_RATE / 16);
+  isUrgent = true;
+  assert.equal(await rateAfter(260), MERGE_RATE);
+  assert.equal(await world.scheduler.settle(dropping), 1);
+});
+
+test('the merge after a long paced drop still waits for further drops', async () => {
+  const { world, engine, drop } = await openWithDelayedClients();
+  const { compactor } = engine.parts;
+  const pause = () => new Promise<void>((resolve) => world.clock.setTimer(20_000, resolve));
+  compactor.expectDrops();
+  await world.scheduler.settle(drop(0, { isUrgent: () => false, pause }));
+  await world.scheduler.runFor(9000);
+  assert.equal(compactor.isCompactingFully, false);
+  await world.scheduler.runFor(2000);
+  assert.equal(compactor.isCompactingFully, true);
+});

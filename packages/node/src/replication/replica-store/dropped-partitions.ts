@@ -2,9 +2,9 @@
  * Deletes the records of partitions that have moved to other nodes. If a partition moves back before its records are
  * deleted, they are kept, and its leader overwrites them.
  *
- * Every deletion flushes the memtable, and makes a running compaction finish at full speed. A series of them would keep
- * a core busy merging tiny runs, so deletions are postponed while more partitions are about to move away. While the
- * ring has clients, they are also paced as background work of the kind `cleanup`.
+ * Every deletion flushes the memtable. A series of them would keep a core busy merging tiny runs, so deletions are
+ * postponed while more partitions are about to move away. While the ring has clients, they are also paced as background
+ * work of the kind `cleanup`.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -20,6 +20,9 @@ const RETRY_MS = 5000;
 
 /** The longest time for which a deletion is postponed. It also bounds the wait if the moves are paused. */
 export const MAX_DELETION_DELAY_MS = 60_000;
+
+/** Deletions that resume after a restart wait this long, until gossip has shown whether the ring has clients. */
+export const START_DELAY_MS = 5000;
 
 /** The interval at which a postponed deletion checks whether space has become short, or the moves have ended. */
 const RECHECK_MS = 1000;
@@ -52,6 +55,7 @@ export class DroppedPartitions {
   readonly #clock: Clock;
   readonly #pacer: BackgroundWorkPacer;
   readonly #hooks: DroppedPartitionCleanupHooks;
+  readonly #startDelayEndMs: number;
   readonly #dropped: Dropped[] = [];
   /** The number of entries at the front of the queue whose deletion has started. */
   #begun = 0;
@@ -67,6 +71,7 @@ export class DroppedPartitions {
     this.#clock = ports.clock;
     this.#pacer = pacer;
     this.#hooks = hooks;
+    this.#startDelayEndMs = ports.clock.monotonicMs() + START_DELAY_MS;
   }
 
   add(partition: number, ranges: readonly KeyRange[]): void {
@@ -132,8 +137,9 @@ export class DroppedPartitions {
 
   /** Returns the time for which the next deletion is still postponed. It is due if that is not positive. */
   #delayMs(): number {
-    const mayWait = this.#engine.parts.compactor.hasSpareSpace && this.#hooks.expectsMore();
-    return mayWait ? (this.#dropped[0] as Dropped).dueMs - this.#clock.monotonicMs() : 0;
+    if (!this.#engine.parts.compactor.hasSpareSpace) return 0;
+    const { dueMs } = this.#dropped[0] as Dropped;
+    return (this.#hooks.expectsMore() ? dueMs : Math.min(dueMs, this.#startDelayEndMs)) - this.#clock.monotonicMs();
   }
 
   async #dropSome(): Promise<void> {

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DroppedPartitions, MAX_DELETION_DELAY_MS } from '../../../src/replication/replica-store/dropped-partitions.ts';
+import {
+  DroppedPartitions,
+  MAX_DELETION_DELAY_MS,
+  START_DELAY_MS,
+} from '../../../src/replication/replica-store/dropped-partitions.ts';
 import { PARTITIONS, partitionOf, ReplicaStoreWorld } from '../../support/replica-store-world.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
@@ -65,6 +69,20 @@ test('a postponed deletion does not start after the node has begun to stop', asy
   dropped.close();
   await world.scheduler.runFor(2 * MAX_DELETION_DELAY_MS);
   assert.equal(world.count(), KEYS.length);
+});
+
+test('a deletion that resumes after a restart waits for gossip about clients, and is then paced', async (t) => {
+  const world = await new ReplicaStoreWorld().open();
+  for (const key of KEYS) world.write(key, 'v');
+  await world.flush();
+  const { mock } = t.mock.method(world.parts.pacer, 'slice');
+  const hooks = { isDropped: () => true, expectsMore: () => false, onDeleted: () => {} };
+  new DroppedPartitions(world.parts, hooks).add(0, PARTITIONS.rangesOf(0));
+  await world.scheduler.runFor(START_DELAY_MS / 2);
+  world.parts.pacer.ringLoad = () => ({ hasClients: true, lowestAllowance: 1 });
+  await world.scheduler.runFor(START_DELAY_MS);
+  assert.equal(world.count(), KEYS_OF_SECOND);
+  assert.ok(mock.calls.some((call) => call.arguments[0] === 'cleanup'));
 });
 
 for (const [conditions, hasClients, isExpedited] of [
