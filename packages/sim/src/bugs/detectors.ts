@@ -528,15 +528,20 @@ export async function* detectPlantedBugs(
   known: KnownSeedsByPlantedBug = {},
   onProgress: (done: number) => void = () => {},
 ): AsyncGenerator<DetectionResult> {
+  const passedSeeds = new Map<BugDetector, Set<number>>();
   for (const [at, bug] of bugs.entries()) {
-    yield await detectPlantedBug(bug, maxRuns, known[bug], (share) => onProgress(at + share));
+    const passed = passedSeeds.get(DETECTORS[bug]) ?? new Set();
+    passedSeeds.set(DETECTORS[bug], passed);
+    yield await detectPlantedBug(bug, maxRuns, known[bug], passed, (share) => onProgress(at + share));
   }
 }
 
+/** `passedSeeds` holds the seeds that the bug's detector has passed without any bug. Those runs are not repeated. */
 async function detectPlantedBug(
   bug: PlantedBug,
   maxRuns: number,
   known: number | undefined,
+  passedSeeds: Set<number>,
   onProgress: (share: number) => void,
 ): Promise<DetectionResult> {
   const detector = DETECTORS[bug];
@@ -546,7 +551,7 @@ async function detectPlantedBug(
     runs += 1;
     const [verdict] = await detector.run(seed, [bug]);
     if (verdict === undefined) continue;
-    const [without] = await detector.run(seed, []);
+    const [without] = passedSeeds.has(seed) ? [] : await detector.run(seed, []);
     if (without !== undefined)
       return {
         bug,
@@ -555,6 +560,7 @@ async function detectPlantedBug(
         seed,
         verdict: `also fails without the bug, seed ${seed}: ${without}`,
       };
+    passedSeeds.add(seed);
     return { bug, detector: detector.name, runs, seed, verdict };
   }
   return { bug, detector: detector.name, runs: 0, seed: -1, verdict: `not detected in ${maxRuns} runs` };

@@ -45,6 +45,7 @@ export class BitFlipRun {
     this.#directory = new DataDirectoryFixture(this.#random, clean, planted);
   }
 
+  /** Stops at the first flip that causes a violation. */
   async run(): Promise<BitFlipResult> {
     const image = await this.#directory.build();
     let flips = 0;
@@ -52,7 +53,7 @@ export class BitFlipRun {
     for (const { path, sizeBytes } of new SimDisk(this.#directory.ports(), { image }).inspect()) {
       const kind = path.replace(/-\d+.*$/, '');
       bytes.set(kind, (bytes.get(kind) ?? 0) + sizeBytes);
-      for (let offset = 0; offset < sizeBytes; offset += 1) {
+      for (let offset = 0; offset < sizeBytes && this.#directory.violations.length === 0; offset += 1) {
         flips += 1;
         await this.#check(image, path, offset, this.#random.below(8));
       }
