@@ -3,6 +3,8 @@
  * that a bug in one cannot hide the same bug in the other.
  */
 
+const CRLF = 0x0d0a;
+
 /** An error reply. It is returned instead of thrown, because tests often assert on errors. */
 export class ErrorReply {
   readonly message: string;
@@ -15,6 +17,26 @@ export class ErrorReply {
 /** A decoded reply. Simple strings become strings, bulk strings become buffers, and both RESP nulls become null. */
 export type Reply = string | number | bigint | boolean | null | Buffer | ErrorReply | Reply[] | Map<string, Reply>;
 
+/** An array or map whose header has been read. A map has its keys and values as alternating items. */
+class Aggregate {
+  readonly items: Reply[] = [];
+  readonly length: number;
+  readonly #isMap: boolean;
+
+  constructor(count: number, isMap: boolean) {
+    this.length = isMap ? 2 * count : count;
+    this.#isMap = isMap;
+  }
+
+  toReply(): Reply {
+    const { items } = this;
+    if (!this.#isMap) return items;
+    const map = new Map<string, Reply>();
+    for (let at = 0; at < items.length; at += 2) map.set(replyToText(items[at]), items[at + 1] as Reply);
+    return map;
+  }
+}
+
 export class ReplyReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
@@ -23,6 +45,10 @@ export class ReplyReader {
   #queuedBytes = 0;
   /** How far an incomplete bulk string extends beyond `#bytes`. */
   #missingBytes = 0;
+  /** The incomplete aggregates, outermost first. Parsing them again for each chunk would take quadratic time too. */
+  readonly #open: Aggregate[] = [];
+  /** The bytes that have been consumed for the incomplete aggregates. */
+  #openBytes = 0;
 
   push(chunk: Buffer): void {
     this.#queued.push(chunk);
@@ -36,18 +62,32 @@ export class ReplyReader {
 
   /** The number of received bytes that are not part of a complete reply yet. */
   get unreadBytes(): number {
-    return this.#bytes.length - this.#at + this.#queuedBytes;
+    return this.#openBytes + this.#bytes.length - this.#at + this.#queuedBytes;
   }
 
   /** Returns the next complete reply, or `undefined` if more bytes are needed. Throws on invalid RESP. */
   next(): Reply | undefined {
-    const start = this.#at;
-    const reply = this.#read();
-    if (reply === undefined) this.#at = start;
-    return reply;
+    for (;;) {
+      const innermost = this.#open.at(-1);
+      const isComplete = innermost !== undefined && innermost.items.length >= innermost.length;
+      const start = this.#at;
+      const element = isComplete ? this.#open.pop()?.toReply() : this.#read();
+      if (element === undefined) {
+        this.#at = start;
+        return undefined;
+      }
+      this.#openBytes += this.#at - start;
+      const parent = this.#open.at(-1);
+      if (element instanceof Aggregate) this.#open.push(element);
+      else if (parent !== undefined) parent.items.push(element);
+      else {
+        this.#openBytes = 0;
+        return element;
+      }
+    }
   }
 
-  #read(): Reply | undefined {
+  #read(): Reply | Aggregate | undefined {
     const end = this.#bytes.indexOf('\r\n', this.#at, 'latin1');
     if (end < 0) return undefined;
     const kind = String.fromCharCode(this.#bytes[this.#at] as number);
@@ -74,9 +114,8 @@ export class ReplyReader {
       case '*':
       case '~':
       case '>':
-        return this.#list(Number(line));
       case '%':
-        return this.#map(Number(line));
+        return line === '-1' ? null : new Aggregate(Number(line), kind === '%');
       default:
         throw new Error(`not RESP: ${JSON.stringify(kind + line.slice(0, 100))}`);
     }
@@ -88,29 +127,9 @@ export class ReplyReader {
     if (this.#missingBytes > 0) return undefined;
     const bytes = this.#bytes.subarray(this.#at, this.#at + size);
     this.#at += size + 2;
-    if (this.#bytes.toString('latin1', this.#at - 2, this.#at) !== '\r\n')
-      throw new Error('bulk string is not terminated by CRLF');
+    if (this.#bytes.readUInt16BE(this.#at - 2) !== CRLF) throw new Error('bulk string is not terminated by CRLF');
     if (kind === '!') return new ErrorReply(bytes.toString('utf8'));
     return kind === '=' ? bytes.subarray(4) : bytes;
-  }
-
-  #list(count: number): Reply[] | null | undefined {
-    if (count === -1) return null;
-    const items: Reply[] = [];
-    while (items.length < count) {
-      const item = this.#read();
-      if (item === undefined) return undefined;
-      items.push(item);
-    }
-    return items;
-  }
-
-  #map(count: number): Map<string, Reply> | undefined {
-    const items = this.#list(count * 2);
-    if (items === undefined || items === null) return undefined;
-    const map = new Map<string, Reply>();
-    for (let at = 0; at < items.length; at += 2) map.set(replyToText(items[at]), items[at + 1] as Reply);
-    return map;
   }
 }
 
