@@ -28,18 +28,33 @@ const TIME_TAKEN = /^\(\d+\.\d+s\)\n?/gm;
 
 const NO_ERROR = /^(?!.*\(error\)).+/s;
 
-/** Flushes the ring, runs the input through redis-cli, and returns its output. */
+/** Deletes the data that the input could see, runs it through redis-cli, and returns its output. */
 async function answersTo(port: number, input: string): Promise<string> {
-  const flush = /^(SELECT|MOVE|COPY) /m.test(input) ? 'FLUSHALL' : 'FLUSHDB';
-  const { stdout } = await redisCli(port, ['--no-raw'], `${flush}\n${input}`);
-  return stdout.toString('utf8').replaceAll('\r', '').replace(TIME_TAKEN, '').replace(/^OK\n/, '').trim();
+  const { stdout } = await redisCli(port, ['--no-raw'], `${cleanupFor(input)}\n${input}`);
+  const text = stdout.toString('utf8').replaceAll('\r', '').replace(TIME_TAKEN, '');
+  return text.replace(/^(OK|\(integer\) \d+)\n/, '').trim();
+}
+
+/** A flush visits every partition, which costs far more than an example. It is needed only if a command has no keys. */
+function cleanupFor(input: string): string {
+  if (/^(SELECT|MOVE|COPY) /m.test(input)) return 'FLUSHALL';
+  const requests = input
+    .trim()
+    .split('\n')
+    .map((line) => line.split(' '));
+  const keys = requests.map((words) => keyPositionsOf(words).map((at) => words[at]));
+  return keys.some(({ length }) => length === 0) ? 'FLUSHDB' : `DEL ${keys.flat().join(' ')}`;
+}
+
+function keyPositionsOf(words: readonly string[]): readonly number[] {
+  const command = COMMANDS.findByName((words[0] ?? '').toLowerCase());
+  return command === undefined ? [] : keyArguments(command, argsFromValues(words));
 }
 
 function inOneSlot(input: string): string {
-  return input.replaceAll(/^(\w+).*/gm, (line, name: string) => {
+  return input.replaceAll(/^\w.*/gm, (line) => {
     const words = line.split(' ');
-    const command = COMMANDS.findByName(name.toLowerCase());
-    const keys = command === undefined ? [] : keyArguments(command, argsFromValues(words));
+    const keys = keyPositionsOf(words);
     return words.map((word, at) => (keys.includes(at) ? `{slot}${word}` : word)).join(' ');
   });
 }

@@ -21,8 +21,10 @@ const TABLE_KEYS = 8;
 /** The contents of each table: table number, then numeric key, then the time at which the key was written. */
 type Held = Map<number, Map<number, number>>;
 
+const ENCODED_KEYS = Array.from({ length: 2 ** 16 }, (_, key) => Uint8Array.of(0, 0, key >>> 8, key, 0, 0, 0));
+
 function keyBytes(key: number): Uint8Array {
-  return Uint8Array.of(0, 0, key >>> 8, key, 0, 0, 0);
+  return ENCODED_KEYS[key] as Uint8Array;
 }
 
 const PARTITION_KEYS = 4;

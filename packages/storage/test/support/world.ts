@@ -203,5 +203,5 @@ export function readRecord(engine: Engine, key: EngineKey): TorcRecord | undefin
 /** Returns the value of the key's winning version as text, or `undefined` if the key is absent or deleted. */
 export function readValue(engine: Engine, key: EngineKey | string): string | undefined {
   const winner = readRecord(engine, typeof key === 'string' ? keyOf(key) : key)?.siblings[0];
-  return winner === undefined || winner.tombstone === true ? undefined : String.fromCharCode(...winner.value);
+  return winner === undefined || winner.tombstone === true ? undefined : Buffer.from(winner.value).toString('latin1');
 }
