@@ -1,6 +1,10 @@
 /** Installs a test dependency into a shared folder, safely across test processes that run concurrently. */
 import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+
+/** The parent folder of all such dependencies. It is outside the checkout, so that a new clone finds them installed. */
+export const DEPENDENCY_CACHE: string = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'torc');
 
 const LOOK_AGAIN_MS = 100;
 

@@ -3,10 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { installDependencyOnce } from './install-once.ts';
+import { DEPENDENCY_CACHE, installDependencyOnce } from './install-once.ts';
 
-const PARENT = fileURLToPath(new URL('../../../build/npm', import.meta.url));
+const PARENT = join(DEPENDENCY_CACHE, 'npm');
 const TIMEOUT_MS = 600_000;
 
 export const PINNED_VERSIONS = {

@@ -1,11 +1,10 @@
 /**
- * Provides Python with one package from PyPI. It is installed once into a virtual environment under `build`, so the
- * system's packages are not touched.
+ * Provides Python with one package from PyPI. It is installed once into a virtual environment, so the system's packages
+ * are not touched.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { installDependencyOnce } from './install-once.ts';
+import { DEPENDENCY_CACHE, installDependencyOnce } from './install-once.ts';
 
 const LIMIT_MS = 240_000;
 
@@ -14,7 +13,7 @@ export type PythonEnvironment = { readonly python: string } | { readonly missing
 
 /** `name` is the name of the project, and `distribution` its name on PyPI. */
 export function pythonEnvironment(name: string, version: string, distribution: string = name): PythonEnvironment {
-  const folder = fileURLToPath(new URL(`../../../build/${name}-${version}`, import.meta.url));
+  const folder = join(DEPENDENCY_CACHE, `${name}-${version}`);
   const python = join(folder, 'bin', 'python');
   const missing = installDependencyOnce(folder, version, () => {
     const venv = run('python3', ['-m', 'venv', folder]);

@@ -1,16 +1,16 @@
 /**
  * Provides the tools that Torc's users may have: other Node versions, other package managers and an older compiler.
- * They are fetched from npm once, and cached next to the installed dependencies.
+ * They are fetched from npm once.
  */
-import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join, sep } from 'node:path';
-import { binFolder, root } from '../../../tools/root.ts';
+import { DEPENDENCY_CACHE, installDependencyOnce } from '@torc/testkit/install-once';
+import { binFolder } from '../../../tools/root.ts';
 
 const LIMIT_MS = 300_000;
 const OUTPUT_BYTES = 64 * 1024 * 1024;
-const folder = join(root, 'node_modules', '.cache', 'outside');
+const folder = join(DEPENDENCY_CACHE, 'external-tools');
 const nodes = `npm:node-${process.platform}-${process.arch}`;
 
 const manifest = JSON.stringify({
@@ -38,13 +38,14 @@ export const PNPM: string = join(folder, 'node_modules', 'pnpm', 'bin', 'pnpm.cj
 export const YARN: string = join(folder, 'node_modules', 'yarn', 'bin', 'yarn.js');
 
 /** Downloads the tools that are not cached yet. */
-export async function installExternalTools(): Promise<void> {
-  const file = join(folder, 'package.json');
-  const isThere = existsSync(join(folder, 'node_modules', '.package-lock.json'));
-  if (isThere && (await readFile(file, 'utf8')) === manifest) return;
-  await mkdir(folder, { recursive: true });
-  await writeFile(file, manifest);
-  await runOutsideCheckout(folder, 'npm', 'install', '--prefer-offline', '--no-package-lock', '--loglevel=error');
+export function installExternalTools(): void {
+  installDependencyOnce(folder, manifest, () => {
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'package.json'), manifest);
+    const args = ['install', '--prefer-offline', '--no-package-lock', '--loglevel=error'];
+    execFileSync('npm', args, { cwd: folder, env: environment(), timeout: LIMIT_MS });
+    return false;
+  });
 }
 
 /** Runs a command in the environment of a user without a checkout, and returns its output. */

@@ -76,7 +76,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'torc-pack-'));
     tarball = pack(join(folder, 'torc'));
-    await installExternalTools();
+    installExternalTools();
   });
 
   after(() => rm(folder, { recursive: true, force: true }));

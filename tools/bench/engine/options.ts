@@ -12,7 +12,7 @@ export const ENGINE_COMMAND = defineCommand({
   description:
     "Compares Torc's engine with the stores that a Node program would embed instead. Each runs in its own " +
     'process, in alternating rounds. Every value that is read is checked. Rows that fill a store ignore ' +
-    '--seconds, and run until all keys are written. The other stores are installed into build/npm on first use.',
+    '--seconds, and run until all keys are written. The other stores are installed into ~/.cache/torc on first use.',
   flags: {
     rounds: roundsFlag(5),
     seconds: secondsFlag(2),

@@ -11,7 +11,7 @@ export const QUEUE_COMMAND = defineCommand({
     'worker runs 50 empty jobs at a time. A standalone node is compared with redis-server at appendfsync always. ' +
     'A ring of three with the default layout is compared with redis-server with two replicas and no WAIT, as ' +
     'under Sentinel. The clients connect to a node that does not lead the database at the start. BullMQ is ' +
-    'installed into build/npm.',
+    'installed into ~/.cache/torc.',
   flags: {
     rows: subsetFlag('--rows <list>', 'deployments', ['standalone', 'ring']),
     rounds: roundsFlag(5),

@@ -1,10 +1,10 @@
-/** Installs the client test programs of one language, with their pinned libraries, once into `build`. */
+/** Installs the client test programs of one language, with their pinned libraries, on first use. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { installDependencyOnce } from '@torc/testkit/install-once';
+import { DEPENDENCY_CACHE, installDependencyOnce } from '@torc/testkit/install-once';
 
 const LIMIT_MS = 600_000;
 
@@ -41,7 +41,7 @@ export interface InstalledPrograms {
 
 export function installPrograms(language: keyof typeof LANGUAGES): InstalledPrograms {
   const source = fileURLToPath(new URL(language, import.meta.url));
-  const folder = fileURLToPath(new URL(`../../../../build/clients-${language}`, import.meta.url));
+  const folder = join(DEPENDENCY_CACHE, `clients-${language}`);
   const hash = createHash('sha256');
   for (const name of readdirSync(source).sort()) hash.update(name).update(readFileSync(join(source, name)));
   return {

@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 import { torcArgs } from './torc-command.ts';
@@ -13,6 +14,8 @@ export interface LaunchCommand {
   readonly file: string;
   readonly args: readonly string[];
   readonly cwd: string;
+  /** Variables that are added to the environment. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Matches the output once the server is ready. */
   readonly ready: RegExp;
   /**
@@ -44,7 +47,9 @@ export async function launchCommandFor(
 ): Promise<LaunchCommand> {
   if (isTestingRedis) return launchRedis(folder);
   const args = [...startArgs(checkout), '--port', '0', '--data', folder, ...flags];
-  return { file: process.execPath, args, cwd: checkout, ready: /^torc ready resp=\S+:(\d+)/m };
+  // An earlier release runs from its sources, which take seconds to compile. Its cache is kept for as long as they are.
+  const env = checkout === REPOSITORY_ROOT ? {} : { NODE_COMPILE_CACHE: join(checkout, 'compile-cache') };
+  return { file: process.execPath, args, cwd: checkout, env, ready: /^torc ready resp=\S+:(\d+)/m };
 }
 
 function startArgs(checkout: string): readonly string[] {

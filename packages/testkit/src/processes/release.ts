@@ -4,9 +4,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { installDependencyOnce } from '../install-once.ts';
+import { DEPENDENCY_CACHE, installDependencyOnce } from '../install-once.ts';
 import { REPOSITORY_ROOT } from './launch.ts';
 
 const TIMEOUT_MS = 300_000;
@@ -18,7 +17,7 @@ export interface EarlierTorcRelease {
 }
 
 export function installEarlierRelease(commit: string): EarlierTorcRelease {
-  const checkout = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'torc', 'releases', commit);
+  const checkout = join(DEPENDENCY_CACHE, 'releases', commit);
   const missing = installDependencyOnce(checkout, commit, () => {
     mkdirSync(checkout);
     const archive = join(checkout, 'sources.tar');

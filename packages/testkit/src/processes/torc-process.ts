@@ -222,7 +222,8 @@ class Run {
 
   constructor(launch: LaunchCommand) {
     this.#launch = launch;
-    const child = spawn(launch.file, launch.args, { cwd: launch.cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+    const env = { ...process.env, ...launch.env };
+    const child = spawn(launch.file, launch.args, { cwd: launch.cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.child = child;
     running.add(child);
     this.gone = once(child, 'close').finally(() => running.delete(child));

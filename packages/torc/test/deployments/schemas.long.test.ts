@@ -6,11 +6,11 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { CHART, helmMissing, helmOffline } from '../../../../tools/kubernetes/chart.ts';
 import { root } from '../../../../tools/root.ts';
-import { installDependencyOnce } from '@torc/testkit/install-once';
+import { DEPENDENCY_CACHE, installDependencyOnce } from '@torc/testkit/install-once';
 import { ALL_FEATURES } from './chart-values.ts';
 
 const LIMIT_MS = 600_000;
-const folder = join(root, 'build', 'schemas');
+const folder = join(DEPENDENCY_CACHE, 'schemas');
 const requirements = join(import.meta.dirname, 'requirements.txt');
 const skip = installDependencyOnce(folder, readFileSync(requirements, 'utf8'), install);
 
