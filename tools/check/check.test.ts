@@ -80,6 +80,14 @@ describe('scheduling steps', () => {
     assert.deepEqual(log, ['+a', '-a', '+b', '+d', '-b', '-d', '+c', '-c']);
   });
 
+  it('runs parallel steps one at a time, before the steps with processes and beside background steps', async () => {
+    const log: string[] = [];
+    const of = (kind: Step['kind'], name: string): Step => ({ ...step(name, [], true, log), kind });
+    const steps = [of('processes', 'a'), of('parallel', 'b'), of('parallel', 'c'), of('background', 'd')];
+    await schedule(longestFirst(steps, { a: 90 }), options);
+    assert.deepEqual(log, ['+b', '+d', '-b', '-d', '+c', '-c', '+a', '-a']);
+  });
+
   it('orders exclusive steps first, and the others by their recorded times', () => {
     const steps: Step[] = [step('unknown'), step('quick'), step('slow'), { ...step('alone'), kind: 'exclusive' }];
     assert.deepEqual(names(longestFirst(steps, { quick: 20, slow: 90 })), ['alone', 'slow', 'quick', 'unknown']);

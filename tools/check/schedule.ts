@@ -56,6 +56,8 @@ async function runAll(steps: readonly Step[], finished: FinishedStep[], options:
 /** Each kind has a lane for each core. A step with processes keeps about one core busy, and times out with less. */
 function hasFreeLane(kind: StepKind, active: readonly Step[], cores: number): boolean {
   if (kind === 'exclusive' || active[0]?.kind === 'exclusive') return active.length === 0;
+  if (kind === 'parallel') return active.every((step) => step.kind === 'background');
+  if (kind === 'processes' && active.some((step) => step.kind === 'parallel')) return false;
   return active.filter((step) => step.kind === kind).length < cores;
 }
 

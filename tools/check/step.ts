@@ -23,9 +23,10 @@ export type Tier = (typeof TIERS)[number];
  * - `static`: runs before all other kinds, which are not run if it fails.
  * - `background`: uses virtual time, so it can run at low priority on the CPU time that the others leave.
  * - `processes`: has real timeouts.
+ * - `parallel`: runs many programs at once, which would starve a `processes` step. Only background steps run beside it.
  * - `exclusive`: fails on a busy machine, so no other step runs beside it.
  */
-export type StepKind = 'static' | 'background' | 'processes' | 'exclusive';
+export type StepKind = 'static' | 'background' | 'processes' | 'parallel' | 'exclusive';
 
 export interface Step {
   /** The name for `--only`. A prefix that ends before a colon or slash also selects the step. */

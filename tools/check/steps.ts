@@ -152,7 +152,7 @@ function checksGeneratedPage(file: string): boolean {
 function compatibilityStep(file: string): Step {
   const [name, about] = [`compat:${basename(dirname(file))}`, 'the interface and stored data of an earlier release'];
   const args = [file, '--checkout', root];
-  const traits: StepTraits = { name, about, kind: 'processes', tier: 'short', needs: ['build', 'bundle'] };
+  const traits: StepTraits = { name, about, kind: 'parallel', tier: 'short', needs: ['build', 'bundle'] };
   return { ...traits, run: () => execute(traits, findSystemNodeJs()?.path ?? process.execPath, args) };
 }
 

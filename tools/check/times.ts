@@ -19,14 +19,19 @@ export function loadTimes(): SecondsByStep {
 
 /** Updates the times of the finished steps, and drops those of steps that are not in `all`. */
 export function saveTimes(all: readonly Step[], finished: readonly FinishedStep[]): void {
-  const known = { ...loadTimes(), ...Object.fromEntries(finished.map(({ step, seconds }) => [step.name, seconds])) };
+  const known = { ...loadTimes(), ...Object.fromEntries(finished.map((one) => [one.step.name, secondsOf(one)])) };
   const entries = all.map(({ name }) => [name, Math.round(known[name] ?? 0)] as const);
   const times = Object.fromEntries(entries.filter(([, seconds]) => seconds >= MIN_RECORDED_SECONDS));
   writeFileSync(TIMES_FILE, `${JSON.stringify(times, undefined, 2)}\n`);
 }
 
-/** Exclusive steps come first, because later they would wait for all lanes to drain. */
+/** The duration of a background step depends on the steps beside it, so its CPU time is recorded instead. */
+function secondsOf({ step, result, seconds }: FinishedStep): number {
+  return step.kind === 'background' ? (result.cpuSeconds ?? seconds) : seconds;
+}
+
+/** Exclusive and parallel steps come first, because later they would wait for the lanes to drain. */
 export function longestFirst(steps: readonly Step[], times: SecondsByStep): readonly Step[] {
-  const rank = ({ kind, name }: Step): number => (kind === 'exclusive' ? Number.MAX_VALUE : (times[name] ?? 0));
-  return steps.toSorted((a, b) => rank(b) - rank(a));
+  const priority = ({ kind }: Step): number => ['parallel', 'exclusive'].indexOf(kind);
+  return steps.toSorted((a, b) => priority(b) - priority(a) || (times[b.name] ?? 0) - (times[a.name] ?? 0));
 }
