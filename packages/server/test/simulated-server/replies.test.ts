@@ -1,7 +1,8 @@
 /** Replies that clients and their test suites expect to be those of Redis: scan pages, INFO and CLIENT REPLY. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PlainClient } from './plain-client.ts';
+import { FakeSocket } from './fake-socket.ts';
+import { encodeCommands, PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
 /** Returns the reply to the last command. */
@@ -118,6 +119,22 @@ test('INFO reports arch_bits and the numbers of cached scripts, libraries and fu
   const info = await ask('EVAL return(1) 0', 'SCRIPT LOAD return(2)', 'INFO');
   const names = ['arch_bits', 'number_of_cached_scripts', 'number_of_libraries', 'number_of_functions'];
   assert.equal(names.map((name) => fieldOf(info, name)).join(' '), '64 2 0 0');
+});
+
+test('repeated calls of COMMAND and COMMAND DOCS give the same replies, each in the protocol of its client', async () => {
+  const { world } = await open();
+  const repliesIn = async (protocol: number): Promise<string> => {
+    let text = '';
+    const socket = new FakeSocket({ highWaterMark: 2 ** 24, onSent: (bytes) => (text += bytes.toString('latin1')) });
+    world.server.accept(socket.asSocket());
+    socket.push(encodeCommands([`HELLO ${protocol}`, 'PING', 'COMMAND', 'COMMAND DOCS', 'PING']));
+    assert.ok(await world.scheduler.runUntil(() => text.split('+PONG').length === 3, 60_000));
+    return text.split('+PONG')[1] ?? '';
+  };
+  const [resp2, resp3] = [await repliesIn(2), await repliesIn(3)];
+  assert.doesNotMatch(resp2, /^[%~]\d/m);
+  assert.match(resp3, /^get\r\n:2\r\n~.*^get\r\n%/ms);
+  assert.deepEqual([await repliesIn(2), await repliesIn(3)], [resp2, resp3]);
 });
 
 test('INFO counts the keys that have an expiry, in memory and in tables', async () => {

@@ -1,12 +1,16 @@
 /** COMMAND: describes the commands that the server supports. */
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { Glob } from '@torc/base/glob';
+import type { ReplyBuffer, ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../../args.ts';
 import type { Command } from '../../command.ts';
 import { arityFits } from '../../dispatch.ts';
 import { categoriesOf, describeCommand, commandDocsReply, simpleStringSetReply } from '../../table/description.ts';
 import { keyIndexesOfSpec } from '../../table/keys.ts';
 import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
+
+const writeDescription = cachedWriterOf(describeCommand);
+const writeDocs = cachedWriterOf(commandDocsReply);
 
 export const command: AdminContainerCommand = {
   name: 'command',
@@ -38,7 +42,7 @@ export const command: AdminContainerCommand = {
         call.reply.map(rows.length);
         for (const row of rows) {
           call.reply.text(row.name);
-          call.reply.value(commandDocsReply(row));
+          writeDocs(call.reply, row);
         }
       },
     },
@@ -71,7 +75,7 @@ export const command: AdminContainerCommand = {
       complexity: 'O(N)',
       syntax: '[command-name ...]',
       run(call): void {
-        call.reply.value(askedRows(call).map((row) => (row === undefined ? null : describeCommand(row))));
+        writeDescriptions(call.reply, askedRows(call));
       },
     },
     list: {
@@ -92,9 +96,37 @@ export const command: AdminContainerCommand = {
     },
   },
   run(call): void {
-    call.reply.value(call.server.table.rows.map(describeCommand));
+    writeDescriptions(call.reply, call.server.table.rows);
   },
 };
+
+function writeDescriptions(reply: ReplyBuffer, rows: readonly (Command | undefined)[]): void {
+  reply.array(rows.length);
+  for (const row of rows) {
+    if (row === undefined) reply.null();
+    else writeDescription(reply, row);
+  }
+}
+
+/**
+ * Encodes each command's reply once for each protocol. redis-cli and cluster clients ask for the whole table when they
+ * connect, and building it would block the event loop for over 10 ms each time.
+ */
+function cachedWriterOf(replyOf: (row: Command) => ReplyValue): (reply: ReplyBuffer, row: Command) => void {
+  const byProtocol = { 2: new WeakMap<Command, Uint8Array>(), 3: new WeakMap<Command, Uint8Array>() };
+  return (reply, row) => {
+    const encoded = byProtocol[reply.protocol];
+    const bytes = encoded.get(row);
+    if (bytes === undefined) {
+      const start = reply.end;
+      reply.value(replyOf(row));
+      encoded.set(row, new Uint8Array(reply.bytes.subarray(start, reply.end)));
+    } else {
+      reply.reserveValues(bytes.length);
+      reply.raw(bytes);
+    }
+  };
+}
 
 interface AskedKey {
   readonly arg: number;
