@@ -1,6 +1,6 @@
 /**
  * Rate limits for compaction and scrubbing. Each limit is the configured rate multiplied by a fraction that the node's
- * scheduler grants. A compaction that blocks other work runs at no less than the configured rate. Flushes have their
+ * scheduler grants. A compaction that blocks urgent work runs at no less than the configured rate. Flushes have their
  * own rule (`flush-rate.ts`).
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -26,7 +26,7 @@ const MANY_RUNS = 10;
  */
 const WRITE_RATE_MULTIPLE = 16;
 
-/** A merge that can wait is never slowed below this multiple of the write rate. */
+/** A merge that can wait gets less than its share only as long as it keeps this multiple of the write rate. */
 const MIN_WRITE_RATE_MULTIPLE = 4;
 
 /** From this `tierBacklog` on, compaction never has a limit. Writes are throttled only beyond it (`pressure.ts`). */
@@ -41,11 +41,11 @@ export interface CompactionUrgency {
   /** Whether the disk is full, so that compaction is needed to free space. */
   readonly isDiskFull: boolean;
   /**
-   * Whether another operation (a checkpoint, dropping a key range, or recording damage) is waiting for the current
-   * compaction step to finish.
+   * Whether an urgent operation (a checkpoint, an unpaced drop of a key range, or recording damage) is waiting for the
+   * current compaction step to finish.
    */
   readonly isAwaited: boolean;
-  /** Whether the job is a merge that was not requested, blocks no other operation, and has disk space to spare. */
+  /** Whether only merges are running, nothing has requested them or waits for them, and disk space is ample. */
   readonly canWait: boolean;
 }
 
