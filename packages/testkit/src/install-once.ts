@@ -1,4 +1,5 @@
 /** Installs a test dependency into a shared folder, safely across test processes that run concurrently. */
+import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -7,6 +8,11 @@ import { dirname, join } from 'node:path';
 export const DEPENDENCY_CACHE: string = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'torc');
 
 const LOOK_AGAIN_MS = 100;
+
+/** Each version has its own folder, so that one checkout does not replace what another is using. */
+export function dependencyFolder(name: string, version: string): string {
+  return join(DEPENDENCY_CACHE, `${name}-${createHash('sha256').update(version).digest('hex').slice(0, 12)}`);
+}
 
 /**
  * Installs `version` of a dependency into `folder`, unless it is already fully installed. To install, it removes the

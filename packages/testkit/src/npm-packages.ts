@@ -3,9 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { DEPENDENCY_CACHE, installDependencyOnce } from './install-once.ts';
+import { dependencyFolder, installDependencyOnce } from './install-once.ts';
 
-const PARENT = join(DEPENDENCY_CACHE, 'npm');
 const TIMEOUT_MS = 600_000;
 
 export const PINNED_VERSIONS = {
@@ -21,7 +20,7 @@ const PEER_DEPENDENCIES: Partial<Record<PackageName, readonly string[]>> = { bul
 
 /** Returns the reason why the package cannot be installed, or false. Suitable for a test's `skip` option. */
 export function installPackage(name: PackageName): string | false {
-  const folder = join(PARENT, name);
+  const folder = dependencyFolder(name, PINNED_VERSIONS[name]);
   const packages = [`${name}@${PINNED_VERSIONS[name]}`, ...(PEER_DEPENDENCIES[name] ?? [])];
   return installDependencyOnce(folder, packages.join(), () => {
     mkdirSync(folder);
@@ -36,5 +35,5 @@ export function installPackage(name: PackageName): string | false {
 export function requirePackage(name: PackageName): unknown {
   const failure = installPackage(name);
   if (failure !== false) throw new Error(failure);
-  return createRequire(join(PARENT, name, 'package.json'))(name);
+  return createRequire(join(dependencyFolder(name, PINNED_VERSIONS[name]), 'package.json'))(name);
 }

@@ -5,12 +5,11 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join, sep } from 'node:path';
-import { DEPENDENCY_CACHE, installDependencyOnce } from '@torc/testkit/install-once';
+import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
 import { binFolder } from '../../../tools/root.ts';
 
 const LIMIT_MS = 300_000;
 const OUTPUT_BYTES = 64 * 1024 * 1024;
-const folder = join(DEPENDENCY_CACHE, 'external-tools');
 const nodes = `npm:node-${process.platform}-${process.arch}`;
 
 const manifest = JSON.stringify({
@@ -24,6 +23,7 @@ const manifest = JSON.stringify({
     yarn: '1.22.22',
   },
 });
+const folder = dependencyFolder('external-tools', manifest);
 
 /** Paths of supported Node.js binaries, from the oldest version to the one that the repository pins. */
 export const NODE_JS_BINARIES: readonly string[] = [

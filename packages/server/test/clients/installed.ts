@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { DEPENDENCY_CACHE, installDependencyOnce } from '@torc/testkit/install-once';
+import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
 
 const LIMIT_MS = 600_000;
 
@@ -41,13 +41,11 @@ export interface InstalledPrograms {
 
 export function installPrograms(language: keyof typeof LANGUAGES): InstalledPrograms {
   const source = fileURLToPath(new URL(language, import.meta.url));
-  const folder = join(DEPENDENCY_CACHE, `clients-${language}`);
   const hash = createHash('sha256');
   for (const name of readdirSync(source).sort()) hash.update(name).update(readFileSync(join(source, name)));
-  return {
-    folder,
-    missing: installDependencyOnce(folder, hash.digest('hex'), () => install(language, source, folder)),
-  };
+  const version = hash.digest('hex');
+  const folder = dependencyFolder(`clients-${language}`, version);
+  return { folder, missing: installDependencyOnce(folder, version, () => install(language, source, folder)) };
 }
 
 function install(language: keyof typeof LANGUAGES, source: string, folder: string): string | false {

@@ -6,13 +6,14 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { CHART, helmMissing, helmOffline } from '../../../../tools/kubernetes/chart.ts';
 import { root } from '../../../../tools/root.ts';
-import { DEPENDENCY_CACHE, installDependencyOnce } from '@torc/testkit/install-once';
+import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
 import { ALL_FEATURES } from './chart-values.ts';
 
 const LIMIT_MS = 600_000;
-const folder = join(DEPENDENCY_CACHE, 'schemas');
 const requirements = join(import.meta.dirname, 'requirements.txt');
-const skip = installDependencyOnce(folder, readFileSync(requirements, 'utf8'), install);
+const version = readFileSync(requirements, 'utf8');
+const folder = dependencyFolder('schemas', version);
+const skip = installDependencyOnce(folder, version, install);
 
 /** Installs the validators. Returns `false` on success, or the reason to skip the tests. */
 function install(): string | false {
