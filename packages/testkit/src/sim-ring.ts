@@ -265,7 +265,7 @@ function topologyOf(options: SimRingOptions): Topology {
       ...options,
       ...initialShardingLayouts(
         unsharded === undefined ? { replicas: { replicaCount, replicaCountByDc } } : { unsharded },
-        members.length,
+        members,
         buckets,
       ),
       members,

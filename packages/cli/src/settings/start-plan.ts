@@ -103,7 +103,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
       `${sourceOf('peer-port')?.where}: --peers sets the peer port to ${own.peerPort}, which conflicts with this setting; remove the setting`,
     ]);
   }
-  const layouts = initialShardingLayouts(options, members.length, buckets);
+  const layouts = initialShardingLayouts(options, members, buckets);
   const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }), replicas, ...layouts };
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);

@@ -2,7 +2,7 @@
  * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 is sharded
  * once the ring has more members than replicas.
  */
-import { AUTO_SHARDED_DATABASE } from '@torc/cluster/layout/shard-on-growth';
+import { AUTO_SHARDED_DATABASE, hasMoreMembersThanReplicas } from '@torc/cluster/layout/shard-on-growth';
 import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
 import { DEFAULT_REPLICAS, type ReplicationFactor } from './initial-replicas.ts';
 
@@ -27,14 +27,14 @@ export interface InitialShardingLayouts {
 
 export function initialShardingLayouts(
   { sharded = [], unsharded, replicas = DEFAULT_REPLICAS }: NewRingChoices,
-  memberCount: number,
+  members: readonly { readonly dc: string }[],
   buckets: readonly Bucket[] = DEFAULT_BUCKETS,
 ): InitialShardingLayouts {
   if (unsharded !== undefined) return { unsharded, shardsOnGrowth: false };
   const isSharded = ({ db, conflict }: Bucket): boolean =>
     sharded.includes(db) ||
     conflict === 'siblings' ||
-    (db === AUTO_SHARDED_DATABASE && memberCount > replicas.replicaCount);
+    (db === AUTO_SHARDED_DATABASE && hasMoreMembersThanReplicas(members, replicas));
   const rest = buckets.filter((bucket) => !isSharded(bucket)).map(({ db }) => db);
   return { unsharded: rest, shardsOnGrowth: rest.includes(AUTO_SHARDED_DATABASE) };
 }

@@ -26,8 +26,15 @@ test("both layouts get each data centre's replicas, and no data centre has a maj
 
 test('database 0 starts sharded only if there are more members than replicas', () => {
   const replicas = parseReplicationFactor('5');
-  assert.ok(initialShardingLayouts({ replicas }, 5).unsharded.includes(0));
-  assert.ok(!initialShardingLayouts({ replicas }, 6).unsharded.includes(0));
+  assert.ok(initialShardingLayouts({ replicas }, MEMBERS.slice(0, 5)).unsharded.includes(0));
+  assert.ok(!initialShardingLayouts({ replicas }, MEMBERS.slice(0, 6)).unsharded.includes(0));
+});
+
+test('with replicas per data centre, database 0 starts sharded only if one of them has more members', () => {
+  const isSharded = (factor: string): boolean =>
+    !initialShardingLayouts({ replicas: parseReplicationFactor(factor) }, MEMBERS).unsharded.includes(0);
+  assert.equal(isSharded('a=3,b=3'), false);
+  assert.equal(isSharded('a=2,b=4,c=4'), true);
 });
 
 test('only a sole founder may name data centres without members, and it must name its own', () => {

@@ -138,7 +138,7 @@ function peeringOf(
     address,
     isSoleFounder,
     role: 'expect' in how ? 'bootstrap' : 'join',
-    ...(isSoleFounder && { ...initialShardingLayouts(choices, 1), replicas: choices.replicas }),
+    ...(isSoleFounder && { ...initialShardingLayouts(choices, members), replicas: choices.replicas }),
   };
 }
 
@@ -248,7 +248,7 @@ function found(own: PeerListEntry, how: Bootstrap, { server, peerPort }: Ports, 
  * computes the first topology, with the addresses of all members.
  */
 function newRing(members: readonly PeerListEntry[], choices: NewRingChoices): JoinSuccess {
-  const settings = { ...initialShardingLayouts(choices, members.length), replicas: choices.replicas };
+  const settings = { ...initialShardingLayouts(choices, members), replicas: choices.replicas };
   const isListEnough = settings.unsharded.length === 0 && isDefaultReplicationFactor(settings.replicas);
   if (members.length === 1 || isListEnough) return { state: 'formed', members };
   return joinAdmittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), settings)));

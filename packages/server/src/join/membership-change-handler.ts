@@ -43,6 +43,10 @@ export function joinRefusalIfReleaseTooOld(
   return { refused: 'invalid', message: `${node} runs an older release that stores only strings: upgrade it first` };
 }
 
+export function outdatedJoinerRefusal(node: string): RefusedTopologyChange {
+  return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
+}
+
 export async function fetchJoinCandidateOrRefusal(
   dialer: PeerDialer,
   at: MemberAddress,

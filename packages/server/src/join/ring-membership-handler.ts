@@ -36,6 +36,7 @@ import {
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfReleaseTooOld,
+  outdatedJoinerRefusal,
   soleFounderNote,
 } from './membership-change-handler.ts';
 import { addressText } from '../settings/node-address.ts';
@@ -192,7 +193,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
       (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
       (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES))
     )
-      return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
+      return outdatedJoinerRefusal(node);
     return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;
   }
 

@@ -38,7 +38,7 @@ export function shardingLayoutCandidates(
     settings,
   });
   const ranked = [configured.replicas, DEFAULT_REPLICAS].flatMap((replicas) => {
-    const usual = initialShardingLayouts({ replicas }, members.length, configured.buckets);
+    const usual = initialShardingLayouts({ replicas }, members, configured.buckets);
     return [configured, usual, ...LEGACY_SHARDING_LAYOUTS].map((layouts) =>
       candidateOf({ ...configured, ...layouts, replicas }),
     );

@@ -3,6 +3,7 @@
  * first added. The conversion is irreversible, so the request is fully validated beforehand.
  */
 import type { MemberAddress } from '@torc/base/address';
+import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import { planAddingNodeToStandalone } from '@torc/node/moves/first-addition';
 import type {
@@ -33,6 +34,7 @@ import {
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfReleaseTooOld,
+  outdatedJoinerRefusal,
   soleFounderNote,
 } from './membership-change-handler.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
@@ -50,6 +52,9 @@ interface CheckedAddition extends JoinCandidate {
   readonly bytes: number;
   /** Assumes that all databases are sharded. */
   readonly plan: MemberChangePlan;
+  readonly ring: NewRing;
+  /** Whether the addition shards database 0 if that is safe. */
+  readonly mayShard: boolean;
 }
 
 export interface StandaloneMembershipHandlerDeps extends RingSettingsSource {
@@ -84,14 +89,13 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
 
   async plan(order: MembershipChangeCommand): Promise<ChangePlanWithDuration | RefusedTopologyChange> {
     if (order.kind !== 'add') return STANDALONE_REFUSAL;
-    const ring = this.#newRing(order.pins);
-    const checked = await this.#check(order.at, ring);
+    const checked = await this.#check(order.at, order.pins);
     if ('refused' in checked) return checked;
-    const { name, member, freeBytes, bytes, plan } = checked;
+    const { name, member, freeBytes, bytes, plan, ring } = checked;
     const { unsharded } = ring;
     const copiesAll = plan.members.every(({ replicasAfter }) => replicasAfter === DEFAULT_PARTITION_COUNT);
     const warnings = [
-      ...conversionWarnings(this.#deps.node, ring),
+      ...conversionWarnings(this.#deps.node, checked),
       replicasWarning(ring.replicas, copiesAll),
       ...replicaDifferences(member.node, checked.settings ?? {}, ring.replicas),
       ...joinSettingNotes(member.node, checked.settings, this.#deps),
@@ -137,25 +141,20 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
 
   /** Converts this node into a ring, if a suitable second member is waiting at this address. */
   async #ringFor(at: MemberAddress, pins?: NewRingChoices): Promise<MembershipChangeHandler | RefusedTopologyChange> {
-    const settings = this.#newRing(pins);
-    const checked = await this.#check(at, settings);
+    const checked = await this.#check(at, pins);
     if ('refused' in checked) return checked;
-    this.#conversion ??= this.#deps.becomeRing(settings);
+    this.#conversion ??= this.#deps.becomeRing(checked.ring);
     const ring = await this.#conversion;
     if ('refused' in ring) this.#conversion = undefined;
     return ring;
   }
 
-  #newRing(pins: NewRingChoices = {}): NewRing {
-    const replicas = pins.replicas ?? this.#deps.replicas ?? DEFAULT_REPLICAS;
-    return { ...initialShardingLayouts(pins, 1, this.#deps.node.buckets), replicas };
-  }
-
-  async #check(at: MemberAddress, { replicas }: NewRing): Promise<CheckedAddition | RefusedTopologyChange> {
+  async #check(at: MemberAddress, pins: NewRingChoices = {}): Promise<CheckedAddition | RefusedTopologyChange> {
     const { node, credentials } = this.#deps;
     if (this.#conversion === undefined && node.wasMember) return COPIED_DIRECTORY;
     const own = this.#deps.asMember();
     if ('refused' in own) return own;
+    const replicas = pins.replicas ?? this.#deps.replicas ?? DEFAULT_REPLICAS;
     const problem = unknownDcProblem([own], replicas);
     if (problem !== undefined) return { refused: 'invalid', message: problem };
     const name = own.node;
@@ -164,6 +163,12 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const tooOld = joinRefusalIfReleaseTooOld(candidate.member.node, candidate);
     if (tooOld !== undefined) return tooOld;
     const { member, freeBytes } = candidate;
+    const layoutsOf = (...members: PeerListEntry[]): InitialShardingLayouts =>
+      initialShardingLayouts({ ...pins, replicas }, members, node.buckets);
+    const ring = { ...layoutsOf(own), replicas };
+    const mayShard = ring.shardsOnGrowth && !layoutsOf(own, member).shardsOnGrowth;
+    if (mayShard && candidate.features?.includes(FEATURE_SHARDING_LAYOUT_CHANGES) !== true)
+      return outdatedJoinerRefusal(member.node);
     if (member.node === name || member.hostLabel === name) {
       return {
         refused: 'invalid',
@@ -180,22 +185,21 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const bytes = tableBytes + memtableUsedBytes;
     const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#deps.freeBytes() };
     const plan = await planAddingNodeToStandalone(founder, { ...toJoiningNode(member), freeBytes }, replicas);
-    return 'refused' in plan ? plan : { ...candidate, name, bytes, plan };
+    return 'refused' in plan ? plan : { ...candidate, name, bytes, plan, ring, mayShard };
   }
 }
 
 /** Tells the operator what changes for clients when this standalone node becomes a ring. */
-function conversionWarnings(node: TorcNode, { unsharded, shardsOnGrowth, replicas }: NewRing): string[] {
+function conversionWarnings(node: TorcNode, { ring: { unsharded }, mayShard }: CheckedAddition): string[] {
   const sharded = node.buckets.map(({ db }) => db).filter((db) => !unsharded.includes(db));
   const affected = sharded.filter((db) => node.uses.of(db).fails !== null);
   const layouts =
     sharded.length === 0
       ? 'Every database stays unsharded, so a transaction or script may use any keys of one database'
       : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`;
-  const exception =
-    shardsOnGrowth && replicas.replicaCount === 1
-      ? '. The exception is database 0: this addition shards it if that is safe, unless you list it in --unsharded'
-      : '';
+  const exception = mayShard
+    ? '. The exception is database 0: this addition shards it if that is safe, unless you list it in --unsharded'
+    : '';
   return [
     `the node permanently becomes a ring member. ${layouts}${exception}`,
     'a ring has no SWAPDB, and no MOVE, COPY, transaction or script can span an unsharded database and another one',

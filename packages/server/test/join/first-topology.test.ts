@@ -27,7 +27,7 @@ for (const { factor, founders, unsharded, expected } of RINGS) {
   test(`${founders.length} founders with --replicas ${factor} create the same ring in every release`, () => {
     const list = parsePeerList(founders.map((attributes, n) => `n${n}=h${n}:17379${attributes}`).join());
     const replicas = parseReplicas(factor);
-    const layouts = initialShardingLayouts({ replicas, ...(unsharded && { unsharded }) }, list.length);
+    const layouts = initialShardingLayouts({ replicas, ...(unsharded && { unsharded }) }, list);
     const ring = membershipFromPeerList(list, 'n0', true, { ...layouts, replicas });
     const bytes = encodeTopology(firstTopology(ring.clusterId, ring.members, ring));
     assert.equal(`${ring.clusterId} ${createHash('sha256').update(bytes).digest('hex').slice(0, 16)}`, expected);

@@ -12,7 +12,7 @@ import { parseReplicas } from '../../src/settings/replicas.ts';
 
 function candidatesOf(count: number, pins: OperatorPinnedShardingLayouts): string[] {
   const members = parsePeerList(Array.from({ length: count }, (_, n) => `n${n}=h${n}:17379`).join());
-  const candidates = shardingLayoutCandidates(members, initialShardingLayouts(pins, count));
+  const candidates = shardingLayoutCandidates(members, initialShardingLayouts(pins, members));
   assert.equal(new Set(candidates.map(({ clusterId }) => clusterId)).size, candidates.length);
   return candidates.map(({ settings }) => databaseListText(settings.unsharded ?? []));
 }
@@ -32,7 +32,7 @@ test('a node with --replicas can join a ring that was created without it, but no
   const members = parsePeerList('a=a:17379,b=b:17379,c=c:17379,d=d:17379');
   const idsOf = (text?: string): string[] => {
     const replicas = text === undefined ? undefined : parseReplicas(text);
-    const settings = { ...initialShardingLayouts({ replicas }, members.length), replicas };
+    const settings = { ...initialShardingLayouts({ replicas }, members), replicas };
     return shardingLayoutCandidates(members, settings).map(({ clusterId }) => clusterId);
   };
   const usual = idsOf();

@@ -67,7 +67,7 @@ export class InProcessMember implements AsyncDisposable {
     const { members, network, places } = cluster;
     const setting = await NodeRuntime.acquireSilently(options);
     const { clock, disk } = setting.ports;
-    const layouts = initialShardingLayouts(options.layout === 'sharded' ? { unsharded: [] } : {}, members.length);
+    const layouts = initialShardingLayouts(options.layout === 'sharded' ? { unsharded: [] } : {}, members);
     const { identity, topology } = await enrolDataDirectory(disk, membershipFromPeerList(members, name, true, layouts));
     const { actor, boot } = identity;
     const { member } = await composeNode(setting.ports, setting.listener, setting.options, {

@@ -236,7 +236,7 @@ function expectedOf(
   // A cluster that stores its data on disk needs a fixed cluster id, so that the same directory can be reopened later.
   const clusterId = directory === undefined ? randomUUID() : 'embedded';
   const replicas = replicasOf(options, members);
-  const settings = { ...initialShardingLayouts({ ...options, replicas }, names.length, buckets), replicas };
+  const settings = { ...initialShardingLayouts({ ...options, replicas }, members, buckets), replicas };
   const first =
     (directory === undefined ? undefined : storedTopologyIn(directory, names)) ??
     firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...settings, isOneRelease: true });
