@@ -4,6 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { UNSHARDED_PARTITION_COUNT } from '@torc/node/membership/first-topology';
+import { ReplicationHost } from '@torc/node/replication/replication-host';
 import { queryObjects } from 'node:v8';
 import { cluster, TorcError, UnknownOutcome, type Cluster, type ClusterOptions } from 'torc';
 import { until } from '@torc/testkit/until';
@@ -54,6 +56,16 @@ describe('cluster', () => {
       const { homes } = await ring.store.put('k', 'v');
       assert.ok(homes.length >= 2);
     }));
+
+  it('has a leader for every partition once it has started', async (t) => {
+    const { mock } = t.mock.getter(ReplicationHost.prototype, 'overview');
+    await withCluster({ nodes: 3 }, (ring) => {
+      const hosts = [...new Set(mock.calls.map((call) => call.this as ReplicationHost))];
+      assert.equal(hosts.length, ring.nodes.length);
+      for (const { overview } of hosts) assert.equal(overview.leads + overview.follows, 64 + UNSHARDED_PARTITION_COUNT);
+      return Promise.resolve();
+    });
+  });
 
   it('keeps accepting writes while one node is killed, and that node serves them after its restart', () =>
     withCluster({ nodes: 3 }, async (ring) => {

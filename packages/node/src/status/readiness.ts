@@ -18,6 +18,17 @@ export function canServeCommands(member: RingMember): boolean {
   );
 }
 
+/**
+ * Whether the member knows the leader of each of its replicas that can have one. Until it has opened its replicas,
+ * `canServeCommands` already holds, because the member would forward their commands.
+ */
+export function knowsOwnLeaders(member: RingMember): boolean {
+  return everyPartition(member, (partition, replicas) => {
+    const isOwn = replicas.some(({ actor, rebuilding }) => actor === member.ring.actor && !rebuilding);
+    return !isOwn || !canElectLeader(member, replicas) || member.router.routes.leaderOf(partition) !== undefined;
+  });
+}
+
 /** Whether this member routes each partition's commands to the partition's preferred leader, its first replica. */
 export function routesToPreferredLeaders(member: RingMember): boolean {
   return everyPartition(member, (partition, [first]) => member.router.routes.to(partition) === first?.actor);
