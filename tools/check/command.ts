@@ -108,7 +108,7 @@ function environment(): NodeJS.ProcessEnv {
   // Share a compile cache. Without it, each of the hundreds of test processes spends half a second on stripping types
   // and compiling.
   env['NODE_COMPILE_CACHE'] ??= join(root, 'build/compiled');
-  // The compiler and the linter are Go programs. They take a fifth less time with fewer garbage collections.
+  // The compiler and the linter are Go programs. They run faster with fewer garbage collections.
   env['GOGC'] ??= '400';
   // A test that lacks AWS credentials must not find the role of the machine that it runs on.
   env['AWS_EC2_METADATA_DISABLED'] = 'true';

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, symlinkSync,
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** The parent folder of all such dependencies. It is outside the checkout, so that a new clone finds them installed. */
+/** The cache of installed test dependencies, shared by all checkouts. Old versions stay until the user deletes them. */
 export const DEPENDENCY_CACHE: string = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'torc');
 
 const LOOK_AGAIN_MS = 100;

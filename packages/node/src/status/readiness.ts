@@ -19,8 +19,8 @@ export function canServeCommands(member: RingMember): boolean {
 }
 
 /**
- * Whether the member knows the leader of each of its replicas that can have one. Until it has opened its replicas,
- * `canServeCommands` already holds, because the member would forward their commands.
+ * Whether the member knows the leader of every partition that it stores and that has a majority. `canServeCommands`
+ * does not imply this: before the member has opened its replicas, any other replica counts as a route.
  */
 export function knowsOwnLeaders(member: RingMember): boolean {
   return everyPartition(member, (partition, replicas) => {

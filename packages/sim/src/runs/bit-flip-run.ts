@@ -45,7 +45,7 @@ export class BitFlipRun {
     this.#directory = new DataDirectoryFixture(this.#random, clean, planted);
   }
 
-  /** Stops at the first flip that causes a violation. */
+  /** Flips one bit in each byte of the directory in turn, and stops at the first violation. */
   async run(): Promise<BitFlipResult> {
     const image = await this.#directory.build();
     let flips = 0;

@@ -151,7 +151,7 @@ export class Compactor {
     return this.#backlog.merges;
   }
 
-  /** Runs a job that is not a merge under the compaction rate limit. */
+  /** Applies the compaction rate limit to another kind of job, such as loading a key filter. */
   async paced<R>(run: () => Promise<R>): Promise<R> {
     this.#otherJobs += 1;
     try {

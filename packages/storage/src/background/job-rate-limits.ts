@@ -26,7 +26,7 @@ const MANY_RUNS = 10;
  */
 const WRITE_RATE_MULTIPLE = 16;
 
-/** A merge that can wait gets less than its share only as long as it keeps this multiple of the write rate. */
+/** The extra slowdown of `canWait` stops at this multiple of the write rate. */
 const MIN_WRITE_RATE_MULTIPLE = 4;
 
 /** From this `tierBacklog` on, compaction never has a limit. Writes are throttled only beyond it (`pressure.ts`). */
@@ -45,7 +45,7 @@ export interface CompactionUrgency {
    * current compaction step to finish.
    */
   readonly isAwaited: boolean;
-  /** Whether only merges are running, nothing has requested them or waits for them, and disk space is ample. */
+  /** Whether merges may be slowed further: disk space is ample, and no request, operation or filter load is pending. */
   readonly canWait: boolean;
 }
 
@@ -56,8 +56,8 @@ export function compactionRateLimit(settingBytes: number, share: number, need: C
   const yieldsToClients = share < 1 && !isAwaited;
   if (runs >= MANY_RUNS && !yieldsToClients) return 0;
   if (need.canWait && runs <= FEW_RUNS) {
-    // After a node has joined or the ring has restarted, all members merge at once. Squaring the share nearly stops
-    // those merges while clients are delayed, and keeps their speed otherwise.
+    // After a node has joined or the ring has restarted, several members may merge at once. Squaring `share` lowers
+    // the rate sharply when client latency is high (1/16 becomes 1/256), and barely changes a share near 1.
     const rate = Math.max(settingBytes * share ** 2, MIN_WRITE_RATE_MULTIPLE * need.writeBytesPerSecond);
     return Math.ceil(Math.min(rate, settingBytes * share));
   }

@@ -45,9 +45,9 @@ export class ReplyReader {
   #queuedBytes = 0;
   /** How far an incomplete bulk string extends beyond `#bytes`. */
   #missingBytes = 0;
-  /** The incomplete aggregates, outermost first. Parsing them again for each chunk would take quadratic time too. */
+  /** Partially received arrays and maps, outermost first. They are kept so that no item is parsed twice. */
   readonly #open: Aggregate[] = [];
-  /** The bytes that have been consumed for the incomplete aggregates. */
+  /** The number of bytes already parsed of the partially received reply. */
   #openBytes = 0;
 
   push(chunk: Buffer): void {

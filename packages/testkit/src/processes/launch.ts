@@ -47,7 +47,7 @@ export async function launchCommandFor(
 ): Promise<LaunchCommand> {
   if (isTestingRedis) return launchRedis(folder);
   const args = [...startArgs(checkout), '--port', '0', '--data', folder, ...flags];
-  // An earlier release runs from its sources, which take seconds to compile. Its cache is kept for as long as they are.
+  // An earlier release runs from its sources, which take seconds to compile. The cache is stored beside them.
   const env = checkout === REPOSITORY_ROOT ? {} : { NODE_COMPILE_CACHE: join(checkout, 'compile-cache') };
   return { file: process.execPath, args, cwd: checkout, env, ready: /^torc ready resp=\S+:(\d+)/m };
 }

@@ -110,7 +110,7 @@ function writeDescriptions(reply: ReplyBuffer, rows: readonly (Command | undefin
 
 /**
  * Encodes each command's reply once for each protocol. redis-cli and cluster clients ask for the whole table when they
- * connect, and building it would block the event loop for over 10 ms each time.
+ * connect, and rebuilding it each time would delay other clients.
  */
 function cachedWriterOf(replyOf: (row: Command) => ReplyValue): (reply: ReplyBuffer, row: Command) => void {
   const byProtocol = { 2: new WeakMap<Command, Uint8Array>(), 3: new WeakMap<Command, Uint8Array>() };

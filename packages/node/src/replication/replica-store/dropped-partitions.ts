@@ -21,7 +21,7 @@ const RETRY_MS = 5000;
 /** The longest time for which a deletion is postponed. It also bounds the wait if the moves are paused. */
 export const MAX_DELETION_DELAY_MS = 60_000;
 
-/** Deletions that resume after a restart wait this long, until gossip has shown whether the ring has clients. */
+/** Delay of deletions after startup. It gives gossip time to report the ring's load, which decides their pacing. */
 export const START_DELAY_MS = 5000;
 
 /** The interval at which a postponed deletion checks whether space has become short, or the moves have ended. */
