@@ -4,29 +4,19 @@ import type { RingMember } from '../member.ts';
 import { canElectLeader } from '../peers/reachable.ts';
 
 /**
- * Whether the member is ready to serve commands. Its peers must have confirmed that its disk can be trusted, and it
- * must be able to route to a leader in every partition that has a majority.
+ * Whether the member is ready to serve commands. Its peers must have confirmed that its disk can be trusted, it must
+ * have opened its replicas, and it must be able to route to a leader in every partition that has a majority.
  */
 export function canServeCommands(member: RingMember): boolean {
-  const { peers, recoveryStatus, router } = member;
-  if (recoveryStatus.state !== 'sound') return false;
+  const { leaders, peers, router } = member;
+  // Until the replicas are open, any other replica counts as a route, even if the partition has no leader yet.
+  if (leaders.trusted === undefined) return false;
   // A partition without a majority does not make this member unready. Its reads can still use any replica, and its
   // writes can be stored as hints for later delivery. The exception is when a peer runs an old release with leaderless
   // replication, because such a peer does not support this fallback.
   return everyPartition(member, (partition, replicas) =>
     canElectLeader(member, replicas) ? router.routes.to(partition) !== undefined : peers.incompatible.size === 0,
   );
-}
-
-/**
- * Whether the member knows the leader of every partition that it stores and that has a majority. `canServeCommands`
- * does not imply this: before the member has opened its replicas, any other replica counts as a route.
- */
-export function knowsOwnLeaders(member: RingMember): boolean {
-  return everyPartition(member, (partition, replicas) => {
-    const isOwn = replicas.some(({ actor, rebuilding }) => actor === member.ring.actor && !rebuilding);
-    return !isOwn || !canElectLeader(member, replicas) || member.router.routes.leaderOf(partition) !== undefined;
-  });
 }
 
 /** Whether this member routes each partition's commands to the partition's preferred leader, its first replica. */

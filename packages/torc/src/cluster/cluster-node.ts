@@ -10,7 +10,7 @@ import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import { enrolDataDirectory, type EnrolOptions } from '@torc/node/membership/enrol';
 import { composeNode } from '@torc/node/compose';
-import { isInSyncWithMembers, knowsOwnLeaders } from '@torc/node/status/readiness';
+import { isInSyncWithMembers } from '@torc/node/status/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
@@ -107,7 +107,7 @@ export class ClusterNode {
   /** Whether this node is ready to serve and in contact with all of the given nodes. @internal */
   hasMet(others: readonly string[]): boolean {
     const member = this.#running?.embedded.node.member;
-    return member !== undefined && isInSyncWithMembers(member, others) && knowsOwnLeaders(member);
+    return member !== undefined && isInSyncWithMembers(member, others);
   }
 
   async #start(): Promise<void> {
