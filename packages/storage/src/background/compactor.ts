@@ -71,8 +71,6 @@ export class Compactor {
   readonly #waiting = new Set<{ readonly isUrgent: () => boolean }>();
   /** Number of merges in progress. They share the rate limit equally. */
   #merges = 0;
-  /** Number of other jobs under the rate limit. They load key filters, which speed up reads. */
-  #otherJobs = 0;
   #retry: Timer | undefined;
   /**
    * While this timer is pending, the compaction that cleans up after dropped key ranges is postponed, because more
@@ -151,17 +149,8 @@ export class Compactor {
     return this.#backlog.merges;
   }
 
-  /** Applies the compaction rate limit to another kind of job, such as loading a key filter. */
-  async paced<R>(run: () => Promise<R>): Promise<R> {
-    this.#otherJobs += 1;
-    try {
-      return await this.#paced(run);
-    } finally {
-      this.#otherJobs -= 1;
-    }
-  }
-
-  #paced<R>(run: () => Promise<R>): Promise<R> {
+  /** Runs a job under the compaction rate limit. */
+  paced<R>(run: () => Promise<R>): Promise<R> {
     return this.#context.control.rates.pace('compaction', (share) => this.#setRate(share), run);
   }
 
@@ -397,7 +386,7 @@ export class Compactor {
     const hasAll = inputs.every(({ table }) => table.keyFilter === keyFilter);
     const addsKeys = !hasAll && versionSet.canFilterAllTables;
     const job = this.#jobOf(plan, rule, tableBytes);
-    const result = await this.#paced(() =>
+    const result = await this.paced(() =>
       control.run<CompactResult>('compact', job, addsKeys ? [keyFilter.buffer] : []),
     );
     let dropped: PendingKeyCountChange | undefined;
@@ -443,7 +432,6 @@ export class Compactor {
       writeBytesPerSecond: this.#flusher.writeBytesPerSecond,
       isDiskFull: this.#isDiskFull || this.isUrgent,
       isAwaited: [...this.#waiting].some(({ isUrgent }) => isUrgent()),
-      canWait: this.#otherJobs === 0 && this.#waiting.size === 0 && !this.#requested.isPending && this.hasSpareSpace,
     };
     const totalRate = compactionRateLimit(options.compactionBytesPerSecond, share, need);
     control.setRate('compaction', Math.ceil(totalRate / Math.max(this.#merges, 1)));

@@ -26,9 +26,6 @@ const MANY_RUNS = 10;
  */
 const WRITE_RATE_MULTIPLE = 16;
 
-/** The extra slowdown of `canWait` stops at this multiple of the write rate. */
-const MIN_WRITE_RATE_MULTIPLE = 4;
-
 /** From this `tierBacklog` on, compaction never has a limit. Writes are throttled only beyond it (`pressure.ts`). */
 const BEHIND_MERGES = 1.5;
 
@@ -45,8 +42,6 @@ export interface CompactionUrgency {
    * current compaction step to finish.
    */
   readonly isAwaited: boolean;
-  /** Whether merges may be slowed further: disk space is ample, and no request, operation or filter load is pending. */
-  readonly canWait: boolean;
 }
 
 /** Returns the compaction rate limit in bytes per second, or 0 for no limit. */
@@ -55,12 +50,6 @@ export function compactionRateLimit(settingBytes: number, share: number, need: C
   if (settingBytes === 0 || need.isDiskFull || need.tierBacklog >= BEHIND_MERGES) return 0;
   const yieldsToClients = share < 1 && !isAwaited;
   if (runs >= MANY_RUNS && !yieldsToClients) return 0;
-  if (need.canWait && runs <= FEW_RUNS) {
-    // After a node has joined or the ring has restarted, several members may merge at once. Squaring `share` lowers
-    // the rate sharply when client latency is high (1/16 becomes 1/256), and barely changes a share near 1.
-    const rate = Math.max(settingBytes * share ** 2, MIN_WRITE_RATE_MULTIPLE * need.writeBytesPerSecond);
-    return Math.ceil(Math.min(rate, settingBytes * share));
-  }
   const forRuns = runs >= MANY_RUNS ? Infinity : (settingBytes * (runs - FEW_RUNS)) / (MANY_RUNS - FEW_RUNS);
   const guaranteed = isAwaited ? settingBytes : Math.min(forRuns, WRITE_RATE_MULTIPLE * need.writeBytesPerSecond);
   return Math.ceil(Math.max(settingBytes * share, guaranteed));

@@ -15,14 +15,7 @@ import {
 } from '../../src/jobs/job-codec.ts';
 import { JobThrottle } from '../../src/jobs/job-throttle.ts';
 
-const AT_EASE = {
-  runs: 4,
-  tierBacklog: 0,
-  writeBytesPerSecond: 1000,
-  isDiskFull: false,
-  isAwaited: false,
-  canWait: false,
-};
+const AT_EASE = { runs: 4, tierBacklog: 0, writeBytesPerSecond: 1000, isDiskFull: false, isAwaited: false };
 
 test('with many runs, compaction yields to clients only as far as the write rate allows', () => {
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
@@ -39,15 +32,6 @@ test('compaction has no limit before writes are throttled or on a full disk, and
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isDiskFull: true }), 0);
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isAwaited: true }), 1000);
   assert.equal(compactionRateLimit(0, 0.25, AT_EASE), 0);
-});
-
-test('with few runs, a merge that can wait nearly stops for clients, but keeps ahead of their writes', () => {
-  const need = { ...AT_EASE, canWait: true, writeBytesPerSecond: 0 };
-  assert.equal(compactionRateLimit(1024, 1 / 16, need), 4);
-  assert.equal(compactionRateLimit(1024, 1, need), 1024);
-  assert.equal(compactionRateLimit(1024, 1 / 16, { ...need, writeBytesPerSecond: 10 }), 40);
-  assert.equal(compactionRateLimit(1024, 1 / 16, { ...need, writeBytesPerSecond: 1000 }), 64);
-  assert.equal(compactionRateLimit(1024, 1 / 16, { ...need, runs: 6 }), 64);
 });
 
 for (const [job, word, ownRate] of [

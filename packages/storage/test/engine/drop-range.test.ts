@@ -218,8 +218,7 @@ test('a paced drop lets the merge that it waits for yield to clients, until the 
     return mock.calls.at(-1)?.arguments[1] ?? Number.NaN;
   };
   await world.scheduler.settle(drop(0));
-  assert.ok((await rateAfter(100_000)) < MERGE_RATE / 16);
-  await engine.parts.compactor.paced(async () => assert.equal(await rateAfter(500), MERGE_RATE / 16));
+  assert.equal(await rateAfter(10_500), MERGE_RATE / 16);
   let isUrgent = false;
   const dropping = drop(2, { isUrgent: () => isUrgent, pause: () => engine.pause() });
   assert.equal(await rateAfter(500), MERGE_RATE / 16);
