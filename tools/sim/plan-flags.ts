@@ -21,6 +21,7 @@ export const PLAN_FLAGS = {
   layouts: booleanFlag('--layouts', 'keep changing the layout of database 0 in every run (default: in one of four)'),
   replicas: booleanFlag('--replicas', 'keep changing the replication factor in every run (default: in one of five)'),
   tracking: booleanFlag('--tracking', 'add clients with client-side caches to every run (default: to one of three)'),
+  transactions: booleanFlag('--transactions', 'add clients whose commands cross slots to every run'),
   pace: optionalFlag(
     '--pace <name>',
     'dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours',
@@ -30,7 +31,7 @@ export const PLAN_FLAGS = {
 
 export function planOptions(
   seed: number,
-  { faults, changes, eviction, layouts, pace, replicas, tracking }: Values<typeof PLAN_FLAGS>,
+  { faults, changes, eviction, layouts, pace, replicas, tracking, transactions }: Values<typeof PLAN_FLAGS>,
 ): Parameters<typeof generatePlan>[0] {
   return {
     seed,
@@ -38,6 +39,7 @@ export function planOptions(
     changesLayout: layouts || shouldSeedChangeShardingLayout(seed),
     changesReplicas: replicas || shouldSeedChangeReplicas(seed),
     hasTracking: tracking || shouldSeedTrack(seed),
+    hasTransactions: transactions,
     ...(faults === undefined ? {} : { faults }),
     ...(changes === undefined ? {} : { changes }),
     ...(pace === undefined ? {} : { pace }),

@@ -12,6 +12,7 @@ import type { TorcNode } from '@torc/node/node';
 import type { RequestId } from '@torc/node/request';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
+import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { PermissionDenial } from './acl/rights.ts';
 import { type CommandArgs, parseInt64Arg, isKeywordArg, NOT_AN_INTEGER, printableArg } from './args.ts';
@@ -70,6 +71,8 @@ class CallOrigin {
    * client's connection. Undefined otherwise.
    */
   localScriptAt: number | undefined;
+  /** Present if the command runs across slots, on these records. */
+  crossSlot: AcquiredRecords | undefined;
   /** Whether a blocking command runs again after its client has waited. */
   isWoken = false;
   /**

@@ -341,6 +341,8 @@ export interface CommandTransactionTraits {
    * transaction or script, in which neither its `begin` nor its `onRing` is called.
    */
   readonly coversDatabase?: boolean | undefined;
+  /** Whether a script across slots may call such a command. Its `begin` then scans the ring. */
+  readonly scansRing?: boolean | undefined;
   /**
    * Whether the command opens collections. It then needs a leader or a whole replica, and writes through a write set.
    * Default: true in the groups of the collection types.

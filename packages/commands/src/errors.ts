@@ -30,6 +30,9 @@ export class CommandAborted extends Error {
 /** Ends a command that Redis would run, because of a limit or restriction that only Torc has. */
 export class TorcLimitError extends CommandAborted {}
 
+export const VERSIONS_ACROSS_SLOTS =
+  "CROSSSLOT Torc's own key commands cannot be combined with keys of other slots: give them the same hash tag";
+
 /**
  * Whether an exception is an error that Redis reports too, such as WRONGTYPE. A transaction or script continues only
  * after such an error. After any other, all its writes are dropped: its author could not expect that failure, and the

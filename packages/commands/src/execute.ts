@@ -12,12 +12,14 @@
  * 4. The messages and keyspace events of a command share the fate of its writes (`pubsub/outbox.ts`).
  * 5. A command, transaction or script that runs long is also abandoned, and runs again in slices
  *    (`slicing/long-running-command.ts`). Conflicting commands wait meanwhile.
+ * 6. A command that meets the lock or intent of a command across slots is abandoned too, and runs again after that.
  */
+import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
 import type { Command, CommandPreparationResult } from './command.ts';
-import { CommandAborted, EXEC_ABORT, errorReplyOfException } from './errors.ts';
+import { CommandAborted, errorReplyOfException } from './errors.ts';
 import { conflictingKeyLock, SCRIPT_BUSY_ERROR } from './locked-keys.ts';
 import { loadKeysFromDisk } from './load-keys.ts';
 import {
@@ -27,8 +29,11 @@ import {
   RETRY_AS_LONG_RUNNING,
   RESTART_AS_LONG_RUNNING_SIGNAL,
   RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL,
+  KEY_IS_IN_DOUBT,
+  MUST_RUN_ACROSS_SLOTS,
+  RESTART_ACROSS_SLOTS_SIGNAL,
 } from './restart.ts';
-import { replyWithFailure, runCommand } from './run-command.ts';
+import { replyWithDiscarded, runCommand } from './run-command.ts';
 import { startLongRunningCommand } from './slicing/start-long-running-command.ts';
 import { commandKeys, commandKeysUpToLimit } from './table/keys.ts';
 
@@ -103,9 +108,15 @@ function waitForCollections({ node, session }: Call, command: Command): Promise<
     : undefined;
 }
 
-/** Continues a command that has thrown a `CommandRestartSignal`. Other exceptions are rethrown. */
+/** Continues a command that has thrown a `CommandRestartSignal` or a `KeyConflict`. Other exceptions are rethrown. */
 function restart(call: Call, command: Command, error: unknown): Promise<CommandPreparationResult> {
   const { keyLocks, workBudget } = call.node;
+  if (error instanceof KeyConflict || error === RESTART_ACROSS_SLOTS_SIGNAL) {
+    // Only a routed command has an age and a deadline, and can be returned to its sender.
+    if (!call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
+    if (!(error instanceof KeyConflict)) return Promise.resolve(MUST_RUN_ACROSS_SLOTS);
+    return error.wait().then((outcome) => (outcome === 'in-doubt' ? KEY_IS_IN_DOUBT : RETRY_COMMAND_AFTER_WAIT));
+  }
   if (error === RESTART_ON_LOCKED_KEY_SIGNAL) {
     return Promise.race(keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(
       () => RETRY_COMMAND_AFTER_WAIT,
@@ -118,7 +129,9 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
 
 function runLong(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparationResult> {
   if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
-  return startLongRunningCommand(call, command, hasWaited);
+  const run = startLongRunningCommand(call, command, hasWaited);
+  const mayConflict = call.ringHost?.leaders.allowsTransactions === true;
+  return mayConflict ? run.catch((error: unknown) => restart(call, command, error)) : run;
 }
 
 function sendEvents({ node, session, waitBatch }: Call): void {
@@ -132,7 +145,7 @@ function runPrepared(
   prepared: CommandPreparationResult,
 ): Promise<CommandPreparationResult> | undefined {
   const { result, failure, finish, pageLoads } = prepared;
-  if (failure !== undefined) return failUnstarted(call, command, failure);
+  if (failure !== undefined) return replyWithDiscarded(call, command, failure);
   if (finish !== undefined) {
     // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
     return (
@@ -168,17 +181,11 @@ function finishLong(
     isFinished = finish(call);
   } catch (error) {
     if (errorReplyOfException(error) === undefined) throw error;
-    return failUnstarted(call, command, error);
+    return replyWithDiscarded(call, command, error);
   }
   if (!isFinished) return execute(call, command);
   sendEvents(call);
   return undefined;
-}
-
-/** Answers a command that has changed nothing. For EXEC, the reply says that the transaction is discarded. */
-function failUnstarted(call: Call, command: Command, error: unknown): undefined {
-  const text = command.runsQueue === true ? errorReplyOfException(error) : undefined;
-  replyWithFailure(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
 }
 
 function begun(result: unknown): CommandPreparationResult {

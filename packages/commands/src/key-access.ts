@@ -74,9 +74,11 @@ export function lookUpKey(call: Call, arg: number): boolean {
   return found;
 }
 
-/** Like `lookUpKey`, but does not record a read for eviction. As in Redis, this applies to EXISTS, TYPE and TTL. */
+/** Like `lookUpKey`, for EXISTS, TYPE and TTL. They need no value, and as in Redis, record no read for eviction. */
 export function inspectKey(call: Call, arg: number): boolean {
-  const found = readKey(call, arg);
+  const { args, db, view } = call;
+  const found = call.keyspace.readMetadata(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
+  holdReplyUntilReadValueCommits(call);
   countLookup(call, arg, found);
   return found;
 }

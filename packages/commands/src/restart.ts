@@ -22,11 +22,20 @@ export const RESTART_ON_LOCKED_KEY_SIGNAL: CommandRestartSignal = new CommandRes
   'a long command has locked a key of the script',
 );
 
+/** Thrown if a script or a pattern uses another slot, and the ring can run commands across slots. */
+export const RESTART_ACROSS_SLOTS_SIGNAL: CommandRestartSignal = new CommandRestartSignal(
+  'the command must run again across slots',
+);
+
 /** Says that the command has only waited, and must be executed from the start. */
 export const RETRY_COMMAND_AFTER_WAIT: CommandPreparationResult = {};
 
 /** Retries a long-running command that has waited to acquire its key lock. */
 export const RETRY_AS_LONG_RUNNING: CommandPreparationResult = {};
 
-/** Says that a script or command on the fast path runs long. It has changed nothing, and must be forwarded instead. */
+/** Says that a script or command cannot finish on the fast path. It has changed nothing, and must be forwarded. */
 export const MUST_FORWARD_TO_LEADER: CommandPreparationResult = {};
+
+/** These say that a forwarded command has changed nothing, and must be returned to its sender. */
+export const MUST_RUN_ACROSS_SLOTS: CommandPreparationResult = {};
+export const KEY_IS_IN_DOUBT: CommandPreparationResult = {};

@@ -2,7 +2,7 @@
 import { admitWithinBudget } from './budget-admission.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { errorReplyOfException, failsOnlyItsCommand } from './errors.ts';
+import { errorReplyOfException, failsOnlyItsCommand, CommandAborted, EXEC_ABORT } from './errors.ts';
 import { holdReplyUntilWriteCommits } from './key-access.ts';
 import { requireForwardedReplySizeLimit } from './routing/forwarded-reply.ts';
 import { recordIfKeysSpanSlots } from './routing/multi-slot-use.ts';
@@ -53,6 +53,12 @@ export function replyWithFailure(call: Call, command: Command, error: unknown): 
   call.reply.error(text);
   call.failure = error;
   command.failed?.(call);
+}
+
+/** Answers a command that has changed nothing. For EXEC, the reply says that the transaction is discarded. */
+export function replyWithDiscarded(call: Call, command: Command, error: unknown): undefined {
+  const text = command.runsQueue === true ? errorReplyOfException(error) : undefined;
+  replyWithFailure(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
 }
 
 /** A command that only removes elements is admitted on a full disk, like DEL. */

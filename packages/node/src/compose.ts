@@ -195,7 +195,7 @@ export async function composeNodeParts(
   const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, recordStore });
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker, keyChanges }));
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore });
-  const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks);
+  const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks, ports.probe);
   const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
   const base = { ports, clock, engine, pacer, recordStore, expirer, backgroundWriter, broker, stamps, keyLocks };
   const [sweep, collector] = [new ExpirySweep(base), new PageGarbageCollector({ ...base, buckets })];
@@ -282,7 +282,7 @@ function newRecordStore(
   const treeSizes = treeSizesOf(ports, options);
   const random = ports.random.fork('collections');
   return new RecordStore(
-    { engine, stamps, clock, limits, buckets, treeSizes, random, ...recordBugs(ports) },
+    { engine, stamps, clock, limits, buckets, treeSizes, random, probe: ports.probe, ...recordBugs(ports) },
     { actor, lineageFloor },
   );
 }

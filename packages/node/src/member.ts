@@ -65,6 +65,7 @@ import { SharedDocumentExchange } from './documents/shared-document-exchange.ts'
 import type { SharedDocumentReplica } from './documents/shared-document.ts';
 import type { PeerBootIds } from './membership/peer-boot-ids.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
+import { TransactionHost } from './transactions/transaction-host.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
 const FORMAT_NUMBER = MIN_FORMAT_FOR_REPLICATION_CHANGES;
@@ -122,6 +123,7 @@ export interface RingMember {
   readonly isRestored: boolean;
   readonly leaders: ReplicationHost;
   readonly router: Router;
+  readonly transactions: TransactionHost;
   readonly scans: RingScan;
   readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
@@ -158,8 +160,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const detector = new PeerSilenceDetector();
   const recoveryStatus = recoveryStatusOf(opened, ring, detector);
   const transport = membership.transport(peerIdentity(ring, start, membership));
-  const peerPorts = { clock, random: random.fork('peers'), transport };
-  const deadlines = new Deadlines(clock);
+  const [peerPorts, deadlines] = [{ clock, random: random.fork('peers'), transport }, new Deadlines(clock)];
   const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot: start.boot });
   const shared = { clock, probe, node: parts, ring, peers, deadlines, recoveryStatus, leaderPlacement };
   const changes = new TopologyEditor({ ...shared, ...files, stamps, start, random: random.fork('votes') });
@@ -175,7 +176,8 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const leaders = new ReplicationHost({ ...shared, ...commitListener(opened), requests, random: random.fork('trees') });
   const affinity = new LeaderToClientAffinity(shared);
   const router = new Router({ ...shared, leaders, affinity, bootId: start.bootId, withoutMajority, policy });
-  const core = { ring, peers, changes, recoveryStatus, leaders, router };
+  const transactions = transactionsOf(opened, leaders, router);
+  const core = { ring, peers, changes, recoveryStatus, leaders, router, transactions };
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
   const exchanges = exchangesOf(shared, membership);
   const [scripts, reports] = [new ScriptBroadcast(shared), new PeerDashboardReports(shared)];
@@ -199,14 +201,21 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const leave = async (): Promise<void> => {
     for (const driver of [mover, layoutParts.layouts, layoutParts.relocation, eviction]) driver.close();
     await leaders.recovery.handOver();
-    for (const part of [heat, leaders, startCheck, ...Object.values(exchanges), ...relays, waitRelay, peers])
-      part?.close();
+    const relaying = [...Object.values(exchanges), ...relays, waitRelay];
+    for (const part of [transactions, heat, leaders, startCheck, ...relaying, peers]) part?.close();
     await transport.close();
     leaders.noteStop();
   };
   const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
   const isRestored = files.restored !== undefined;
   return { ...core, ...services, sentinelMaster, node, peerBoots: files.peerBoots, isRestored, begin, leave };
+}
+
+function transactionsOf({ node, parts, start }: Opened, leaders: ReplicationHost, router: Router): TransactionHost {
+  const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions };
+  return router.handleTransactions(
+    (routing) => new TransactionHost({ ...deps, ...routing, load: (keys) => node.load(keys) }),
+  );
 }
 
 function warnPeersOfStalls({ engine, recordStore }: NodeParts, { stallWarnings }: Peers): void {

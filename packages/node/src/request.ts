@@ -2,6 +2,7 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { QuorumRequirements } from '@torc/cluster/quorum/requirements';
+import type { RequestId } from '@torc/cluster/replication/messages';
 import type { EngineKey } from '@torc/storage/key';
 import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import type { WaitCondition } from './blocking/waiters.ts';
@@ -9,6 +10,7 @@ import type { KeyHashes } from './key-hashes.ts';
 import type { RequestBatch } from './routing/request-chain.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { RejectedOutcome } from './outcome.ts';
+import type { CrossSlotCommand } from './transactions/cross-slot-command.ts';
 
 export { LEADER_PLACEMENT_POLICIES, type LeaderPlacementPolicy } from '@torc/cluster/balancing/leader-colocation';
 export type { RequestId } from '@torc/cluster/replication/messages';
@@ -20,6 +22,16 @@ export type { RequestId } from '@torc/cluster/replication/messages';
 export const NO_MAJORITY_POLICIES = ['serve', 'refuse'] as const;
 export type NoMajorityPolicy = (typeof NO_MAJORITY_POLICIES)[number];
 
+/**
+ * - `command`: all keys are in the partition to which the request is routed.
+ * - `cross-slot`: only the first key need be. Its leader runs a transaction (`docs/internals/transactions.md`).
+ * - `transaction-step`: a message of such a transaction. It waits for no hint and no other request.
+ */
+export type RequestRole = 'command' | 'cross-slot' | 'transaction-step';
+
+/** Ranges of slots, each with its first and its last one. */
+export type SlotRanges = readonly (readonly [number, number])[];
+
 export interface RoutedRequestInit {
   /** The id of the hash range that contains all of the command's keys. See `RouterApi.rangeIdAt`. */
   readonly rangeId: number;
@@ -29,6 +41,8 @@ export interface RoutedRequestInit {
   readonly level: Level;
   /** The id of the connection that sent the command, for client-side caching. Default: 0, for none. */
   readonly client?: number;
+  /** Default: `command`. */
+  readonly role?: RequestRole;
 }
 
 /** The progress of a request that is served from replicas and hinted writes instead of by the partition's leader. */
@@ -51,6 +65,10 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   readonly level: Level;
   readonly client: number;
 
+  /** It becomes `cross-slot` if the leader finds that a script or a pattern leaves its slot. */
+  role: RequestRole;
+  /** See `ForwardedCommand.hintedSlots`. */
+  hintedSlots: SlotRanges | undefined = undefined;
   /** Deadline on the monotonic clock. It is extended while the leader reports that the command is running. */
   deadlineMs: number;
   /** Whether the deadline has been extended for a stall warning, which happens at most once. */
@@ -113,12 +131,13 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   /** The leader's result, while it waits for those of the earlier requests. */
   earlyOutcome: RequestOutcome | undefined = undefined;
 
-  constructor({ rangeId, body, writes, level, client = 0 }: RoutedRequestInit, deadlineMs: number) {
+  constructor({ rangeId, body, writes, level, client = 0, role = 'command' }: RoutedRequestInit, deadlineMs: number) {
     this.rangeId = rangeId;
     this.body = body;
     this.writes = writes;
     this.level = level;
     this.client = client;
+    this.role = role;
     this.deadlineMs = deadlineMs;
   }
 
@@ -164,6 +183,11 @@ export function isReplicaCountQuery({ body, level }: Pick<RoutedRequestInit, 'bo
   return typeof level === 'number' && body.length === 0;
 }
 
+/** Whether a request counts in the statistics of commands. */
+export function isClientCommand({ body, role }: Pick<RoutedRequestInit, 'body' | 'role'>): boolean {
+  return body.length > 0 && role !== 'transaction-step';
+}
+
 /**
  * The outcome of a request:
  *
@@ -173,7 +197,13 @@ export function isReplicaCountQuery({ body, level }: Pick<RoutedRequestInit, 'bo
  * - `rejected`: the command did not run.
  */
 export type RequestOutcome =
-  | { readonly outcome: 'answered'; readonly reply: ByteRange; readonly disks: number }
+  | {
+      readonly outcome: 'answered';
+      readonly reply: ByteRange;
+      readonly disks: number;
+      /** The hash ranges that a command across slots has changed. */
+      readonly writtenRangeIds?: readonly number[];
+    }
   | { readonly outcome: 'done'; readonly disks: number }
   | { readonly outcome: 'unknown'; readonly text: string }
   | RejectedOutcome;
@@ -215,9 +245,16 @@ export interface CommandRunner {
    *
    * `partition` is the partition that the command was routed to. `nowMs` is a recent reading of the monotonic clock,
    * used as the command's start time. `keyspace` is given for a command that runs without the leader, and is used
-   * instead of the node's own keyspace.
+   * instead of the node's own keyspace. A string says why the command must be returned to its sender.
    */
-  run(body: Uint8Array, partition: number, nowMs: number, keyspace?: Keyspace): CommandResult | Promise<void>;
+  run(
+    body: Uint8Array,
+    partition: number,
+    nowMs: number,
+    keyspace?: Keyspace,
+  ): CommandResult | Promise<void> | 'cross-slot' | 'in-doubt';
+  /** Decodes a command across slots. Returns `undefined` if `run` can answer it, because it is invalid or misrouted. */
+  crossSlotCommand(body: Uint8Array, partition: number, id: RequestId): CrossSlotCommand | undefined;
   /** Starts to load the keys of a command that will be sent again soon. */
   preload(body: Uint8Array): void;
   /**
@@ -261,6 +298,8 @@ export { isUnsharded } from '@torc/cluster/ring/partition-number';
 
 /** The router's interface for servers. */
 export interface RouterApi {
+  /** Whether the ring runs requests with the role `cross-slot`. */
+  readonly allowsTransactions: boolean;
   /**
    * Returns the partition that contains a ring position of database `db`, or `undefined` if there is no such database.
    */

@@ -29,8 +29,20 @@ export function isCollectionPageBucket(bucket: number): boolean {
   return bucket >= FIRST_COLLECTION_PAGE_BUCKET && bucket < 2 * FIRST_COLLECTION_PAGE_BUCKET;
 }
 
-/** Returns the database to which the keys or pages of a bucket belong. */
+/** The intents and commit records of database `db` are stored in the bucket `FIRST_TRANSACTION_BUCKET + db`. */
+const FIRST_TRANSACTION_BUCKET = 0x8000;
+
+export function transactionBucketOf(db: number): number {
+  return FIRST_TRANSACTION_BUCKET + db;
+}
+
+export function isTransactionBucket(bucket: number): boolean {
+  return bucket >= FIRST_TRANSACTION_BUCKET && bucket < FIRST_TRANSACTION_BUCKET + FIRST_COLLECTION_PAGE_BUCKET;
+}
+
+/** Returns the database to which the records of a bucket belong. */
 export function databaseOfBucket(bucket: number): number {
+  if (isTransactionBucket(bucket)) return bucket - FIRST_TRANSACTION_BUCKET;
   return isCollectionPageBucket(bucket) ? bucket - FIRST_COLLECTION_PAGE_BUCKET : bucket;
 }
 

@@ -75,6 +75,8 @@ export interface ReplicationProtocolDeps {
   readonly onCatchUp?: (outcome: 'equal' | 'complete' | 'aborted') => void;
   /** Called when this node starts an election. */
   readonly onElection?: (cause: ElectionCause) => void;
+  /** Called as soon as this node may run a partition's commands. The notice `serves` is delivered later. */
+  readonly onElected?: (partition: number) => void;
   /** Whether the local copy has a damaged block that has not been discarded yet. */
   readonly isDamaged?: (partition: number) => boolean;
   /**
@@ -133,6 +135,7 @@ export class ReplicationProtocolContext {
   readonly stamp: () => number;
   readonly onCatchUp: ReplicationProtocolDeps['onCatchUp'];
   readonly onElection: ReplicationProtocolDeps['onElection'];
+  readonly onElected: ReplicationProtocolDeps['onElected'];
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
@@ -211,6 +214,7 @@ export class ReplicationProtocolContext {
     this.stamp = stamp;
     this.onCatchUp = onCatchUp;
     this.onElection = deps.onElection;
+    this.onElected = deps.onElected;
     this.isDamaged = isDamaged ?? (() => false);
     this.flaws = plantedReplicationBugsOf(probe);
     this.nowMs = nowMs;

@@ -1,5 +1,5 @@
 /** Runs one attempt of a blocking command: on this node if it is standalone, and otherwise at the keys' leader. */
-import { RoutedRequestWithCallback, type RequestOutcome } from '@torc/node/request';
+import { RoutedRequestWithCallback, type RequestOutcome, type RequestRole } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
 import type { Command, CommandPreparationResult } from '../command.ts';
@@ -58,6 +58,7 @@ function resumeLocally(
 export interface BlockingCommandRoute {
   readonly ringHost: RingAccess;
   readonly rangeId: number;
+  readonly role: RequestRole;
   /** The client's session. */
   readonly session: Session;
 }
@@ -69,7 +70,7 @@ export interface BlockingCommandRoute {
 export function tryBlockingCommandAtLeader(
   { args, db, origin, reply }: Call,
   command: Command,
-  { ringHost: { leaders, ring }, rangeId, session }: BlockingCommandRoute,
+  { ringHost: { leaders, ring }, rangeId, role, session }: BlockingCommandRoute,
   onResult: BlockingAttemptCallback,
 ): void {
   const { writes } = command;
@@ -81,6 +82,6 @@ export function tryBlockingCommandAtLeader(
     const tookUs = outcome.outcome === 'answered' ? leaderExecutionTimeUsOf(outcome.reply) : 0;
     onResult({ reply: leaderReplyOrRebuiltAfterFailover(command, { args }, outcome), waitBatch: 0, tookUs });
   };
-  const head = { rangeId, body, writes, level: writes ? session.writeLevel : readLevel } as const;
+  const head = { rangeId, body, writes, level: writes ? session.writeLevel : readLevel, role } as const;
   leaders.run(new RoutedRequestWithCallback(head, ring.monotonicMs() + ring.options.deadlineMs, onEnd));
 }

@@ -139,13 +139,15 @@ export class BlockedCall {
     place.addKeys(call, this.command);
     if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
     const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
-    const problem = place.problem ?? (mayRedirect ? this.#client.redirect?.() : undefined);
+    const role = place.roleOf(call, this.command);
+    const problem =
+      role === 'cross-slot' ? undefined : (place.problem ?? (mayRedirect ? this.#client.redirect?.() : undefined));
     if (problem !== undefined) return this.end(routingErrorReply(problem, call.db));
     this.#begin(part);
     tryBlockingCommandAtLeader(
       call,
       this.command,
-      { ringHost, rangeId: place.rangeId as number, session: this.#session },
+      { ringHost, rangeId: place.rangeId as number, role, session: this.#session },
       onResult,
     );
   }

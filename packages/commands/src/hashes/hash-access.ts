@@ -53,14 +53,16 @@ function open(call: Call, opener: typeof openCollection, now: TimeOrClock): Hash
  */
 export function hashFromCollection(call: Call, arg: number, collection: Collection, now: TimeOrClock): Hash {
   const hash = new Hash(collection, now, call.view.expiresAtMs);
-  const { keyLocks, running } = call.node;
+  const { keyLocks, running, slotLocks } = call.node;
   let found: ExpiredHashFields | undefined;
   let areLocksNotified = false;
   hash.onExpired = (field) => {
     (found ??= running.foundExpiredFields(call.db, argBytes(call, arg), hash.nowMs))?.add(field);
-    if (!keyLocks.any || areLocksNotified) return;
+    if (!(keyLocks.any || slotLocks.any) || areLocksNotified) return;
     const { bytes, start, end } = argBytes(call, arg);
     const key = new EngineKey().pointAt(call.db, bytes, start, end);
+    // The leader deletes the field after the command, so this read counts as a write.
+    if (call.origin.crossSlot === undefined) slotLocks.requireWritable(key);
     const expiresAtMs = hash.lastExpiredAtMs();
     for (const lock of keyLocks.all) lock.noteExpiredField(key, expiresAtMs);
     areLocksNotified = true;

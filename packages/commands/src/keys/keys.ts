@@ -10,6 +10,7 @@ import type { ReplyRenderer } from '../render.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
 import { defineAsyncCommandHandlers, forEachAclReadableKey, MAX_RING_POSITION } from './walk.ts';
 import {
   runAtDatabaseLeader,
@@ -27,8 +28,10 @@ const keys: CommandTableRow = {
   summary: 'Returns every key in the database that matches a pattern.',
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
+  scansRing: true,
   ...defineAsyncCommandHandlers(async (call) => {
     const matches = new Matches(call);
+    if (call.origin.crossSlot !== undefined) return listForScript(call, matches);
     return (await forEachAclReadableKey(call, {}, matches.add)) ?? matches.render;
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
@@ -71,6 +74,17 @@ class Matches {
     reply.reserveValues(this.#found.end);
     reply.append(this.#found);
   };
+}
+
+async function listForScript(call: Call, matches: Matches): Promise<ReplyRenderer> {
+  const isVisible = aclReadableKeyFilter(call) ?? (() => true);
+  const add: KeyFilter = (bytes, start, end) =>
+    !isHiddenByOwnWrite(call, bytes.subarray(start, end)) && matches.add(bytes, start, end);
+  const failed = await forEachAclReadableKey(call, { to: MAX_RING_POSITION }, add, isVisible);
+  if (failed !== undefined) throw new TorcLimitError(SCAN_FAILED_ERROR);
+  for (const key of keysCreatedByOwnWrites(call)) if (isVisible(key, 0, key.length)) matches.add(key, 0, key.length);
+  if (matches.error !== undefined) throw new TorcLimitError(matches.error);
+  return matches.render;
 }
 
 function ifVisible(call: Call, visit: KeyFilter): KeyVisitor {

@@ -171,16 +171,16 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
 
 /**
  * Hands a collection's pages to its new key, if they are certain to stay in that key's partition. This requires one
- * slot on a standalone node, which may become a ring, and in a database that is about to be sharded.
+ * slot on a standalone node, which may become a ring, and in a database that is sharded or about to be.
  */
 function keepsPages(call: Call, source: Collection, from: Place, to: Place): boolean {
   const { identity } = source.head;
   if (identity === undefined || from.db !== to.db) return false;
   const key = argBytes(call, to.arg);
   const isSameSlot = slotOf(identity.position) === slotOf(ringPositionOf(key.bytes, key.start, key.end));
-  return (
-    (isSameSlot || call.node.member?.relocation.allowsOtherSlot(to.db) === true) && reassignPagesToKey(source, key)
-  );
+  const mayDiffer = (): boolean =>
+    call.origin.crossSlot === undefined && call.node.member?.relocation.allowsOtherSlot(to.db) === true;
+  return (isSameSlot || mayDiffer()) && reassignPagesToKey(source, key);
 }
 
 /** Returns the source key (argument 1 in the current database) and the destination (argument `arg` in `db`). */

@@ -5,10 +5,12 @@ import type { KeyVisitor, NextScanPageStart } from '@torc/node/store/key-walk';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { TorcLimitError } from '../errors.ts';
 import { renderError, renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
+import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
 import { defineAsyncCommandHandlers, MAX_RING_POSITION } from './walk.ts';
 import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
@@ -38,6 +40,7 @@ export const scan: CommandTableRow = {
   since: '2.8.0',
   summary: 'Returns a page of the keys in the database, and the cursor for the next page.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
+  scansRing: true,
   ...defineAsyncCommandHandlers((call) => scanPage(call, false)),
   ...defineWholeDatabaseHandlers(scanInTransaction),
 };
@@ -46,6 +49,7 @@ export const torcScan: CommandTableRow = {
   ...scan,
   name: 'torc.scan',
   coversDatabase: false,
+  scansRing: false,
   tips: ['nondeterministic_output'],
   since: '0.2.0',
   summary: 'Like SCAN, but covers the whole ring even with `--key-scope node`, and fails rather than repeat a key.',
@@ -63,10 +67,16 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
     const wouldRepeat = isExact && call.server.scanCursors.isForgotten(db, asked.cursor);
     return wouldRepeat ? renderError(FORGOTTEN_CURSOR) : localPage(call, asked);
   }
-  const scope = isExact ? undefined : ringHost.scanScope?.of(db);
+  const isForScript = call.origin.crossSlot !== undefined;
+  const scope = isExact || isForScript ? undefined : ringHost.scanScope?.of(db);
   const scanned = await ringHost.ring.scan(db, asked.cursor, asked.count, call.session.readLevel, scope, asked.type);
-  if (scanned.outcome === 'rejected') return renderRejectedRequest(scanned);
-  const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
+  if (scanned.outcome === 'rejected') {
+    if (isForScript && scanned.code !== 'bad-cursor') throw new TorcLimitError(SCAN_FAILED_ERROR);
+    return renderRejectedRequest(scanned);
+  }
+  const stored = scanned.keys.filter((key) => !isHiddenByOwnWrite(call, key, asked.type));
+  const created = scanned.cursor === 0 ? keysCreatedByOwnWrites(call, asked.type) : [];
+  const keys = [...stored, ...created].filter((key) => isWanted(asked, key, 0, key.length));
   return page(scanned.cursor, keys);
 }
 

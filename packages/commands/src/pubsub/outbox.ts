@@ -34,6 +34,10 @@ export class PubSubOutbox {
   /** The number of keyspace events that were dropped because the running command exceeded their size limit. */
   #droppedEvents = 0;
 
+  get events(): Message[] {
+    return this.#entries.filter(({ isEvent }) => isEvent).map(({ message }) => message);
+  }
+
   publish(message: Message): void {
     this.#add(message, false);
   }

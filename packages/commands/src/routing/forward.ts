@@ -18,6 +18,7 @@ import {
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
 import { singleKeyArgIndex } from '../table/keys.ts';
+import { canRunAcrossSlots } from './cross-slot-support.ts';
 import {
   decodeArgs,
   encodeForwardedCommand,
@@ -151,6 +152,8 @@ function forwardSeveral(
     if (typeof parts === 'string') {
       const readsValues = parts === CROSS_SLOT && command.acrossSlots === 'values';
       if (readsValues) return fetchKeysAndRunLocally(call, ringHost, command, settle);
+      if (parts === CROSS_SLOT && canRunAcrossSlots(call, command))
+        return forwardAcrossSlots(call, ringHost, command, sink);
       return settle(renderError(routingErrorReply(parts, call.db)));
     }
     const [only] = parts;
@@ -160,6 +163,16 @@ function forwardSeveral(
     if (!(error instanceof CodecError) && errorReplyOfException(error) === undefined) throw error;
     sink.settle(renderException(error), 0, copyCallArgsWithSession(call));
   }
+}
+
+/** Forwards a command to the leader of its first key, which runs it as a transaction. It is never redirected. */
+function forwardAcrossSlots(call: Call, { leaders, ring }: RingAccess, command: Command, sink: ReplySink): void {
+  const place = new HashRangeOfKeysFinder(leaders);
+  place.addKeys(call, command);
+  const deadlineMs = call.origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
+  const request = new ForwardedCall(call, command, place.rangeId as number, deadlineMs, sink);
+  request.role = 'cross-slot';
+  leaders.run(request);
 }
 
 /**

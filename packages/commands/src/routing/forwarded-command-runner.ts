@@ -2,21 +2,26 @@
  * Runs the commands that other nodes forward: as the leader, or on local replicas and hints if there is no leader. They
  * go through `dispatch` and `execute` like a client's commands, in a session without a connection.
  */
+import type { ByteRange } from '@torc/base/byte-range';
 import { asciiBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { WaitCondition } from '@torc/node/blocking/waiters';
-import type { CommandResult, CommandRunner, RouterApi } from '@torc/node/request';
+import type { CommandResult, CommandRunner, RouterApi, RequestId } from '@torc/node/request';
 import type { Keyspace } from '@torc/node/store/keyspace';
+import type { CrossSlotCommand } from '@torc/node/transactions/cross-slot-command';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { copyArgs } from '../args.ts';
 import { waitConditionOf, isBlockingCommand } from '../blocking-specs/wait-condition.ts';
 import { Call, type ServicesForCommands } from '../call.ts';
 import type { Command, CommandPreparationResult } from '../command.ts';
+import { CrossSlotCall } from '../cross-slot/cross-slot-call.ts';
 import { arityFits, dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { loadKeysFromDisk } from '../load-keys.ts';
+import { KEY_IS_IN_DOUBT, MUST_RUN_ACROSS_SLOTS } from '../restart.ts';
 import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
 import { commandKeys, commandKeysUpToLimit } from '../table/keys.ts';
@@ -101,6 +106,22 @@ export class ForwardedCommandRunner implements CommandRunner {
     return waitConditionOf(call, command);
   }
 
+  crossSlotCommand(body: Uint8Array, partition: number, id: RequestId): CrossSlotCommand | undefined {
+    const { clock, ringHost } = this.#server;
+    const command = this.#decode(body);
+    if (command === undefined || ringHost === undefined) return undefined;
+    if (misroutedDatabase(this.#call, command, ringHost.leaders, partition) !== undefined) return undefined;
+    const call = this.#call.detached(copyArgs(this.#args));
+    call.session.transaction = this.#call.session.transaction;
+    call.origin.partition = partition;
+    call.origin.scriptRequest = id;
+    const beganMs = clock.monotonicMs();
+    return new CrossSlotCall(call, command, () => {
+      writeResend(call, command);
+      return encodeResult(call, Math.round((clock.monotonicMs() - beganMs) * 1000)).view();
+    });
+  }
+
   manageScripts(action: ScriptSubcommand, source: Uint8Array): boolean {
     return this.#server.scripts.manage(action, source);
   }
@@ -110,7 +131,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     partition: number,
     beganMs: number,
     keyspace: Keyspace = this.#server.node.keyspace,
-  ): CommandResult | Promise<void> {
+  ): ReturnType<CommandRunner['run']> {
     const { clock, node } = this.#server;
     const call = this.#call;
     const { reply } = call;
@@ -125,24 +146,20 @@ export class ForwardedCommandRunner implements CommandRunner {
     const prepared = keyspace === node.keyspace ? this.#prepared.get(body) : undefined;
     // A result is used once. A retry may have the same body, and the first attempt's writes may have been rolled back.
     if (prepared !== undefined) this.#prepared.delete(body);
+    if (prepared === MUST_RUN_ACROSS_SLOTS) return 'cross-slot';
+    if (prepared === KEY_IS_IN_DOUBT) return 'in-doubt';
     const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
     if (waiting !== undefined) return this.#remember(body, waiting);
     if (isAdmitted && this.#kind === REQUEST_KIND_BLOCKING_FIRST_TRY) appendBlockingRetryArgs(call, command);
     const { outbox } = call.session;
     const ranScript = call.origin.scriptContext !== undefined;
     const wantsResend = ranScript && writeResend(call, command);
-    // Only a read can fail here: a write with a large reply has checked it before its changes were applied.
-    const excess = forwardedReplyExcess(call);
-    if (excess !== undefined) {
-      reply.end = 0;
-      reply.error(`ERR ${excess.message}`);
-    }
     const published = outbox.size > 0;
     const endedMs = clock.monotonicMs();
     const tookUs = Math.max(0, Math.round((endedMs - beganMs) * 1000));
     if (reply.bytes.length > KEEP_BYTES) this.#call = this.#newCall();
     return {
-      reply: published ? encodeLeaderResultWithPubSub(reply, tookUs, outbox.take()) : encodeLeaderResult(reply, tookUs),
+      reply: encodeResult(call, tookUs),
       endedMs,
       pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
       isReplyDerivable: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
@@ -229,6 +246,18 @@ export class ForwardedCommandRunner implements CommandRunner {
     call.origin.isForwarded = true;
     return call;
   }
+}
+
+function encodeResult(call: Call, tookUs: number): ByteRange {
+  const { reply, session } = call;
+  // Only a read can fail here: a write with a large reply has checked it before its changes were applied.
+  const excess = forwardedReplyExcess(call);
+  if (excess !== undefined) {
+    reply.end = 0;
+    reply.error(`ERR ${excess.message}`);
+  }
+  if (session.outbox.size === 0) return encodeLeaderResult(reply, tookUs);
+  return encodeLeaderResultWithPubSub(reply, tookUs, session.outbox.take());
 }
 
 /** If a script asks to be sent again, replaces its error reply with that request, and returns true. */

@@ -139,7 +139,7 @@ function recordTransaction(call: Call, transaction: Transaction<Command> | undef
 }
 
 /** Whether the command may be part of a transaction that each partition runs separately (`forward-exec.ts`). */
-function runsInSplitTransaction(command: Command, args: CommandArgs): boolean {
+export function runsInSplitTransaction(command: Command, args: CommandArgs): boolean {
   if (!command.isSeparable(args)) return false;
   if (command.isSimple || (command.acrossSlots !== undefined && command.acrossSlots !== 'values')) return true;
   return new SlotComparison().addKeys(command, args).differing === undefined;

@@ -38,7 +38,7 @@ export function requestSettingsOf(
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */
-export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'writes' | 'level'> {
+export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'writes' | 'level' | 'role'> {
   readonly session: Session;
   readonly deadlineMs: number;
 }
@@ -49,7 +49,7 @@ export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'write
  */
 export function sendRequestsToLeaders(
   leaders: RouterApi,
-  { session, writes, level, deadlineMs }: ForwardedRequestSettings,
+  { session, writes, level, deadlineMs, role = 'command' }: ForwardedRequestSettings,
   requests: readonly HashRangeRequest[],
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
@@ -63,7 +63,9 @@ export function sendRequestsToLeaders(
       missing -= 1;
       if (missing === 0) ended(outcomes);
     };
-    leaders.run(new RoutedRequestWithCallback({ rangeId, body, writes, level, client: session.id }, deadlineMs, onEnd));
+    leaders.run(
+      new RoutedRequestWithCallback({ rangeId, body, writes, level, client: session.id, role }, deadlineMs, onEnd),
+    );
   });
 }
 
@@ -71,4 +73,6 @@ export function sendRequestsToLeaders(
 export function recordWriteForWaitCommand({ recentWrites }: Session, rangeId: number, outcome: RequestOutcome): void {
   if (outcome.outcome === 'rejected' || (outcome.outcome === 'answered' && isErrorReplyBytes(outcome.reply))) return;
   recentWrites.addForwarded(rangeId, outcome.outcome === 'unknown' ? 0 : outcome.disks);
+  if (outcome.outcome !== 'answered' || outcome.writtenRangeIds === undefined) return;
+  for (const other of outcome.writtenRangeIds) recentWrites.addForwarded(other, outcome.disks);
 }

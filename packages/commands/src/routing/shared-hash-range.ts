@@ -5,6 +5,7 @@ import { isUnsharded, type RouterApi } from '@torc/node/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
+import { canRunAcrossSlots } from './cross-slot-support.ts';
 
 /** Clients receive this text through `routingErrorReply`. */
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
@@ -96,6 +97,11 @@ export class HashRangeOfKeysFinder {
       // The other keys are in the same database, and so in the same range if that is unsharded.
       if (isUnsharded(this.rangeId as number)) return;
     }
+  }
+
+  /** The role of the request for a call whose keys have been added. With `cross-slot`, `problem` does not apply. */
+  roleOf(call: Call, command: Command): 'command' | 'cross-slot' {
+    return this.problem === CROSS_SLOT && canRunAcrossSlots(call, command) ? 'cross-slot' : 'command';
   }
 
   #addArgument({ args, db, keyspace }: Call, arg: number): void {

@@ -47,7 +47,9 @@ export function forwardScript(
   const script = resolveScript(call, command);
   const place = new HashRangeOfKeysFinder(leaders);
   place.addKeys(call, command);
-  const refusal = place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined);
+  const role = place.roleOf(call, command);
+  const refusal =
+    role === 'cross-slot' ? undefined : (place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined));
   const rangeId = place.rangeId ?? leaders.rangeIdAt(db, place.position);
   if (refusal !== undefined || rangeId === undefined) {
     return sink.settle(
@@ -64,7 +66,8 @@ export function forwardScript(
     programs: command.script === 'function' ? [named(script, '')] : NO_PROGRAMS,
   });
   const writes = command.writes && !script.isReadOnly;
-  const head = { rangeId, body, writes, level: writes ? session.writeLevel : session.readLevel, client: session.id };
+  const level = writes ? session.writeLevel : session.readLevel;
+  const head = { rangeId, body, writes, level, client: session.id, role };
   const deadlineMs = call.origin.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedScript(head, deadlineMs, { leaders, script, session, sink });
   sink.order?.(request);
@@ -188,7 +191,7 @@ class ForwardedScript extends RoutedRequest implements CallArgsAndSession {
       return sink.settle(renderError(problem), 0, this);
     }
     const body = encodeScriptCall(this.args, db, reader.protocol, context);
-    const head = { rangeId, body, writes: this.writes, level: this.level, client: this.client };
+    const head = { rangeId, body, writes: this.writes, level: this.level, client: this.client, role: this.role };
     const request = new ForwardedScript(head, this.deadlineMs, this.#sender);
     sink.order?.(request);
     leaders.run(request);

@@ -1,21 +1,29 @@
-/** The keys that a script may use on a ring: those of one slot, or of one unsharded database. */
+/**
+ * The keys that a script may use on a ring: those of one slot, or of one database if it is unsharded or the script runs
+ * across slots.
+ */
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/node/request';
 import type { LockedKeySet } from '@torc/node/store/key-lock';
+import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { TorcLimitError } from '../errors.ts';
+import { RESTART_ACROSS_SLOTS_SIGNAL } from '../restart.ts';
+import { supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
 import {
   appendUnshardDatabaseAdviceToError,
   CROSS_DATABASE_ERROR,
   unroutableError,
 } from '../routing/shared-hash-range.ts';
-import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
+import { keyArguments, singleKeyArgIndex, commandKeys } from '../table/keys.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
+
+const SECOND_DATABASE = 'CROSSSLOT a script that uses several slots must stay in one database; nothing was written';
 
 /** Returns `undefined` on a standalone node, where a script may use any key. */
 export function scriptAllowedKeyScopeOf({ origin, ringHost }: Call): ScriptAllowedKeyScope | undefined {
@@ -55,29 +63,40 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
   /** Throws a `TorcLimitError` unless all keys of a script's command are in the scope. */
   require(call: Call, command: Command): void {
     const { args, db } = call;
+    if (call.origin.crossSlot !== undefined) return requestKeys(call, command, call.origin.crossSlot);
     if (command.places !== undefined) {
-      for (const { bucket, position } of command.places(call)) this.#requireKey(bucket, position);
+      for (const { bucket, position } of command.places(call)) this.#requireKey(call, bucket, position);
       return;
     }
     // All keys of an unsharded database are in one partition, so they need not be hashed.
     if (isUnsharded(this.partition) && this.#allows(db, this.#position)) return;
     const only = singleKeyArgIndex(command, args);
-    if (only > 0) this.#requireKey(db, positionAt(args, only));
-    else for (const arg of keyArguments(command, args)) this.#requireKey(db, positionAt(args, arg));
+    if (only > 0) this.#requireKey(call, db, positionAt(args, only));
+    else for (const arg of keyArguments(command, args)) this.#requireKey(call, db, positionAt(args, arg));
   }
 
   #allows(bucket: number, position: number): boolean {
     return this.covers(bucket, position) && this.#leaders.admits(this.partition, bucket);
   }
 
-  #requireKey(bucket: number, position: number): void {
+  #requireKey(call: Call, bucket: number, position: number): void {
     const leaders = this.#leaders;
     if (this.#allows(bucket, position)) return;
     if (!this.covers(bucket, this.#position)) throw new TorcLimitError(CROSS_DATABASE_ERROR);
     if (!leaders.admits(this.partition, bucket)) throw new TorcLimitError(unroutableError(leaders, bucket));
-    throw this.#isGuess
-      ? new ScriptResendNeededError(position)
+    if (this.#isGuess) throw new ScriptResendNeededError(position);
+    throw supportsCrossSlotCommands(call, bucket)
+      ? RESTART_ACROSS_SLOTS_SIGNAL
       : new TorcLimitError(appendUnshardDatabaseAdviceToError(OTHER_SLOT, bucket));
+  }
+}
+
+/** Has all keys of a command fetched in one round, as soon as the command misses one of them. */
+function requestKeys(call: Call, command: Command, records: AcquiredRecords): void {
+  records.needsRoom ||= command.needsRoom && !call.session.allowsOom;
+  for (const key of commandKeys(command, call)) {
+    if (key.bucket !== records.db) throw new TorcLimitError(SECOND_DATABASE);
+    if (command.coversDatabase !== true) records.request(key);
   }
 }
 

@@ -15,7 +15,12 @@ import { arityFits, subcommandOf } from '../dispatch.ts';
 import { memberNeedsUpgradeError, TorcLimitError, isUnsupportedRedisCommand } from '../errors.ts';
 import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-keys.ts';
 import { requireWithinPublishLimit } from '../pubsub/publish.ts';
-import { RESTART_ON_LOCKED_KEY_SIGNAL } from '../restart.ts';
+import {
+  RESTART_ON_LOCKED_KEY_SIGNAL,
+  RESTART_ACROSS_SLOTS_SIGNAL,
+  RESTART_AS_LONG_RUNNING_SIGNAL,
+} from '../restart.ts';
+import { supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
@@ -56,6 +61,7 @@ export class ScriptCommandRunner {
   readonly call: Call;
   /** Holds the reply of the last command. */
   readonly reply: ReplyBuffer;
+  isInWorker = false;
   readonly #outer: Call;
   readonly #scope: ScriptAllowedKeyScope | undefined;
   readonly #use: ScriptCrossSlotTracker | undefined;
@@ -168,9 +174,7 @@ export class ScriptCommandRunner {
   #admit(command: Command): void {
     const { call } = this;
     if (needsAllKeys(call, command) && !(command.coversDatabase === true && isUnshardedDatabase(call, call.db))) {
-      throw scriptLimitExceededError(
-        `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`,
-      );
+      this.#requireRingScan(command);
     }
     const feature = call.ringHost && command.needsFeature?.(call.args);
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
@@ -180,6 +184,19 @@ export class ScriptCommandRunner {
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
     if (mayWait && (conflictingFlushLock(call) ?? keyLockBlockingCommandWrites(call, command)) !== undefined)
       throw RESTART_ON_LOCKED_KEY_SIGNAL;
+  }
+
+  /** A scan of the ring takes many turns, so only a script in a worker can wait for it. */
+  #requireRingScan({ name, scansRing }: Command): void {
+    const { call } = this;
+    const mayWait = this.isInWorker || call.slicing.mayRunLong;
+    if (scansRing !== true || !mayWait || !supportsCrossSlotCommands(call, call.db)) {
+      throw scriptLimitExceededError(
+        `a script cannot run '${name}' here, because that command covers all keys or all nodes: run it in the client`,
+      );
+    }
+    if (call.origin.crossSlot === undefined) throw RESTART_ACROSS_SLOTS_SIGNAL;
+    if (!this.isInWorker) throw RESTART_AS_LONG_RUNNING_SIGNAL;
   }
 }
 

@@ -19,6 +19,7 @@ export async function runInWorker(run: LongRunningCommandContext, command: Scrip
   run.requireLock();
   const script = resolveScript(call, command);
   const commands = new ScriptCommandRunner(call, script);
+  commands.isInWorker = true;
   const worker = workers.start(scriptInvocationOf(call, script));
   lock.onEnd = () => worker.stop();
   const running = { args: call.args, beganMs: call.server.clock.monotonicMs() };

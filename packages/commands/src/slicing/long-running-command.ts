@@ -8,6 +8,8 @@
  */
 import { KEY_LOCK_NO_LONGER_HELD_ERROR, KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
 import type { KeyLock, KeyLockEndReason } from '@torc/node/store/key-lock';
+import { type AcquiredRecords, RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
+import { limitExceeded, MAX_FETCHES_PER_COMMAND } from '@torc/node/transactions/limits';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from '../call.ts';
 import type {
@@ -52,6 +54,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
       partition: ringHost === undefined ? undefined : origin.partition,
       scope,
       isReadOnly,
+      source: origin.crossSlot,
     });
     this.call = outer.detached(outer.args);
     this.call.keyspace = this.lock.keyspace;
@@ -111,8 +114,36 @@ export class LongRunningCommand implements LongRunningCommandContext {
     this.#slicer.requireLock();
   }
 
+  #execute(call: Call, command: Command): Promise<void> {
+    const { crossSlot } = call.origin;
+    return crossSlot === undefined ? this.#attempt(call, command) : this.#executeAcrossSlots(call, command, crossSlot);
+  }
+
+  /** Repeats one command until it has all its records. */
+  async #executeAcrossSlots(call: Call, command: Command, records: AcquiredRecords): Promise<void> {
+    const { outbox } = call.session;
+    const { size } = outbox;
+    const rollBack = this.lock.savepoint();
+    for (let attempts = 0; attempts < MAX_FETCHES_PER_COMMAND; attempts += 1) {
+      await records.fetch();
+      try {
+        call.result = command.scansRing === true ? await command.begin?.(call) : undefined;
+        await this.#attempt(call, command);
+        return records.requireRequested();
+      } catch (error) {
+        if (error !== RECORDS_MISSING) throw error;
+      } finally {
+        call.result = undefined;
+      }
+      rollBack();
+      call.reply.truncate(call.replyBegin);
+      outbox.truncate(size);
+    }
+    throw limitExceeded(records.db, `fetch at most ${MAX_FETCHES_PER_COMMAND} single pages for one command`);
+  }
+
   /** Like `execute`, the first attempt is abandoned if it needs a disk read. */
-  async #execute(call: Call, command: Command): Promise<void> {
+  async #attempt(call: Call, command: Command): Promise<void> {
     if (this.#slicer.isSliceOver) await this.#slicer.pause();
     const { outbox } = call.session;
     const { size } = outbox;

@@ -36,7 +36,8 @@ export function timeSlicedCommandHandler(steps: (call: Call) => TimeSlicedSteps)
 export function runTimeSlicedSteps(call: Call, steps: TimeSlicedSteps): void {
   if (call.slicing.deferSteps !== undefined) return call.slicing.deferSteps(steps);
   const { node } = call;
-  if (call.slicing.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
+  const mayRestart = call.keyspace === node.keyspace || call.origin.crossSlot !== undefined;
+  if (call.slicing.mayRunLong && mayRestart) return runWithinBudget(call, steps);
   // The total is unknown, so the stall warning to the peers grows with the work. Small work causes none.
   while (steps.next().done !== true) node.warnOfStall(YIELD_BYTES);
 }

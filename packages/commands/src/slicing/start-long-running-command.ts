@@ -18,7 +18,7 @@ export function startLongRunningCommand(
   hasWaited: boolean,
 ): Promise<CommandPreparationResult> {
   const { node } = call;
-  const work = command.longWork?.(call) ?? commandWork(call, command);
+  const work = longWorkOf(call, command);
   const isExclusive = work.scope !== undefined;
   if (isExclusive && node.keyLocks.areAllBusy) return Promise.resolve({ failure: new CommandAborted(TOO_MANY) });
   // A lock that writes would outdate this run, and a write that waits must not be overtaken.
@@ -32,7 +32,8 @@ export function startLongRunningCommand(
   return node.whileOpen(run.complete());
 }
 
-function commandWork(outer: Call, command: Command): LongRunningCommandWork {
+export function longWorkOf(outer: Call, command: Command): LongRunningCommandWork {
+  if (command.longWork !== undefined) return command.longWork(outer);
   const args = copyArgs(outer.args);
   return {
     isReadOnly: !command.writes,

@@ -12,8 +12,11 @@ import { argBytes, openCollectionOfAnyType } from '../collection-access.ts';
 import { TorcLimitError } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
+import { RESTART_ACROSS_SLOTS_SIGNAL } from '../restart.ts';
+import { supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
 import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase, appendUnshardDatabaseAdviceToError } from '../routing/shared-hash-range.ts';
+import { copyKeyArg } from '../table/keys.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';
@@ -38,10 +41,10 @@ export class KeyPattern {
     this.#prefix = pattern.slice(0, star);
     this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
     this.#field = hasField ? ByteSpan.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
-    if (!staysInSlot(call, this.#prefix)) {
-      if (!isUnshardedDatabase(call, call.db))
-        throw new TorcLimitError(appendUnshardDatabaseAdviceToError(OTHER_SLOT, call.db));
-      recordCrossSlotSortPattern(call, pattern);
+    if (call.origin.crossSlot === undefined && !staysInSlot(call, this.#prefix)) {
+      if (isUnshardedDatabase(call, call.db)) recordCrossSlotSortPattern(call, pattern);
+      else if (supportsCrossSlotCommands(call, call.db)) throw RESTART_ACROSS_SLOTS_SIGNAL;
+      else throw new TorcLimitError(appendUnshardDatabaseAdviceToError(OTHER_SLOT, call.db));
     }
     this.#lookup = call.nested(call.args, call.db);
   }
@@ -53,6 +56,8 @@ export class KeyPattern {
     const call = this.#call;
     if (this.#prefix.length + element.length + this.#suffix.length > call.node.limits.keyBytes) return undefined;
     lookup.args = argsFromValues([latin1Bytes(this.#prefix + element + this.#suffix)]);
+    // Continue without a key of another slot, so that all such keys are fetched in one round. The command is repeated.
+    if (call.origin.crossSlot?.request(copyKeyArg(lookup.args, call.db, 0)) === false) return undefined;
     const nowMs = call.node.wallMs();
     const collection = openCollectionOfAnyType(lookup, 0);
     const { live, type, bytes, valueStart, valueEnd } = lookup.view;

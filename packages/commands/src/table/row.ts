@@ -164,6 +164,7 @@ function command(row: CommandTableRow, group: CommandGroup, subcommands?: readon
     replyIfChanged: replyIfChangedOf(row, isBlind),
     needsFeature: typeof needsFeature === 'string' ? () => needsFeature : needsFeature,
     acrossSlots,
+    scansRing: row.scansRing,
     checkLimits: row.checkLimits,
     optionsAt: row.optionsAt,
     comesAfterAll: row.comesAfterAll === undefined ? undefined : traitOf(row.comesAfterAll),

@@ -73,7 +73,7 @@ const exec: CommandTableRow = {
     }
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
     // That must happen before any queued command runs, because commands such as CONFIG SET cannot be undone.
-    const keys = node.engine.isInMemory ? [] : transactionKeys(call);
+    const keys = node.engine.isInMemory || call.origin.crossSlot !== undefined ? [] : transactionKeys(call);
     for (const { bucket, bytes, start, end } of keys) keyspace.read(bucket, bytes, start, end, view);
     session.transaction = undefined;
     if (transaction.hasFailed) return reply.error('EXECABORT Transaction discarded because of previous errors.');

@@ -10,6 +10,7 @@
  * 3. Commands without keys run on this node, after the leaders have replied. PUBLISH therefore sends its message
  *    after the commit. It is skipped unless every leader has confirmed its part.
  * 4. The commands of rules 2 and 3 cannot roll back the others, so their limits are checked before anything is sent.
+ * 5. Any other transaction runs atomically across its slots, if the ring supports that.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
@@ -20,6 +21,8 @@ import type { Call } from '../call.ts';
 import type { CommandForwardingContext } from '../command.ts';
 import { EXEC_ABORT, errorReplyOfException } from '../errors.ts';
 import { requirePublishable } from '../pubsub/publish.ts';
+import { canRunAcrossSlots, supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
+import { runsInSplitTransaction } from '../routing/multi-slot-use.ts';
 import { runCommand } from '../run-command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
 import {
@@ -95,7 +98,7 @@ class ForwardedExec {
   readonly #watched: readonly WatchedKey[];
   readonly #queue: readonly (Step | QueuedTransactionCall)[];
   readonly #steps: readonly Step[];
-  readonly #settings: ForwardedRequestSettings;
+  #settings: ForwardedRequestSettings;
   /** A ring position in the transaction's slot. */
   #position = 0;
 
@@ -122,7 +125,9 @@ class ForwardedExec {
     // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.
     for (const { call, command } of steps) if (command.script !== undefined) place.addPosition(call.db, place.position);
     this.#position = place.position;
-    const { rangeId, problem } = place;
+    const isCrossSlot = place.problem === CROSS_SLOT && this.#runsAcrossSlots();
+    if (isCrossSlot) this.#settings = { ...this.#settings, role: 'cross-slot' };
+    const [rangeId, problem] = [place.rangeId, isCrossSlot ? undefined : place.problem];
     const excess = limitErrorOf(problem === undefined ? this.#queue.filter((one) => !('parts' in one)) : this.#queue);
     if (excess !== undefined) return this.#settle(renderError(excess));
     if (problem !== undefined) return this.#sendSeparately(problem);
@@ -139,6 +144,15 @@ class ForwardedExec {
         withPubSubMessages(render, this.#call.session.outbox, messagesPublishedOnLeader(outcome as RequestOutcome)),
       );
     });
+  }
+
+  #runsAcrossSlots(): boolean {
+    const [steps, watched] = [this.#steps, this.#watched];
+    const db = watched[0]?.key.bucket ?? steps[0]?.call.db ?? this.#call.db;
+    if (!supportsCrossSlotCommands(this.#call, db) || watched.some(({ key }) => key.bucket !== db)) return false;
+    const canSplit =
+      watched.length === 0 && steps.every(({ call, command }) => runsInSplitTransaction(command, call.args));
+    return !canSplit && steps.every(({ call, command }) => canRunAcrossSlots(call, command, db));
   }
 
   #sendSeparately(problem: string): void {

@@ -48,7 +48,7 @@ export function hasWatchedKeyChanged(call: Call, { key, stamp, wasLive }: Watche
 
 function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
   const { bucket, bytes, start, end } = key;
-  const wasLive = keyspace.read(bucket, bytes, start, end, view);
+  const wasLive = keyspace.readMetadata(bucket, bytes, start, end, view);
   return { key, stamp: keyspace.stampOf(bucket, bytes, start, end), wasLive };
 }
 

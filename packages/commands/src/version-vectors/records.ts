@@ -3,11 +3,13 @@ import { type Dot, nodeOfDot } from '@torc/base/record/dot';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { TorcNode } from '@torc/node/node';
 import type { Call } from '../call.ts';
+import { TorcLimitError, VERSIONS_ACROSS_SLOTS } from '../errors.ts';
 import { readKey } from '../key-access.ts';
 
 /** Returns this node's record, with all versions, of the key in argument 1. */
 export function localVersionsOfKey(call: Call): TorcRecord | undefined {
   const { args, keyspace, db } = call;
+  if (call.origin.crossSlot !== undefined) throw new TorcLimitError(VERSIONS_ACROSS_SLOTS);
   readKey(call, 1);
   return keyspace.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);
 }

@@ -8,6 +8,8 @@
  * 4. Nothing is written for an id that a long command is building.
  * 5. Replacing a head ends the locks that can see it, so a deleted collection is freed regardless of locks. A live one
  *    is shared with them (`collector-key-lock-arbiter.ts`).
+ * 6. Nothing is written while the owner's key has an intent, even if no head has the id. A hint may have replaced a
+ *    head whose pages the intent still changes, or hands to another key.
  */
 import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
@@ -78,7 +80,7 @@ export class PageCollectorStep {
   readonly lister: CollectionPageLister;
   readonly #deps: PageCollectorStepDeps;
   readonly #isClosed: () => boolean;
-  readonly #bugs: Record<'trustsQueue' | 'ignoresLocks' | 'leavesExpiredHead', boolean>;
+  readonly #bugs: Record<'trustsQueue' | 'ignoresLocks' | 'ignoresIntent' | 'leavesExpiredHead', boolean>;
   readonly #turns = new CollectorKeyLockArbiter();
   readonly #record = new RecordView();
   readonly #head = new KeyReadResultView();
@@ -94,6 +96,7 @@ export class PageCollectorStep {
     this.#bugs = {
       trustsQueue: probe.planted('collector-trusts-queue'),
       ignoresLocks: probe.planted('collector-ignores-hold'),
+      ignoresIntent: probe.planted('collector-ignores-intent'),
       leavesExpiredHead: probe.planted('collector-leaves-expired-head'),
     };
   }
@@ -129,6 +132,7 @@ export class PageCollectorStep {
     const key = new EngineKey().pointAt(db, owner.bytes, owner.start + 1, owner.end);
     // A head lies in the partition of its pages. The key is elsewhere only if it was deleted before a layout change.
     if (scope.partitions.at(db, key.position) !== partition || this.#bugs.trustsQueue) return dead;
+    if (recordStore.slotLocks.isPrepared(key) && !this.#bugs.ignoresIntent) return 'later';
     this.#headKey = key;
     const isFound = engine.read(key, this.#record);
     const { bytes, start } = this.#record;
@@ -141,8 +145,9 @@ export class PageCollectorStep {
   }
 
   #mustWaitForLocks(garbage: GarbageEntry, key: EngineKey): boolean {
-    const { keyLocks, ports } = this.#deps;
-    return !this.#bugs.ignoresLocks && !this.#turns.mayWrite(garbage, keyLocks.on(key), ports.clock.monotonicMs());
+    const { keyLocks, ports, recordStore } = this.#deps;
+    const locks = [...keyLocks.on(key), recordStore.slotLocks.lockOf(key)].filter((lock) => lock !== undefined);
+    return !this.#bugs.ignoresLocks && !this.#turns.mayWrite(garbage, locks, ports.clock.monotonicMs());
   }
 
   async #freePages(garbage: GarbageEntry, { term, ownerBytes }: Dead): Promise<PageCollectorStepResult> {

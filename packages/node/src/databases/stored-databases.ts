@@ -1,7 +1,7 @@
 /** Measures what one node stores in each database. It reads nothing from disk. */
 import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Engine } from '@torc/storage/engine';
-import { collectionPageBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf, transactionBucketOf } from '@torc/storage/key';
 import { estimateBucketBytes } from '@torc/storage/memtable/bucket-sizes';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
 import { keyRangeOfBucket } from '../store/ranges.ts';
@@ -12,7 +12,9 @@ export function storedDatabaseSize(engine: Engine, db: number): NodeDatabaseStat
     estimateRangeBytes(runs, keyRangeOfBucket(db)) +
       estimateRangeBytes(runs, keyRangeOfBucket(collectionPageBucketOf(db))),
   );
-  return { db, keys: engine.valueCount(db), pages: engine.valueCount(collectionPageBucketOf(db)), bytes };
+  // A database with an intent is not empty: a renamed key may exist only there.
+  const pages = engine.valueCount(collectionPageBucketOf(db)) + engine.valueCount(transactionBucketOf(db));
+  return { db, keys: engine.valueCount(db), pages, bytes };
 }
 
 /**

@@ -8,7 +8,7 @@
  * 3. The pages of an evicted collection are subtracted at once, although the page collector frees them only later.
  */
 import { partitionOf } from '@torc/base/position';
-import { databaseOfBucket } from '@torc/storage/key';
+import { databaseOfBucket, isTransactionBucket } from '@torc/storage/key';
 import type { ShardSize } from '@torc/wire/peer/eviction-messages';
 import { type Budget, evicts, isVolatile } from './budget.ts';
 import type { WriteScope } from '../store/background-writer.ts';
@@ -170,7 +170,7 @@ export class SizeLedger {
   resized(bucket: number, position: number, deltaBytes: number, hasExpiry: boolean): void {
     const database = this.#byNumber[databaseOfBucket(bucket)];
     const shard = database?.shards[partitionOf(position, database.bits)];
-    if (database === undefined || shard?.term === undefined) return;
+    if (database === undefined || shard?.term === undefined || isTransactionBucket(bucket)) return;
     if (position < shard.countedTo) shard.countedBytes += deltaBytes;
     if (hasExpiry || (deltaBytes > 0 && !database.pool.isVolatile)) {
       shard.isBarren = false;

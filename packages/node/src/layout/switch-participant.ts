@@ -27,7 +27,7 @@ const ELECTION_POLL_MS = 20;
 export interface ShardingLayoutSwitchParticipantDeps
   extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
   readonly leaders: ReplicationHost;
-  readonly router: Pick<Router, 'isDrained'>;
+  readonly router: Pick<Router, 'hasUnresolvedTransactions' | 'isDrained'>;
   /**
    * Returns the reason why an unsharded database cannot be sharded yet, if there is one. It is called on the database's
    * leader, before each attempt and again in the term that confirms it.
@@ -131,6 +131,8 @@ export class ShardingLayoutSwitchParticipant {
     if (trusted === undefined) return reportOf('is still starting');
     const isCurrent = request.step === 'check' ? partitions.epoch >= request.epoch : partitions.epoch === request.epoch;
     if (!isCurrent || leaders.isPlacing) return reportOf('does not use the newest topology yet');
+    const needsQuiet = request.step === 'drain' || request.step === 'confirm';
+    if (needsQuiet && router.hasUnresolvedTransactions(request.db)) return reportOf('has unresolved transactions');
     switch (request.step) {
       case 'check':
         // Writers at weak levels create hints all the time. Only a backlog would outlast the pause.

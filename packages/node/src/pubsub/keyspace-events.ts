@@ -1,5 +1,5 @@
 /** Keyspace notifications: the classes of Redis's setting `notify-keyspace-events`, and the messages of an event. */
-import { asciiBytes } from '@torc/base/bytes';
+import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import type { Message } from './message.ts';
 
 /**
@@ -123,4 +123,10 @@ export function messagesForKeyspaceEvent(classes: number, event: KeyEvent, db: n
     });
   }
   return messages;
+}
+
+/** Returns the key of a message that `messagesForKeyspaceEvent` has built. */
+export function keyOfKeyspaceEvent({ channel, payload }: Message): Uint8Array {
+  const prefixBytes = channel.indexOf(':'.charCodeAt(0)) + 1;
+  return latin1Text(channel, 0, prefixBytes).startsWith('__keyspace@') ? channel.subarray(prefixBytes) : payload;
 }

@@ -1,11 +1,11 @@
 /**
  * The partitions of a ring as the replication protocol numbers them. Each placement class (a group of databases with
- * the same replication settings) has its own partitions, and all are numbered in one sequence. A
- * database has two buckets, one for its keys and one for the pages of its collections. Both have the same partitions.
+ * the same replication settings) has its own partitions, and all are numbered in one sequence. A database has a
+ * bucket for its keys, one for the pages of its collections, and one for transactions. All have the same partitions.
  */
 import { assert } from '@torc/base/assert';
 import { readU32BigEndian } from '@torc/base/bytes';
-import { partitionOf } from '@torc/base/position';
+import { partitionOf, SLOT_COUNT } from '@torc/base/position';
 import { hashRangeIdOf, partitionOfHashRange, targetPartitionBits } from '@torc/cluster/ring/doubling';
 import {
   placementClassIndexOf,
@@ -26,8 +26,15 @@ import {
   type PartitionPlacement,
   type Topology,
   UNSHARDED_PLACEMENT_CLASS,
+  MIN_FORMAT_FOR_TRANSACTIONS,
 } from '@torc/cluster/topology/topology';
-import { readBucketFromKeyPrefix, databaseOfBucket, type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
+import {
+  readBucketFromKeyPrefix,
+  databaseOfBucket,
+  type KeyRange,
+  collectionPageBucketOf,
+  transactionBucketOf,
+} from '@torc/storage/key';
 import { keyRangeOfRingPositions } from '../store/ranges.ts';
 
 /**
@@ -51,7 +58,9 @@ export class Partitions {
   /** Each group of sharded databases with the same replication settings has 2^`bits` partitions. */
   readonly bits: number;
   readonly databases: readonly number[];
-  /** The buckets of all databases' keys and pages, in ascending order. */
+  /** Whether commands may use several slots. Otherwise the buckets for transactions belong to no partition. */
+  readonly allowsTransactions: boolean;
+  /** The buckets of all databases, in ascending order. */
   readonly buckets: readonly number[];
   /** The running attempt to switch a database's layout, if there is one. */
   readonly attempt: ShardingLayoutSwitchAttempt | undefined;
@@ -69,7 +78,9 @@ export class Partitions {
   constructor(topology: Topology) {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
-    this.buckets = [...this.databases, ...this.databases.map(collectionPageBucketOf)];
+    this.allowsTransactions = topology.formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS;
+    const forTransactions = this.allowsTransactions ? this.databases.map(transactionBucketOf) : [];
+    this.buckets = [...this.databases, ...this.databases.map(collectionPageBucketOf), ...forTransactions];
     this.attempt = pendingShardingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);
     this.#topology = topology;
@@ -134,7 +145,12 @@ export class Partitions {
    * such database, or if it is closed.
    */
   rangeIdAt(db: number, position: number): number | undefined {
-    const part = partitionAt(this.#openFirsts[db], position, this.#rangeBits);
+    return this.#openFirsts[db] === undefined ? undefined : this.storedRangeIdAt(db, position);
+  }
+
+  /** Like `rangeIdAt`, also for a closed database. */
+  storedRangeIdAt(db: number, position: number): number | undefined {
+    const part = partitionAt(this.#firsts[db], position, this.#rangeBits);
     return part === undefined ? undefined : hashRangeIdOf(part, this.#rangeBits);
   }
 
@@ -196,6 +212,13 @@ export class Partitions {
     return isUnsharded(partition)
       ? { bits: 0, index: 0 }
       : { bits: this.bits, index: indexInPlacementClass(partition) };
+  }
+
+  /** The first and the last slot of a partition. */
+  slotsOf(partition: number): [number, number] {
+    const { bits, index } = this.shareOf(partition);
+    const width = SLOT_COUNT / 2 ** bits;
+    return [index * width, (index + 1) * width - 1];
   }
 
   /** Whether the node has a replica that the stored target placement assigns to another node. */

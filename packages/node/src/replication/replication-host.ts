@@ -73,6 +73,8 @@ export interface ReplicationObserver {
   readonly open: number;
   /** A replication message has arrived from the peer. */
   onActivity(peer: number): void;
+  /** See `ReplicationProtocolDeps.onElected`. */
+  onElected(partition: number): void;
   onNotice(notice: ReplicationNoticeToLocalNode, nowMs: number): void;
   onTick(nowMs: number): void;
   onTurnEnd(nowMs: number): void;
@@ -321,6 +323,7 @@ export class ReplicationHost {
       boot: ring.epoch * BOOTS_PER_EPOCH + node.identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
       onElection: (cause: string): void => void elections.set(cause, (elections.get(cause) ?? 0) + 1),
+      onElected: (partition: number): void => this.#observer?.onElected(partition),
       onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
       compare: (partition: number, follower: number): RunningReplicaComparison =>
         this.antiEntropy.compare(partition, follower),

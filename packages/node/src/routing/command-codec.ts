@@ -8,6 +8,7 @@ import type { ByteWriter } from '@torc/base/byte-writer';
 import { dataViewOf } from '@torc/base/bytes';
 import { type Level, encodeLevel, decodeLevel } from '@torc/base/consistency-level';
 import { writeVarint } from '@torc/base/varint';
+import type { RequestRole, SlotRanges } from '../request.ts';
 
 const VERSION = 1;
 const COMMANDS = 0;
@@ -17,6 +18,8 @@ const WRITES = 1;
 const IS_RETRY = 2;
 const IS_FETCH = 4;
 const FOLLOWS = 8;
+const IS_CROSS_SLOT = 16;
+const IS_TRANSACTION_STEP = 32;
 
 /** Upper bound on the size of a message header, of a command without its body, and of a result without its reply. */
 export const MAX_COMMAND_MESSAGE_HEADER_BYTES = 56;
@@ -56,6 +59,10 @@ export interface ForwardedCommand {
    */
   readonly gap: number;
   readonly body: Uint8Array;
+  /** Default: `command`. */
+  readonly role?: RequestRole;
+  /** With the role `cross-slot`: the slots in which the sender has earlier writes that are still undelivered hints. */
+  readonly hintedSlots?: SlotRanges | undefined;
 }
 
 /**
@@ -70,7 +77,10 @@ export interface ForwardedCommand {
  * - `fetched`: the request asked a replica for the raw records of some keys, and the reply holds them. The reply is
  *   empty if the node has no complete replica.
  * - `running`: the command is long, or waits for a long one. Another result follows.
- * - `behind`: the command did not run, because it must wait for the result of the command that it follows.
+ * - `behind`: the command did not run, because it must wait for the result of the command that it follows, or for its
+ *   sender's hints.
+ * - `cross-slot`: the command did not run, because it uses other slots. It must be sent again with that role.
+ * - `in-doubt`: the command did not run, because a key has an intent whose outcome cannot be determined now.
  */
 export const RESULT_KINDS = [
   'answered',
@@ -82,6 +92,8 @@ export const RESULT_KINDS = [
   'fetched',
   'running',
   'behind',
+  'cross-slot',
+  'in-doubt',
 ] as const;
 
 export type ResultKind = (typeof RESULT_KINDS)[number];
@@ -120,11 +132,12 @@ export function writeCommandsHeader(writer: ByteWriter, bootId: number, sentMs: 
 }
 
 export function writeCommand(writer: ByteWriter, command: ForwardedCommand): void {
-  const { body, gap } = command;
+  const { body, gap, role = 'command' } = command;
   let at = writer.grow(MAX_COMMAND_MESSAGE_HEADER_BYTES + body.length);
   const { bytes } = writer;
   const flags = (command.writes ? WRITES : 0) | (command.isRetry ? IS_RETRY : 0) | (command.isFetch ? IS_FETCH : 0);
-  bytes[at] = gap > 0 ? flags | FOLLOWS : flags;
+  const roleFlag = role === 'command' ? 0 : role === 'cross-slot' ? IS_CROSS_SLOT : IS_TRANSACTION_STEP;
+  bytes[at] = flags | roleFlag | (gap > 0 ? FOLLOWS : 0);
   bytes[at + 1] = encodeLevel(command.level);
   at = writeVarint(bytes, at + 2, command.count);
   at = writeVarint(bytes, at, command.attempt);
@@ -135,6 +148,16 @@ export function writeCommand(writer: ByteWriter, command: ForwardedCommand): voi
   at = writeVarint(bytes, at, body.length);
   bytes.set(body, at);
   writer.end = at + body.length;
+  if (roleFlag === IS_CROSS_SLOT) writeSlotRanges(writer, command.hintedSlots ?? []);
+}
+
+function writeSlotRanges(writer: ByteWriter, ranges: SlotRanges): void {
+  writer.varint(ranges.length);
+  for (const slot of ranges.flat()) writer.varint(slot);
+}
+
+function readSlotRange(reader: ByteReader): [number, number] {
+  return [reader.varint(), reader.varint()];
 }
 
 /** Writes the message header. It must be followed by `count` calls of `writeResult`. */
@@ -186,7 +209,7 @@ function readList<T>(reader: ByteReader, read: (reader: ByteReader, index: numbe
 
 function readCommand(reader: ByteReader, index: number): ForwardedCommand {
   const flags = reader.u8();
-  reader.require(flags < 2 * FOLLOWS, 'unknown flag');
+  reader.require(flags < IS_CROSS_SLOT + IS_TRANSACTION_STEP, 'unknown flag');
   const level = decodeLevel(reader.u8());
   reader.require(level !== undefined, 'unknown consistency level');
   return {
@@ -201,6 +224,8 @@ function readCommand(reader: ByteReader, index: number): ForwardedCommand {
     isFetch: (flags & IS_FETCH) !== 0,
     gap: (flags & FOLLOWS) === 0 ? 0 : readGap(reader, index),
     body: reader.raw(reader.varint()),
+    role: flags < IS_CROSS_SLOT ? 'command' : flags < IS_TRANSACTION_STEP ? 'cross-slot' : 'transaction-step',
+    hintedSlots: (flags & IS_CROSS_SLOT) === 0 ? undefined : readList(reader, readSlotRange),
   };
 }
 

@@ -14,7 +14,9 @@
  * 5. A leader that has sent a stall warning is not silent, so its commands are not sent elsewhere meanwhile.
  * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
  *    the first of its chain, and is renewed when the command before it succeeds.
+ * 7. The steps of transactions are exempt from rule 1, because hints and commands may be waiting for them.
  */
+// oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
 import {
   type StallWarningTracker,
   estimateEventLoopStallMs,
@@ -30,6 +32,8 @@ import {
   type RequestOutcome,
   unknownOutcome,
   type LeaderlessRequestProgress,
+  isClientCommand,
+  type SlotRanges,
 } from '../request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { rejectedOutcome } from '../outcome.ts';
@@ -42,9 +46,21 @@ import {
   sendTimestampOfNextWriteInChain,
   insertIntoRequestChain,
   removeFromRequestChain,
+  markAsUnsent,
 } from './request-chain.ts';
 import { LEADER_WAIT_MS, type PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
+import {
+  KEY_IN_DOUBT,
+  lostInFailover,
+  NO_LEADER,
+  NO_MAJORITY,
+  PARTITIONS_SPLIT_ERROR_MESSAGE,
+  TIMED_OUT,
+  TOO_LARGE,
+  unavailable,
+} from './request-failures.ts';
+import type { TransactionHandler } from './transaction-handler.ts';
 import { UnresponsiveLeaderDetector } from './unresponsive-leader-detector.ts';
 
 /**
@@ -62,16 +78,6 @@ const EXTENSION_MS = 3000;
 /** A long turn that ended this recently may still delay commands, because its writes have yet to be committed. */
 const RECENTLY_BUSY_MS = 1000;
 
-const TOO_LARGE: RequestOutcome = rejectedOutcome(
-  'batch-too-large',
-  `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes); nothing was written`,
-);
-const TIMED_OUT = unknownOutcome('no answer came before the deadline');
-const NO_MAJORITY = "no majority of the key's replicas can be reached";
-export const PARTITIONS_SPLIT_ERROR_MESSAGE = 'partitions were split while the command was waiting';
-const LEADER_CHANGED = 'the leader changed while the command was in progress';
-const NO_LEADER = "no leader of the key's partition could be reached before the deadline";
-
 export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | 'deadlines'> {
   readonly counts: RequestCounts;
   readonly routes: Pick<
@@ -84,6 +90,9 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
   /** Returns a hybrid logical clock timestamp above all those known to this node. */
   stamp(): number;
   hints(): Pick<HintedHandoff, 'serial' | 'areDelivered'>;
+  /** Returns the slots of the hints up to this serial number that have not been delivered. */
+  hintedSlots(serial: number): SlotRanges;
+  transactions(): Pick<TransactionHandler, 'finish'>;
   /** The time that would be recorded as a command's send time if the command were forwarded to `node` now. */
   sendTimeMs(node: number): number;
   /**
@@ -125,6 +134,8 @@ export class CommandCoordinator {
    * leader.
    */
   readonly #behindHints = new Set<number>();
+  /** Commands across slots that wait for hints of other partitions. In `held`, they would block their own. */
+  readonly #behindOtherHints: RoutedRequest[] = [];
   /** The requests that have become the first of their chains in this event-loop turn, and have yet to start. */
   readonly #due: RoutedRequest[] = [];
   #count = 0;
@@ -168,7 +179,7 @@ export class CommandCoordinator {
     request.count = this.#count;
     request.partition = partition;
     request.demand = demand;
-    request.mayRunLeaderless = demand.leaderless !== undefined && request.body.length > 0;
+    request.mayRunLeaderless = demand.leaderless !== undefined && request.body.length > 0 && request.role === 'command';
     request.afterHint = this.#deps.hints().serial;
     request.receivedMs = this.#leaderTimeout.awakeMs;
     request.sentMs = request.receivedMs;
@@ -218,10 +229,11 @@ export class CommandCoordinator {
         return this.#endInOrder(request, lostInFailover(request));
       case 'left':
         return this.#holdForRetry(request);
+      case 'cross-slot':
       case 'behind':
-        this.#hold(request);
-        if (request.previous === undefined) this.retryHeld(partition);
-        return;
+        return this.#onReturned(request, kind === 'cross-slot');
+      case 'in-doubt':
+        return this.#onKeyInDoubt(request);
       case 'running':
         return this.#onStillRunning(request);
       case 'short':
@@ -276,6 +288,7 @@ export class CommandCoordinator {
   tick(nowMs: number): void {
     const { busy, node, routes } = this.#deps;
     this.#leaderTimeout.tick(nowMs);
+    for (const request of this.#behindOtherHints.splice(0)) if (!request.isFinished) this.#start(request);
     if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
     this.#open.forEach((request) => {
@@ -324,13 +337,17 @@ export class CommandCoordinator {
     const held = this.held.get(partition) ?? [];
     this.held.delete(partition);
     for (const request of held)
-      if (!request.isFinished && !tryRelease(request, !this.holds(partition))) this.#hold(request);
+      if (!request.isFinished && !tryRelease(request, this.#isFirstInQueue(request))) this.#hold(request);
+  }
+
+  #isFirstInQueue({ partition, role }: RoutedRequest): boolean {
+    return !this.holds(partition) || role === 'transaction-step';
   }
 
   /** Starts a request that follows no other. */
   #start(request: RoutedRequest): void {
     if (request.demand.leaderless?.isFallback === false && this.#runLeaderless(request)) return;
-    if (!this.holds(request.partition) && this.#sendToLeader(request)) return;
+    if (this.#isFirstInQueue(request) && this.#sendToLeader(request)) return;
     if (!this.#handleWithoutLeader(request)) this.#hold(request);
   }
 
@@ -388,7 +405,8 @@ export class CommandCoordinator {
     // node can serve it directly from the replicas.
     if (request.mayRunLeaderless && request.demand.leaderless?.isSloppy === false) return undefined;
     const to = this.#deps.routes.to(partition);
-    if (to === undefined || this.#deps.hints().areDelivered(partition, request.afterHint)) return to;
+    if (to === undefined || request.role === 'transaction-step') return to;
+    if (this.#deps.hints().areDelivered(partition, request.afterHint)) return to;
     this.#behindHints.add(partition);
     return undefined;
   }
@@ -402,7 +420,8 @@ export class CommandCoordinator {
         ? LEADER_WAIT_MS + estimateEventLoopStallMs(body.length)
         : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, maxMs)));
-    if (request.attempt === 0 && body.length > 0)
+    if (request.role === 'cross-slot') request.hintedSlots = this.#deps.hintedSlots(request.afterHint);
+    if (request.attempt === 0 && isClientCommand(request))
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
     if (writes && !request.isRetry) request.firstSentStamp = this.#deps.stamp();
     else if (!writes && request.isRetry) request.firstSentStamp = sendTimestampOfNextWriteInChain(request);
@@ -455,6 +474,25 @@ export class CommandCoordinator {
     return true;
   }
 
+  #onReturned(request: RoutedRequest, crossesSlots: boolean): void {
+    if (crossesSlots) request.role = 'cross-slot';
+    if (crossesSlots) request.mayRunLeaderless = false;
+    markAsUnsent(request);
+    if (request.previous !== undefined) return;
+    if ((request.hintedSlots?.length ?? 0) > 0) return void this.#behindOtherHints.push(request);
+    this.#hold(request);
+    this.retryHeld(request.partition);
+  }
+
+  /** Acts as if the partition had no leader, but only for this command, and without starting an election. */
+  #onKeyInDoubt(request: RoutedRequest): void {
+    const mayStillRun = this.#deps.clock.monotonicMs() < request.inFlightUntilMs;
+    if (request.previous !== undefined || (mayStillRun && request.mayRunLeaderless)) return this.#hold(request);
+    markAsUnsent(request);
+    if (this.#runLeaderless(request)) return;
+    this.#end(request, request.mayHaveWritten ? unknownOutcome(KEY_IN_DOUBT) : unavailable(request, KEY_IN_DOUBT));
+  }
+
   #onStillRunning(request: RoutedRequest): void {
     request.sentMs = this.#leaderTimeout.awakeMs;
     request.deadlineMs = Math.max(request.deadlineMs, this.#deps.clock.monotonicMs() + EXTENSION_MS);
@@ -477,10 +515,7 @@ export class CommandCoordinator {
 
   /** Makes a request wait whose last attempt has not run. The requests that were sent behind it have not run either. */
   #hold(request: RoutedRequest): void {
-    for (let sent: RoutedRequest | undefined = request; sent?.at !== undefined; sent = sent.next) {
-      sent.at = undefined;
-      sent.earlyOutcome = undefined;
-    }
+    markAsUnsent(request);
     if (request.previous !== undefined) return;
     const { partition } = request;
     const held = this.held.get(partition) ?? [];
@@ -554,10 +589,15 @@ export class CommandCoordinator {
   }
 
   #report(request: RoutedRequest, outcome: RequestOutcome): void {
-    const { body, writes } = request;
-    if (body.length > 0) this.#deps.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
-    request.onEnd(outcome);
+    if (request.role === 'cross-slot') this.#deps.transactions().finish(request, outcome, this.#deliver);
+    else this.#deliver(request, outcome);
   }
+
+  readonly #deliver = (request: RoutedRequest, outcome: RequestOutcome): void => {
+    const { writes } = request;
+    if (isClientCommand(request)) this.#deps.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
+    request.onEnd(outcome);
+  };
 
   #expire(): void {
     const nowMs = this.#deps.clock.monotonicMs();
@@ -578,15 +618,6 @@ export class CommandCoordinator {
     request.hasBusyExtension = true;
     request.deadlineMs = nowMs + MAX_STALL_WARNING_DURATION_MS;
   }
-}
-
-function unavailable({ writes }: RoutedRequest, why: string): RequestOutcome {
-  return rejectedOutcome('unavailable', writes ? `${why}; nothing was written` : why);
-}
-
-/** The outcome of a request that may have run at an earlier leader, and must not run again. */
-function lostInFailover({ writes }: RoutedRequest): RequestOutcome {
-  return writes ? unknownOutcome(LEADER_CHANGED) : rejectedOutcome('unavailable', LEADER_CHANGED);
 }
 
 function endOf(writes: boolean, outcome: RequestOutcome): RequestOutcomeMetricLabel {

@@ -111,6 +111,8 @@ export class ExpiredKeyDeleter {
   /** Returns the number of fields that it has dealt with, which is less than `maxCount` only if none is left. */
   #deleteFields(found: ExpiredHashFields, maxCount: number): number {
     const { clock, expirer, recordStore } = this.#node;
+    // A transaction has locked the hash since the first slice, and deletes the fields that it finds expired itself.
+    if (recordStore.slotLocks.isLocked(found)) return 0;
     const writes = recordStore.writeSet();
     if (!writes.read(found, this.#head) || this.#head.type !== HASH) {
       // The hash's last field may have expired meanwhile.
@@ -119,9 +121,7 @@ export class ExpiredKeyDeleter {
     }
     // The head is live, so the field that expires last stays, and the record's expiry remains valid.
     const hash = new Hash(writes.collection(found, this.#head), found.cutoffMs);
-    const names = found.names?.splice(0, maxCount);
-    for (const name of names ?? []) hash.deleteIfExpired(name);
-    const count = names?.length ?? hash.deleteExpired(maxCount);
+    const count = found.deleteFrom(hash, maxCount);
     if (!hash.collection.isChanged) return count;
     recordStore.running.keepingRank(() => writes.apply());
     expirer.notify(found, 'hexpired');

@@ -5,7 +5,7 @@
 import { ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { RequestId } from '@torc/cluster/replication/messages';
-import type { CommandResult } from '../request.ts';
+import type { CommandResult, RequestRole, SlotRanges } from '../request.ts';
 import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-codec.ts';
 import type { ReadRepliesAwaitingReplication } from './read-replies-awaiting-replication.ts';
 
@@ -40,6 +40,8 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   readonly level: Level;
   readonly writes: boolean;
   readonly isRetry: boolean;
+  readonly role: RequestRole;
+  readonly hintedSlots: SlotRanges | undefined;
 
   /** The runner recognizes a command that it has suspended by this array, so a retry adopts the earlier attempt's. */
   body: Uint8Array;
@@ -82,6 +84,8 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
     this.level = command.level;
     this.writes = command.writes;
     this.isRetry = command.isRetry;
+    this.role = command.role ?? 'command';
+    this.hintedSlots = command.hintedSlots;
     this.body = command.body;
   }
 

@@ -14,6 +14,7 @@
  *    sender keeps the order. A write replicates the replies of the commands before it
  *    (`read-replies-awaiting-replication.ts`).
  * 7. A retry continues the work of an earlier attempt that is still running here, or that has just finished too late.
+ * 8. Commands across slots, and the steps of their transactions, are admitted here and run by a `TransactionHandler`.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
@@ -32,6 +33,7 @@ import type { ForwardedRequest } from './forwarded-request.ts';
 import type { PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
 import { ReadRepliesAwaitingReplication, requestLogIdOfReadReply } from './read-replies-awaiting-replication.ts';
+import type { ReplyCondition, TransactionExecutor, TransactionHandler } from './transaction-handler.ts';
 
 export interface LeaderExecutorDeps {
   readonly node: NodeParts;
@@ -39,6 +41,7 @@ export interface LeaderExecutorDeps {
   readonly appends: LogBatchToReplicationAppendMap;
   readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
+  transactions(): TransactionHandler;
   /**
    * Whether all members are known to support scripts. They then accept the result `running`, and a kept reply that is
    * longer than `REPLICATION_LIMITS.shortReplyBytes`.
@@ -61,6 +64,12 @@ interface ExecutedCommand {
   readonly endedMs: number;
 }
 
+/** The replies to replicate with an entry: that of its request, and those of the pipelined reads before it. */
+interface KeptReplies {
+  readonly reply: Uint8Array;
+  readonly others: ReadRepliesAwaitingReplication['replies'] | undefined;
+}
+
 const NONE: readonly Quorum[] = [];
 
 /** The interval between reports about a long script. It is below the time after which a silent leader is suspected. */
@@ -72,7 +81,7 @@ const START_WITHIN_MS = 2000;
 /** How long the work of a command that finished too late is kept for its retry. */
 const KEEP_FINISHED_MS = 2000;
 
-export class LeaderExecutor {
+export class LeaderExecutor implements TransactionExecutor {
   readonly expiredDeletes: ExpiredKeyDeleter;
   /** The request whose command is being executed at this moment. */
   runningRequest: RequestId | undefined = undefined;
@@ -173,6 +182,8 @@ export class LeaderExecutor {
     if (leadership?.canRun(partition) !== true || !isInTime || !this.#deps.routes.hasMajority(partition)) {
       request.end('elsewhere', leadership?.leaderOf(partition));
     } else if (isReplicaCountQuery(request)) this.#countReplicas(leadership, request, nowMs);
+    else if (request.role === 'transaction-step') this.#serveStep(leadership, request);
+    else if (request.role === 'cross-slot' && this.#handsOver(leadership, request)) return nowMs;
     else if (this.#isNew(leadership, request) && this.#hasReplicas(leadership, request)) {
       const { broker } = this.#deps.node;
       broker.deferEvents();
@@ -183,6 +194,41 @@ export class LeaderExecutor {
       }
     }
     return nowMs;
+  }
+
+  /** A step can be repeated, so it is not looked up in the request log. */
+  #serveStep(leadership: Leadership, request: ForwardedRequest): void {
+    const waiting = this.#hasReplicas(leadership, request) ? this.#deps.transactions().serveStep(request) : undefined;
+    if (waiting !== undefined) this.#executeAfter(waiting, request);
+  }
+
+  /** Returns false if a command across slots must run as an ordinary one. */
+  #handsOver(leadership: Leadership, request: ForwardedRequest): boolean {
+    const transactions = this.#deps.transactions();
+    const joined = transactions.joinEarlierAttempt(request);
+    if (joined instanceof Promise) this.#executeAfter(joined, request);
+    if (joined !== false || !this.#isNew(leadership, request) || !this.#hasReplicas(leadership, request)) return true;
+    return transactions.start(request);
+  }
+
+  writeForRequest(request: ForwardedRequest, reply: Uint8Array, work: () => void): void {
+    const id = this.#deps.node.ports.probe.planted('commit-without-id') ? undefined : request;
+    this.runningRequest = request;
+    try {
+      this.#write(request.partition, work, id, { reply, others: request.unlogged?.replies });
+    } finally {
+      this.runningRequest = undefined;
+    }
+  }
+
+  answerWhen(request: ForwardedRequest, condition: ReplyCondition): void {
+    const { partition } = request;
+    const leadership = this.#deps.leadership();
+    if (leadership?.canRun(partition) !== true) return request.end('left');
+    if (condition === 'now') return request.answer();
+    const nowMs = this.#deps.node.ports.clock.monotonicMs();
+    request.number = leadership.lastAppendOf(partition);
+    leadership.whenRead(partition, request.number, this.#token(request), condition === 'confirmed', nowMs);
   }
 
   /**
@@ -257,6 +303,10 @@ export class LeaderExecutor {
     const changes = store.written();
     if (result instanceof Promise) {
       this.#executeAfter(result, request);
+      return nowMs;
+    }
+    if (typeof result === 'string') {
+      request.end(result);
       return nowMs;
     }
     const endedMs = result?.endedMs ?? nowMs;
@@ -352,7 +402,7 @@ export class LeaderExecutor {
   }
 
   /** See `RunAndReplicateWrites`. */
-  #write(partition: number, work: () => void, id?: RequestId): number | undefined {
+  #write(partition: number, work: () => void, id?: RequestId, kept?: KeptReplies): number | undefined {
     const { store, appends } = this.#deps;
     const leadership = this.#deps.leadership();
     if (leadership?.canRun(partition) !== true) return undefined;
@@ -364,14 +414,14 @@ export class LeaderExecutor {
     } finally {
       const changes = store.written();
       if (changes !== undefined) {
-        number = leadership.wrote(partition, changes, id);
+        number = leadership.wrote(partition, changes, id, kept?.reply, kept?.others);
         appends.wrote(store.batch, number);
       }
     }
     return number;
   }
 
-  #executeAfter(loaded: Promise<void>, request: ForwardedRequest): void {
+  #executeAfter(loaded: Promise<unknown>, request: ForwardedRequest): void {
     const { clock } = this.#deps.node.ports;
     const id = requestIdText(request);
     this.#suspend(id, request);
@@ -399,8 +449,9 @@ export class LeaderExecutor {
   }
 
   #scheduleReport(): void {
-    const { keyLocks, ports, workBudget } = this.#deps.node;
-    if (this.#isReportDue || !(keyLocks.any || workBudget.hasWaiters) || this.#loading.size === 0) return;
+    const { keyLocks, ports, recordStore, workBudget } = this.#deps.node;
+    const mayWaitLong = keyLocks.any || workBudget.hasWaiters || recordStore.slotLocks.any;
+    if (this.#isReportDue || !mayWaitLong || this.#loading.size === 0) return;
     this.#isReportDue = true;
     ports.clock.setTimer(REPORT_MS, () => {
       this.#isReportDue = false;
@@ -413,7 +464,8 @@ export class LeaderExecutor {
     request.reportRunning();
     // A write that its sender may turn into a hint keeps its time limit, because the sender relies on that limit. If
     // the write is too late, it is returned to the sender, which sends it again, and the retry applies the result.
-    request.mayBecomeHint ??= request.writes && this.#deps.runner().isHintable(request.body);
+    request.mayBecomeHint ??=
+      request.writes && request.role === 'command' && this.#deps.runner().isHintable(request.body);
     if (request.mayBecomeHint) return;
     request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
   }

@@ -61,6 +61,14 @@ export function removeFromRequestChain(request: RoutedRequest): void {
   request.next = undefined;
 }
 
+/** Notes that no leader has a request, nor the ones that were sent behind it. */
+export function markAsUnsent(request: RoutedRequest): void {
+  for (let sent: RoutedRequest | undefined = request; sent?.at !== undefined; sent = sent.next) {
+    sent.at = undefined;
+    sent.earlyOutcome = undefined;
+  }
+}
+
 /** The timestamp at which the first of the later writes that may have run was sent, or 0 if there is none. */
 export function sendTimestampOfNextWriteInChain(request: RoutedRequest): number {
   for (let later = request.next; later !== undefined; later = later.next) {

@@ -10,6 +10,7 @@
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS } from '@torc/base/ports/transport';
+import { SLOT_COUNT } from '@torc/base/position';
 import type { Leadership } from '@torc/cluster/leadership';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
@@ -22,7 +23,16 @@ import type { HintPolicy } from '../hints/hint-policy.ts';
 import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
 import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
 import type { ReplicationHost, ReplicationObserver } from '../replication/replication-host.ts';
-import type { CommandRunner, RoutedRequest, RequestOutcome, NoMajorityPolicy, RouterApi } from '../request.ts';
+import {
+  type CommandRunner,
+  type RoutedRequest,
+  type RequestOutcome,
+  type NoMajorityPolicy,
+  type RouterApi,
+  isClientCommand,
+  isUnsharded,
+  type SlotRanges,
+} from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -31,12 +41,14 @@ import { RequestCounts } from './request-counts.ts';
 import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-request.ts';
 import { LeaderExecutor } from './leader-executor.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
-import { CommandCoordinator, PARTITIONS_SPLIT_ERROR_MESSAGE } from './command-coordinator.ts';
+import { CommandCoordinator } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
 import type { LeaderToClientAffinity } from '../balancing/leader-to-client-affinity.ts';
+import { PARTITIONS_SPLIT_ERROR_MESSAGE } from './request-failures.ts';
 import { ShardingLayoutSwitchCommandGate } from './sharding-layout-switch-command-gate.ts';
 import { LocalCommandFastPath } from './local-command-fast-path.ts';
 import { PartitionRoutingTable } from './partition-routing-table.ts';
+import type { TransactionHandler, TransactionHandlerDeps } from './transaction-handler.ts';
 
 export interface RouterDeps extends PickNodeDependencies<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
   readonly leaders: ReplicationHost;
@@ -53,6 +65,7 @@ export interface RouterDeps extends PickNodeDependencies<'node' | 'ring' | 'peer
 /** The dependencies that the router's components share. */
 interface Shared extends RouterDeps, Pick<ReplicationHost, 'store' | 'appends' | 'wake'> {
   runner(): CommandRunner;
+  transactions(): TransactionHandler;
   partitions(): Partitions;
   leadership(): Leadership | undefined;
 }
@@ -105,6 +118,7 @@ export class Router implements RouterApi, ReplicationObserver {
   /** The number of such commands in earlier turns. */
   #earlierOwnCount = 0;
   #runner: CommandRunner | undefined;
+  #transactions: TransactionHandler | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#coordinator.unsent(to, counts);
   readonly #partitionOf = (named: number): number =>
     isHashRangeId(named) ? (this.#deps.partitions().ofRange(named) ?? NO_PARTITION) : named;
@@ -135,6 +149,7 @@ export class Router implements RouterApi, ReplicationObserver {
       busy: peers.busy,
       stamp: () => stamps.advance(),
       hints: () => deps.leadership()?.hints ?? { serial: Infinity, areDelivered: () => deps.store.hinted.count === 0 },
+      hintedSlots: (serial) => this.#hintedSlots(serial),
       sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
       send: (to, request, sentMs) => {
         if (to !== node) request.place = this.#forwarding.send(to, request);
@@ -169,6 +184,10 @@ export class Router implements RouterApi, ReplicationObserver {
     return this.#deps.withoutMajority;
   }
 
+  get allowsTransactions(): boolean {
+    return this.#deps.leaders.partitions.allowsTransactions;
+  }
+
   get colocatedAt(): number | undefined {
     return this.#deps.affinity.colocatedAt;
   }
@@ -193,6 +212,12 @@ export class Router implements RouterApi, ReplicationObserver {
   get hasStrandedHints(): boolean {
     const partitions = [...(this.#deps.leadership()?.hints.partitions ?? [])];
     return partitions.some((partition) => !this.routes.hasMajority(partition));
+  }
+
+  /** Creates the handler of commands across slots, which sends its own requests through this router. */
+  handleTransactions<Handler extends TransactionHandler>(create: (deps: TransactionHandlerDeps) => Handler): Handler {
+    const run = (request: RoutedRequest): void => this.run(request);
+    return (this.#transactions = create({ executor: this.#executor, run, runner: () => this.#deps.runner() }));
   }
 
   /** Sets the `runner` that executes the commands routed to this node. */
@@ -221,6 +246,11 @@ export class Router implements RouterApi, ReplicationObserver {
   isDrained(): boolean {
     const { partitions } = this.#deps.leaders;
     return !this.#coordinator.hasOpen((partition) => partitions.isSwitching(partition));
+  }
+
+  /** See `TransactionHandler.hasRecordsOf`. */
+  hasUnresolvedTransactions(db: number): boolean {
+    return this.#deps.transactions().hasRecordsOf(db);
   }
 
   leaderOf(partition: number): number | undefined {
@@ -264,16 +294,21 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#coordinator.onMessage(peer);
   }
 
+  onElected(partition: number): void {
+    this.#deps.transactions().onElected(partition);
+  }
+
   onNotice(notice: ReplicationNoticeToLocalNode, nowMs: number): void {
     if (notice.type === 'serves' || notice.type === 'left' || notice.type === 'caught-up')
       this.#deps.node.evictor.onRingChange();
     if (notice.type === 'committed') this.#executor.committed(notice.token);
     else if (notice.type === 'unknown') this.#executor.returnToSender(notice.token);
-    else if (notice.type === 'left') this.#executor.steppedDown(notice.partition);
+    else if (notice.type === 'left') this.#onSteppedDown(notice.partition);
     else if (notice.type === 'serves') {
       // The last changes of the previous leader may not have reached all tracking clients.
       this.#deps.node.keyChanges.reset('leader');
       this.#executor.becameLeader(notice.partition, nowMs);
+      this.#deps.transactions().onTermStart(notice.partition);
       this.#coordinator.retryHeld(notice.partition);
       this.#deps.node.collector.sweepSoon(this.#deps.partitions().rangesOf(notice.partition));
     }
@@ -304,11 +339,27 @@ export class Router implements RouterApi, ReplicationObserver {
   onRestart(): void {
     this.local.use(this.#deps.leaders.leadership);
     this.#executor.returnAllToSenders();
+    this.#deps.transactions().onTermEnd(() => true);
   }
 
   onSplit(kept: ReadonlySet<number>): void {
     this.#coordinator.onSplit((rangeId) => this.#deps.partitions().ofRange(rangeId));
     this.#executor.onSplit(kept);
+    this.#deps.transactions().onTermEnd((partition) => !kept.has(partition));
+  }
+
+  #onSteppedDown(partition: number): void {
+    this.#executor.steppedDown(partition);
+    this.#deps.transactions().onTermEnd((other) => other === partition);
+  }
+
+  /** All slots count as hinted while the hints cannot be examined. */
+  #hintedSlots(serial: number): SlotRanges {
+    const { leadership, partitions, hintCount } = this.#deps.leaders;
+    if (leadership === undefined) return hintCount === 0 ? [] : [[0, SLOT_COUNT - 1]];
+    const { hints } = leadership;
+    const waiting = [...hints.partitions].filter((one) => !isUnsharded(one) && !hints.areDelivered(one, serial));
+    return waiting.map((partition) => partitions.slotsOf(partition));
   }
 
   #share(deps: RouterDeps): Shared {
@@ -320,6 +371,10 @@ export class Router implements RouterApi, ReplicationObserver {
       runner: () => {
         assert(this.#runner !== undefined, 'the router must be started before a command runs');
         return this.#runner;
+      },
+      transactions: () => {
+        assert(this.#transactions !== undefined, 'the router must have a handler for transactions');
+        return this.#transactions;
       },
       partitions: () => leaders.partitions,
       leadership: () => leaders.leadership,
@@ -401,7 +456,7 @@ export class Router implements RouterApi, ReplicationObserver {
       // runs at an earlier timestamp. Duplicate detection relies on this, because it expires remembered request ids by
       // timestamp.
       this.#deps.node.stamps.adopt(command.firstSentStamp, MAX_CLOCK_SKEW_MS);
-      if (command.body.length > 0) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
+      if (isClientCommand(command)) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
       nowMs = this.#executor.execute(request, nowMs, previous);
     }
     this.#deps.affinity.served(from, commands.length, writes);

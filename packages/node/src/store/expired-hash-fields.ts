@@ -1,5 +1,6 @@
 /** The key of a hash, with the fields that a command has found expired in it (`RunningCommand.expired`). */
 import type { ByteSpan } from '@torc/collections/pages/span';
+import type { Hash } from '@torc/collections/types/hash';
 import { EngineKey } from '@torc/storage/key';
 
 /** A command that has found more fields than this counts as having found all. */
@@ -20,5 +21,12 @@ export class ExpiredHashFields extends EngineKey {
   add(name: ByteSpan | undefined): void {
     if (name === undefined || this.names?.length === MAX_NAMES) this.names = undefined;
     else this.names?.push(name.copy());
+  }
+
+  /** Deletes some of the fields. Returns how many it has dealt with, which is below `maxCount` only if none is left. */
+  deleteFrom(hash: Hash, maxCount: number): number {
+    const names = this.names?.splice(0, maxCount);
+    for (const name of names ?? []) hash.deleteIfExpired(name);
+    return names?.length ?? hash.deleteExpired(maxCount);
   }
 }

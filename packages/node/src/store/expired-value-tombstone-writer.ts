@@ -4,6 +4,7 @@
  * are deleted here too.
  */
 import { Refusal } from '@torc/base/errors';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { decodeRecord } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/visibility';
 import type { Sibling } from '@torc/base/record/record';
@@ -36,10 +37,18 @@ export class ExpiredValueTombstoneWriter {
   readonly #recordStore: RecordStore;
   readonly #broker: Broker;
   readonly #keyLocks: KeyLocks;
+  readonly #probe: TestInstrumentationProbe;
   readonly #view = new RecordView();
   readonly #next = new ValueVersionToWrite();
 
-  constructor(engine: Engine, recordStore: RecordStore, broker: Broker, keyLocks: KeyLocks) {
+  constructor(
+    engine: Engine,
+    recordStore: RecordStore,
+    broker: Broker,
+    keyLocks: KeyLocks,
+    probe: TestInstrumentationProbe,
+  ) {
+    this.#probe = probe;
     this.#keyLocks = keyLocks;
     this.#engine = engine;
     this.#recordStore = recordStore;
@@ -63,13 +72,14 @@ export class ExpiredValueTombstoneWriter {
   }
 
   /**
-   * Deletes all values of a live key. Returns false, without deleting, if a long command or a flush has locked the key.
+   * Deletes all values of a live key. Returns false, without deleting, if a command or a flush has locked the key.
    * The tombstone is ordered just after the value. It therefore wins against a repetition of that write, but loses
    * against a later write that is still an undelivered hint. Throws like `RecordWriter.write`.
    */
   evict(key: EngineKey): boolean {
     const [keyLocks, recordStore] = [this.#keyLocks, this.#recordStore];
     if (keyLocks.any && (keyLocks.on(key).length > 0 || keyLocks.barrierOf(key.bucket) !== undefined)) return false;
+    if (recordStore.slotLocks.isLocked(key) && !this.#probe.planted('eviction-ignores-intent')) return false;
     recordStore.running.keepingRank(() => recordStore.write(key, this.#next.deletion()));
     this.notify(key, 'evicted');
     return true;
@@ -85,6 +95,7 @@ export class ExpiredValueTombstoneWriter {
   }
 
   #expire(key: EngineKey, cutoffMs: number): boolean {
+    if (this.#recordStore.slotLocks.isLocked(key) && !this.#probe.planted('expiry-ignores-intent')) return false;
     const view = this.#view;
     try {
       if (!this.#engine.readForWrite(key, view)) return true;

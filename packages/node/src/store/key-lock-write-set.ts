@@ -8,6 +8,7 @@ import type { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
 import { type ValueVersionToWrite, type KeyReadResultView, ValueBytesCopier } from './views.ts';
+import type { WriteSetSource } from './write-set-source.ts';
 import { WriteSet } from './write-set.ts';
 
 export interface UncommittedCollection {
@@ -45,8 +46,8 @@ export class KeyLockWriteSet extends WriteSet {
   readonly #positions = new HashValues();
   readonly #store: RecordStore;
 
-  constructor(store: RecordStore) {
-    super(store, new ScratchBuffer(store.limits), new ValueBytesCopier());
+  constructor(store: RecordStore, source?: WriteSetSource, scratch: ScratchBuffer = new ScratchBuffer(store.limits)) {
+    super(store, scratch, new ValueBytesCopier(), source);
     this.#store = store;
   }
 
@@ -68,6 +69,11 @@ export class KeyLockWriteSet extends WriteSet {
   override read(key: EngineKey, into: KeyReadResultView): boolean {
     this.access(key);
     return super.read(key, into);
+  }
+
+  override stampOf(key: EngineKey): number {
+    this.access(key);
+    return super.stampOf(key);
   }
 
   override record(key: EngineKey): TorcRecord | undefined {

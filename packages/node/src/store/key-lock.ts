@@ -3,6 +3,7 @@
  *
  * - A lock with a scope is exclusive. It covers all keys that its script may use, and all commands for them wait.
  * - A barrier is an exclusive lock that only makes commands wait, for a flush. No write ends it, and it has no limit.
+ * - A lock with a source covers no local key. Its command crosses slots, and has locked its keys at their leaders.
  * - Any other lock covers the keys that its commands have accessed. Writes to these keys wait, and reads do not.
  *
  * 1. A lock's changes to keys are applied in one turn, or never. Pages of a new collection may be stored earlier,
@@ -17,6 +18,8 @@ import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { KeyLockWriteSet, type UncommittedCollection } from './key-lock-write-set.ts';
 import { Keyspace } from './keyspace.ts';
 import type { RecordStore } from './record-store.ts';
+import type { ScratchBuffer } from './scratch-buffer.ts';
+import type { WriteSetSource } from './write-set-source.ts';
 
 /**
  * Why a lock ended:
@@ -41,6 +44,10 @@ export interface KeyLockOptions {
   /** Whether none of its commands writes. */
   readonly isReadOnly?: boolean;
   readonly isBarrier?: boolean;
+  /** The records to read instead of this node's. The writes cannot be applied here. */
+  readonly source?: WriteSetSource | undefined;
+  /** Default: the lock gets memory of its own. */
+  readonly scratch?: ScratchBuffer;
 }
 
 export interface KeyLockDeps {
@@ -79,7 +86,9 @@ export class KeyLock {
   onEnd: () => void = () => {};
   readonly #deps: KeyLockDeps;
   readonly #writes: KeyLockWriteSet;
+  readonly #isLocal: boolean;
   readonly #lineageFloor: number;
+  readonly #age: number;
   readonly #expired: EngineKey[] = [];
   /** The new collections of which some pages have been stored. */
   #built: readonly UncommittedCollection[] = [];
@@ -89,17 +98,29 @@ export class KeyLock {
   #prolongedFieldMs = Infinity;
   #wake: () => void = () => {};
 
-  constructor(deps: KeyLockDeps, { partition, scope, isReadOnly = false, isBarrier = false }: KeyLockOptions) {
+  constructor(deps: KeyLockDeps, options: KeyLockOptions) {
+    const { partition, scope, isReadOnly = false, isBarrier = false, source, scratch } = options;
     this.#deps = deps;
     this.partition = partition;
     this.scope = scope;
     this.isReadOnly = isReadOnly;
     this.isBarrier = isBarrier;
-    this.#writes = new KeyLockWriteSet(deps.recordStore);
+    this.#isLocal = source === undefined;
+    this.#writes = new KeyLockWriteSet(deps.recordStore, source, scratch);
     this.keyspace = new Keyspace(this.#writes);
     this.wallMs = deps.expiryClock.wallMs();
     this.#lineageFloor = deps.recordStore.writer.lineageFloor;
+    this.#age = deps.recordStore.running.sentStamp;
     this.waited = new Promise((resolve) => (this.#wake = resolve));
+  }
+
+  get writes(): Pick<KeyLockWriteSet, 'finalPages' | 'finalWrites'> {
+    return this.#writes;
+  }
+
+  /** See `RunningCommand.expired`. */
+  get expired(): readonly EngineKey[] {
+    return this.#expired;
   }
 
   get isExclusive(): boolean {
@@ -115,13 +136,13 @@ export class KeyLock {
 
   /** Rarely, this is also true for another key with the same hash values. */
   covers(key: EngineKey): boolean {
-    if (this.isBarrier) return false;
+    if (this.isBarrier || !this.#isLocal) return false;
     return this.isExclusive ? this.coversPosition(key.bucket, key.position) : this.#writes.hasAccessed(key);
   }
 
   /** Only an exclusive lock covers whole positions. */
   coversPosition(bucket: number, position: number): boolean {
-    return bucket < FIRST_RESERVED_BUCKET_NUMBER && this.scope?.covers(bucket, position) === true;
+    return this.#isLocal && bucket < FIRST_RESERVED_BUCKET_NUMBER && this.scope?.covers(bucket, position) === true;
   }
 
   /** Locks a key before the first access to it. */
@@ -155,7 +176,7 @@ export class KeyLock {
     const { running } = recordStore;
     const slice = (): boolean => this.keyspace.atomically(work);
     if (this.partition === undefined) return void expiryClock.frozenAt(this.wallMs, slice);
-    running.begin(0);
+    running.begin(0, this.#age);
     try {
       expiryClock.frozenAt(this.wallMs, slice);
     } finally {
@@ -172,7 +193,7 @@ export class KeyLock {
 
   /** The size of the buffered pages if `storePages` can store them, and otherwise 0. */
   get storableBytes(): number {
-    return this.#writes.storableBytes;
+    return this.#isLocal ? this.#writes.storableBytes : 0;
   }
 
   /** Stores the buffered pages of new collections, which invalidates all savepoints. Throws a `Refusal`. */

@@ -21,6 +21,7 @@ const LISTENERS = [
   { name: 'tracking', causes: ['write', 'expiry'] },
   { name: 'swap', causes: ['write'] },
   { name: 'locks', causes: ['write'] },
+  { name: 'transactions', causes: ['write', 'expiry'] },
   { name: 'waiters', causes: ['write'] },
 ] as const;
 

@@ -145,6 +145,20 @@ export class Keyspace {
     return this.#records.read(this.#aim(db, bytes, start, end), into);
   }
 
+  /** Like `read`, for a caller that does not use the value's bytes. */
+  readMetadata(db: number, bytes: Uint8Array, start: number, end: number, into: KeyReadResultView): boolean {
+    return this.#readMetadata(this.#aim(db, bytes, start, end), into);
+  }
+
+  #readMetadata(key: EngineKey, into: KeyReadResultView): boolean {
+    into.needsValue = false;
+    try {
+      return this.#records.read(key, into);
+    } finally {
+      into.needsValue = true;
+    }
+  }
+
   /**
    * Like `read`, and opens the value if it is a collection. The collection is valid until the command ends, and can be
    * changed inside `atomically`. Only a leader or a whole replica can do this.
@@ -279,7 +293,7 @@ export class Keyspace {
    */
   remove(db: number, bytes: Uint8Array, start: number, end: number, seen: KeyReadResultView = this.#view): boolean {
     const key = this.#aim(db, bytes, start, end);
-    const isLive = this.#records.read(key, seen);
+    const isLive = this.#readMetadata(key, seen);
     if (isLive || this.#records.mayBeStale) this.#records.write(key, this.#next.deletion());
     return isLive;
   }

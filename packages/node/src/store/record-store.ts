@@ -3,6 +3,7 @@
  * owns the parts that change them: `admission` checks a write, `writer` creates a new version, and `merger` adds the
  * versions of other nodes. All of them share one record view, so that reads and writes allocate nothing.
  */
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { decodeRecord } from '@torc/base/record/codec';
 import {
   siblingCount,
@@ -39,6 +40,7 @@ import { RecordPublisher } from './record-publisher.ts';
 import { RecordWriter, type VersionVectorWriterIdentity } from './record-writer.ts';
 import { RunningCommand } from './running-command.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
+import { SlotLocks } from './slot-locks.ts';
 import { type ValueVersionToWrite, type KeyReadResultView, ValueBytesCopier } from './views.ts';
 import { WriteAdmission } from './write-admission.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
@@ -48,6 +50,7 @@ export interface RecordStoreDeps extends StoredCollectionsDeps {
   readonly engine: Engine;
   readonly clock: ExpiryClock;
   readonly limits: NodeLimits;
+  readonly probe: TestInstrumentationProbe;
   /** Injects a bug, to test the simulator's checkers: a merge keeps at most two siblings. */
   readonly dropsSiblings?: boolean;
   /** Injects another bug: a string that replaces a collection keeps its type. */
@@ -66,6 +69,7 @@ export class RecordStore {
   readonly writer: RecordWriter;
   readonly merger: RecordMerger;
   readonly running: RunningCommand;
+  readonly slotLocks: SlotLocks;
   readonly expiries: ExpiredKeyAccessReporter;
   readonly pages: StoredPages;
   readonly gate: CollectionFeatureGate = new CollectionFeatureGate();
@@ -101,7 +105,8 @@ export class RecordStore {
     const { expiries, garbage, keyWrites, running } = this;
     const publisher = new RecordPublisher(engine, running, keyWrites);
     const shared = { engine, limits, expiries, garbage, running, publisher, view: this.#view };
-    this.admission = new WriteAdmission(shared);
+    this.slotLocks = new SlotLocks(running, keyWrites, deps.probe);
+    this.admission = new WriteAdmission({ ...shared, slotLocks: this.slotLocks });
     this.writer = new RecordWriter(
       { ...shared, stamps, patcher, keyWrites, keepsType, admission: this.admission, values: this.#values },
       identity,
@@ -120,9 +125,10 @@ export class RecordStore {
     this.#pendingValues.forget();
   }
 
-  /** Reads the key's newest live value. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */
+  /** Reads the key's newest live value. Throws `NEEDS_DISK_ERROR` or a `KeyConflict` if the command must wait. */
   read(key: EngineKey, into: KeyReadResultView): boolean {
     const view = this.#view;
+    if (this.slotLocks.any) this.slotLocks.requireReadable(key);
     into.live = false;
     into.pendingBatch = 0;
     if (!this.#engine.read(key, view)) return false;
@@ -134,6 +140,8 @@ export class RecordStore {
     const expiresAtMs =
       words === undefined ? winningSiblingExpiresAtMs(bytes, start) : readWinningSiblingExpiresAtMs(words, start);
     if (this.hasExpired(expiresAtMs)) {
+      // The leader deletes the value after the command, so this read counts as a write.
+      if (this.slotLocks.any) this.slotLocks.requireWritable(key);
       this.running.foundExpired(key);
       this.expiries.onFound?.(key, expiresAtMs);
       return this.#readBehindWinner(key, into);
@@ -215,6 +223,7 @@ export class RecordStore {
   /** Returns a decoded copy of the record, if any. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */
   record(key: EngineKey): TorcRecord | undefined {
     const view = this.#view;
+    if (this.slotLocks.any) this.slotLocks.requireReadable(key);
     return this.#engine.read(key, view) ? decodeRecord(view.bytes, view.start, view.end) : undefined;
   }
 
@@ -249,8 +258,13 @@ export class RecordStore {
     this.admission.requireSizes(keyBytes, valueBytes, storedBytes);
   }
 
+  /** The memory for write sets that end within one synchronous call. Only one of them may exist at a time. */
+  get scratch(): ScratchBuffer {
+    return (this.#scratch ??= new ScratchBuffer(this.limits));
+  }
+
   writeSet(): WriteSet {
-    return new WriteSet(this, (this.#scratch ??= new ScratchBuffer(this.limits)), this.#pendingValues);
+    return new WriteSet(this, this.scratch, this.#pendingValues);
   }
 
   hashOf(key: EngineKey): number {

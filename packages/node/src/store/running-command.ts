@@ -22,6 +22,8 @@ export class RunningCommand {
    * writes conflict with concurrent writes, they are ranked by this timestamp.
    */
   sentStamp = 0;
+  /** Decides conflicts with commands across slots. It is `sentStamp`, also in the slices of a long run. */
+  age = 0;
   isActive = false;
   /**
    * Set if a commit log batch could not be written to disk while the command was running. The command must then stop,
@@ -58,7 +60,8 @@ export class RunningCommand {
     });
   }
 
-  begin(sentStamp: number): void {
+  begin(sentStamp: number, age: number = sentStamp): void {
+    this.age = age;
     this.sentStamp = sentStamp;
     this.isActive = true;
     this.isHalted = false;

@@ -1,6 +1,6 @@
 /**
- * Decides whether a write is accepted: it checks the sizes of keys, values and whole commands, and the free space. The
- * checks precede the write, so a rejected write changes nothing.
+ * Decides whether a write is accepted: it checks the sizes of keys, values and whole commands, the free space, and
+ * the locks of commands across slots. The checks precede the write, so a rejected write changes nothing.
  */
 import { Refusal } from '@torc/base/errors';
 import { encodedRecordBytes } from '@torc/base/record/codec';
@@ -13,6 +13,7 @@ import type { RecordView } from '@torc/storage/read/record-view';
 import type { NodeLimits } from '../limits.ts';
 import type { ExpiredKeyAccessReporter, KeyOrHashFieldsTtlKind } from './expired-key-access-reporter.ts';
 import type { RunningCommand } from './running-command.ts';
+import type { SlotLocks } from './slot-locks.ts';
 import type { ValueVersionToWrite } from './views.ts';
 
 /**
@@ -37,6 +38,7 @@ interface WriteAdmissionDeps {
   readonly limits: NodeLimits;
   readonly running: RunningCommand;
   readonly expiries: ExpiredKeyAccessReporter;
+  readonly slotLocks: SlotLocks;
 }
 
 export class WriteAdmission {
@@ -45,6 +47,7 @@ export class WriteAdmission {
   readonly #limits: NodeLimits;
   readonly #running: RunningCommand;
   readonly #expiries: ExpiredKeyAccessReporter;
+  readonly #slotLocks: SlotLocks;
   /**
    * Whether writes skip their check for free space. True only while `withRoom` runs, whose caller has already made that
    * check for all of its writes.
@@ -57,6 +60,7 @@ export class WriteAdmission {
     this.#limits = deps.limits;
     this.#running = deps.running;
     this.#expiries = deps.expiries;
+    this.#slotLocks = deps.slotLocks;
   }
 
   get hasRoom(): boolean {
@@ -75,6 +79,7 @@ export class WriteAdmission {
 
   /** Like `admit`, for a value of `valueBytes`. It checks only the size limit of the whole command. */
   measure(key: EngineKey, valueBytes: number, pending: WriteSetTotals): WriteSetTotals {
+    if (this.#slotLocks.any) this.#slotLocks.requireWritable(key);
     const old = this.#view;
     const oldAt = this.#engine.readForWrite(key, old) ? old.start : -1;
     const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winningSiblingValueOffset(old.bytes, oldAt) - oldAt);
@@ -100,7 +105,9 @@ export class WriteAdmission {
   check(key: EngineKey, next: ValueVersionToWrite): void {
     this.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.#running.isActive) this.#running.requireRoom(next.valueEnd - next.valueStart);
-    if (!this.#hasRoom) this.#engine.admit(next.tombstone);
+    if (this.#hasRoom) return;
+    this.#engine.admit(next.tombstone);
+    if (this.#slotLocks.any) this.#slotLocks.requireWritable(key);
   }
 
   /** Throws a `Refusal` if a key or a value is too long. See `ValueVersionToWrite.storedBytes`. */

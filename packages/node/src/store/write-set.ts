@@ -13,6 +13,7 @@
  * 5. Collections are changed through drafts, which leave the stored heads and pages untouched until `apply`.
  *    The drafts may borrow memory from a memtable, so none is released while the set exists.
  */
+// oxlint-disable max-lines -- buffering, savepoints and applying all work on one private list of writes
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, equalBytes } from '@torc/base/bytes';
@@ -42,10 +43,12 @@ import {
 import { isCollectionValueType } from './collections/garbage-queue.ts';
 import { PendingPageWrites } from './collections/pending-page-writes.ts';
 import { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
+import type { PageWrite } from './collections/stored-pages.ts';
 import type { RecordStore } from './record-store.ts';
 import type { WriteSetTotals } from './write-admission.ts';
 import type { ScratchBuffer } from './scratch-buffer.ts';
 import { ValueVersionToWrite, type KeyReadResultView, type ValueBytesCopier } from './views.ts';
+import type { WriteSetSource } from './write-set-source.ts';
 
 /**
  * One write that a transaction has buffered. The object is kept flat to save memory, because one command can make half
@@ -112,6 +115,7 @@ export class WriteSet implements PageReader, PageEditor {
   #keyChanges: BufferedKeyExistenceChanges | undefined;
   #editsOldHead = false;
   readonly #store: RecordStore;
+  readonly #source: WriteSetSource;
   #writes: PendingWrite[] = [];
   /**
    * An index from key hash to the last write with that hash. It is built once there are more than `MAX_SEARCHED`
@@ -125,7 +129,8 @@ export class WriteSet implements PageReader, PageEditor {
   readonly #values: ValueBytesCopier;
   #scratch: ScratchBuffer;
 
-  constructor(store: RecordStore, scratch: ScratchBuffer, values: ValueBytesCopier) {
+  constructor(store: RecordStore, scratch: ScratchBuffer, values: ValueBytesCopier, source: WriteSetSource = store) {
+    this.#source = source;
     this.#values = values;
     this.#scratch = scratch;
     this.#journal = scratch.journal;
@@ -177,7 +182,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   read(key: EngineKey, into: KeyReadResultView): boolean {
     const write = this.#find(key);
-    if (write === undefined) return this.#store.read(key, into);
+    if (write === undefined) return this.#source.read(key, into);
     const { draft, expiresAtMs, record, tombstone, type } = write;
     if (record !== undefined) return into.show(this.#store.live(key.bucket, record)[0]);
     const isLive = !tombstone && !this.#store.hasExpired(expiresAtMs);
@@ -217,7 +222,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
     const pending = this.#pages?.find(id, number);
-    return pending === undefined ? this.#store.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
+    return pending === undefined ? this.#source.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
   }
 
   editPage(db: number, id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
@@ -238,8 +243,13 @@ export class WriteSet implements PageReader, PageEditor {
     return content;
   }
 
+  /** Buffers a whole page that another write set has built. For `storedBytes`, see `PageWrite`. */
+  putPage(db: number, id: CollectionId, number: number, content: Uint8Array, storedBytes: number): void {
+    this.#addPage(db, id, number, new UncommittedPageDraft(this.#journal, ByteRange.of(content)), storedBytes);
+  }
+
   freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void {
-    this.#addPage(db, id, number, undefined, this.#store.pages.sizeOf(db, id, number, sizeBytes));
+    this.#addPage(db, id, number, undefined, this.#source.pages.sizeOf(db, id, number, sizeBytes));
   }
 
   editHead({ key, type, expiresAtMs, isNew }: OpenedCollectionRecord, content: ByteRange): UncommittedPageDraft {
@@ -254,7 +264,7 @@ export class WriteSet implements PageReader, PageEditor {
     } else this.#editsOldHead = true;
     const draft = new UncommittedPageDraft(this.#journal, content);
     const before = this.#totalsWithout(previous);
-    const totals = store.admission.measure(key, draft.sizeBytes, before);
+    const totals = this.#source.admission.measure(key, draft.sizeBytes, before);
     const next = this.#next.value(content.bytes, 0, 0, expiresAtMs).typed(type);
     this.#add(key, next, { hash, collision, previous, record: undefined, draft, before, totals });
     return draft;
@@ -285,18 +295,19 @@ export class WriteSet implements PageReader, PageEditor {
 
   /** Returns `result`, unless the buffered changes are too large. */
   #withinLimits<T>(result: T): T {
-    this.#store.running.requireRoom(this.#logBytes());
+    this.#source.running.requireRoom(this.#logBytes());
     this.#journal.requireWithinLimit(this.bufferedBytes + this.#journal.end);
     return result;
   }
 
   stampOf(key: EngineKey): number {
+    if (this.#find(key) === undefined) return this.#source.stampOf(key);
     return this.#store.stampAliases.clientStampOf(this.record(key)?.siblings[0]?.dot.stamp ?? 0);
   }
 
   record(key: EngineKey): TorcRecord | undefined {
     const write = this.#find(key);
-    return write === undefined ? this.#store.record(key) : this.#recordOf(write);
+    return write === undefined ? this.#source.record(key) : this.#recordOf(write);
   }
 
   /** Buffers a write. If it throws a `Refusal` or `NEEDS_DISK_ERROR`, nothing was added. */
@@ -309,8 +320,8 @@ export class WriteSet implements PageReader, PageEditor {
     // An edit that also changes its head's expiry has been admitted already. It may be a removal on a full disk.
     let totals =
       previous?.draft !== undefined && previous.type === next.type
-        ? this.#store.admission.measure(key, next.valueEnd - next.valueStart, before)
-        : this.#store.admission.admit(key, next, before);
+        ? this.#source.admission.measure(key, next.valueEnd - next.valueStart, before)
+        : this.#source.admission.admit(key, next, before);
     const record = needsRecord ? this.#store.writer.draft(this.record(key), next, context) : undefined;
     if (record !== undefined) totals = this.#store.admission.admitRecord(record, next, totals);
     this.#add(key, next, { hash, collision, previous, record, draft: undefined, before, totals });
@@ -442,6 +453,15 @@ export class WriteSet implements PageReader, PageEditor {
     this.#journal.clear();
   }
 
+  /** Yields the last write of each key. Both objects are valid only until the next step. */
+  *finalWrites(): Generator<[EngineKey, ValueVersionToWrite]> {
+    for (const write of this.#writes) if (!write.isReplaced) yield [this.#keyOf(write), this.#versionOf(write)];
+  }
+
+  finalPages(): readonly PageWrite[] {
+    return this.#pages?.all.filter(({ isReplaced }) => !isReplaced) ?? NO_PAGES;
+  }
+
   /** Injects the planted bugs that separate heads from their pages. */
   #mishandleHeads(): void {
     const { pages, writeSetBug } = this.#store;
@@ -528,7 +548,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   #recordOf(write: PendingWrite): TorcRecord {
     if (write.record !== undefined) return write.record;
-    const record = this.#store.writer.draft(this.#store.record(this.#keyOf(write)), this.#versionOf(write));
+    const record = this.#store.writer.draft(this.#source.record(this.#keyOf(write)), this.#versionOf(write));
     // A head can still change, so its record is not kept.
     if (write.draft === undefined) write.record = record;
     return record;

@@ -68,6 +68,8 @@ function world(): World {
         demandOf: (_, level) => quorumRequirementsOf(level, REPLICAS, 'a'),
       },
       hints: () => ({ serial: 0, areDelivered: () => true }),
+      hintedSlots: () => [],
+      transactions: () => assert.fail('no command crosses slots'),
       sendTimeMs: () => clock.monotonicMs(),
       send: (to, { body, count, isRetry }) => void (to === 1 ? here : sent).push({ body, count, isRetry }),
       gapAfter: () => 0,

@@ -39,7 +39,7 @@ function words(text: string): ReturnType<typeof argsFromValues> {
 /** Runs a forwarded command. Returns its reply, and the number of times that it had to wait for a disk load. */
 async function carry(world: RespWorld, body: Uint8Array): Promise<{ readonly reply: string; readonly loads: number }> {
   for (let loads = 0; ; loads += 1) {
-    const result: CommandResult | Promise<void> = world.server.runner.run(body, 0, 0);
+    const result = world.server.runner.run(body, 0, 0) as CommandResult | Promise<void>;
     if (!(result instanceof Promise))
       return { reply: Buffer.from(replyBytesOfLeaderResult(result.reply).view()).toString(), loads };
     await world.scheduler.settle(result);

@@ -14,6 +14,7 @@ export interface InterceptedLeaders extends RouterApi {
 export function interceptLeaders(real: RouterApi, actor: number): InterceptedLeaders {
   const leaders: InterceptedLeaders = {
     interceptor: (_command, _ended, carry) => carry(),
+    allowsTransactions: false,
     enableFastPath: () => void Object.assign(leaders, { local: real.local }),
     leads: (partition) => real.leaderOf(partition) === actor,
     run: (request) =>

@@ -54,6 +54,7 @@ import {
 } from '../workloads/replication-scenarios.ts';
 import { runListCopyWorkload } from '../workloads/list-copy.ts';
 import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
+import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
 
 export interface BugDetector {
   readonly name: string;
@@ -356,6 +357,10 @@ function contended(
   };
 }
 
+function acrossSlots(name: TransactionScenarioName): BugDetector {
+  return { name, cost: 20, run: (seed, planted) => runTransactionScenario(name, seed, planted) };
+}
+
 const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
@@ -501,6 +506,25 @@ const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'long-reply-not-kept': blockingRun,
   'pipeline-overtakes-paused-command': pipeliningRun,
   'pipelined-read-runs-again-after-write': pipeliningRun,
+  'resolve-before-commit': acrossSlots('a commit record is rolled back'),
+  'ack-before-commit': acrossSlots('an applied intent is rolled back'),
+  'deposed-leader-answers': acrossSlots('a deposed primary is asked'),
+  'reads-ignore-intents': acrossSlots('a read meets a committed intent'),
+  'intents-not-loaded': acrossSlots('a participant fails over'),
+  'lock-without-token': acrossSlots('a lock ends between two requests'),
+  'reader-not-prepared': acrossSlots('a key that was only read is written'),
+  'read-only-unchecked': acrossSlots('a reader loses a lock'),
+  'commit-without-id': acrossSlots('the primary dies after its commit'),
+  'retry-skips-resolve': acrossSlots('the primary dies after its commit'),
+  'nobody-asks': acrossSlots('the primary dies before its commit'),
+  'older-waits': acrossSlots('two commands lock in opposite orders'),
+  'long-run-survives': acrossSlots('a long run has read a prepared key'),
+  'resolve-ranks-now': acrossSlots('a later hint arrives after the intent'),
+  'hint-leaves-write': acrossSlots('a later hint meets an intent'),
+  'old-hint-cancels': acrossSlots('an earlier hint meets an intent'),
+  'expiry-ignores-intent': acrossSlots('a prepared key expires'),
+  'eviction-ignores-intent': acrossSlots('a prepared key is due for eviction'),
+  'collector-ignores-intent': acrossSlots('a hint replaces a head that an intent renames'),
 };
 
 export interface DetectionResult {

@@ -15,13 +15,14 @@ import { SimRandom } from '../random.ts';
 import { formatDbAndKey } from './buckets.ts';
 import { CallLog, FINAL_READ_CLIENT_NAME, type CompletedCall, type OperationCounts } from './call-log.ts';
 import { ClusterClient } from './cluster-client.ts';
-import { ClusterWorld } from './cluster-world.ts';
+import { ClusterWorld, withTransactions } from './cluster-world.ts';
 import { EvictionWorkload } from './eviction/eviction-workload.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { flushAndCompactAllMembers, stopNodesWhosePeersAllLeft, convergenceProblems } from './convergence.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
 import { checkMixedConsistencyLevels } from './mixed-keys.ts';
+import { TransactionWorkload } from './transactions/workload.ts';
 import { checkWriteDurability, type WriteDurabilityCheckInput } from './write-durability.ts';
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
@@ -79,6 +80,7 @@ export class ClusterRun {
   readonly #faults: FaultInjector;
   readonly #collections: CollectionWorkload | undefined;
   readonly #tracking: TrackingWorkload | undefined;
+  readonly #transactions: TransactionWorkload | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
   readonly #samples: WriteDurabilityCheckInput[] = [];
@@ -87,7 +89,8 @@ export class ClusterRun {
   constructor(options: ClusterRunOptions) {
     const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
-    const { collections, tracking } = plan.workload;
+    const { collections, tracking, transactions } = plan.workload;
+    const topology = topologyOfPlan(plan, plan.workload.eviction);
     this.#plan = plan;
     this.#random = random;
     this.#probe = new SimCoverageAndFaultProbe({
@@ -98,11 +101,11 @@ export class ClusterRun {
     this.#world = new ClusterWorld({
       random,
       probe: this.#probe,
-      topology: topologyOfPlan(plan, plan.workload.eviction),
+      topology: transactions === undefined ? topology : withTransactions(topology),
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,
-      engineScale: collections?.engineScale ?? 1,
+      engineScale: collections?.engineScale ?? (transactions === undefined ? 1 : 8),
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
       settings: plan.shape.isCruel === true ? UNRELIABLE_NETWORK : RELIABLE_NETWORK,
@@ -118,6 +121,8 @@ export class ClusterRun {
     this.log = new CallLog(this.#world);
     this.#collections =
       collections && new CollectionWorkload(plan, collections, this.#world, this.log, random.fork('collections'));
+    this.#transactions =
+      transactions && new TransactionWorkload(plan, transactions, this.#world, random.fork('transactions'));
     this.#tracking =
       tracking &&
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
@@ -168,7 +173,9 @@ export class ClusterRun {
     );
     const layouts = new SimShardingOperator(world, this.#random.fork('layouts'));
     if (plan.layoutEveryMs !== undefined) layouts.begin(plan.layoutEveryMs);
-    const running = [...clients, this.#collections, this.#eviction].flatMap((client) => client?.run() ?? []);
+    const running = [...clients, this.#collections, this.#eviction, this.#transactions].flatMap(
+      (client) => client?.run() ?? [],
+    );
     if (this.#tracking !== undefined) {
       running.push(this.#tracking.run(plan.workload.tracking?.operations ?? 0, plan.workload.pace));
     }
@@ -194,6 +201,7 @@ export class ClusterRun {
     await this.#tracking?.auditAll();
     this.#tracking?.close();
     await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
+    this.#violations.push(...((await this.#transactions?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
   }

@@ -8,6 +8,7 @@ import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/un
 import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
+import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import {
   addMember,
@@ -24,6 +25,7 @@ import {
   memberOf,
   type PlacementClass,
   type Topology,
+  MIN_FORMAT_FOR_TRANSACTIONS,
 } from '@torc/cluster/topology/topology';
 import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
@@ -289,6 +291,8 @@ export interface ClusterShape {
   readonly hasFixedAuthority?: boolean | undefined;
   /** Start like a ring of an older release, whose topology does not allow collections yet. */
   readonly predatesCollections?: boolean | undefined;
+  /** Whether commands may use several slots. */
+  readonly allowsTransactions?: boolean | undefined;
   /** The numbers of the unsharded databases. Default: none. */
   readonly unsharded?: readonly number[] | undefined;
   /** Whether database 0, which must be among `unsharded`, is sharded when the ring grows. */
@@ -310,7 +314,12 @@ export function buildInitialTopology(shape: ClusterShape): Topology {
   const voters = pickOddNumberOfVoters(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
   if (shape.predatesCollections !== true) topology = { ...topology, allowsCollections: true };
   topology = changeReplicas({ ...topology, voters }, replicaEditsOf(topology, planReplicas(topology)));
+  if (shape.allowsTransactions === true) topology = withTransactions(topology);
   if (unsharded.length === 0) return topology;
   const labelled = shape.shardsOnGrowth === true && { labels: [SHARD_ON_GROWTH_LABEL] };
   return withShardingLayout({ ...withUnshardedPlacementClass(topology), ...labelled }, unsharded, 'unsharded');
+}
+
+export function withTransactions(topology: Topology): Topology {
+  return { ...withTargetPlacement(topology), formatNumber: MIN_FORMAT_FOR_TRANSACTIONS };
 }

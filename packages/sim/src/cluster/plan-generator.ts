@@ -28,6 +28,7 @@ import {
   PLAN_FORMAT,
   type RequestTimingPlan,
   type ClusterShapePlan,
+  type TransactionWorkloadPlan,
   type WorkloadPlan,
 } from './plan.ts';
 
@@ -56,6 +57,8 @@ export interface GeneratePlanOptions {
   readonly hasCollections?: boolean;
   /** Whether further clients use client-side caching. Default: false. */
   readonly hasTracking?: boolean;
+  /** Whether the ring allows commands across slots, and further clients use them. Default: false. */
+  readonly hasTransactions?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
@@ -124,6 +127,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     clients: Array.from({ length: CLIENTS }, (_, n) => generateClient(random.fork(`client ${n}`), n, each, dcs)),
     ...generateCollections(random.fork('collections'), each, options.hasCollections),
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
+    ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
   };
   const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
   const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
@@ -150,6 +154,10 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   const layout = random.fork('layout').chance(0.2) ? { isUnsharded: true } : {};
   const whole = { ...shape, ...few, ...layout, tombstoneGraceMs, spareAfterMs };
   return { format, seed, shape: whole, workload, faults, ...generateLayoutChanges(random, lastsMs, options) };
+}
+
+function generateTransactions(random: SimRandom, each: number): TransactionWorkloadPlan {
+  return { clients: 4, operations: Math.ceil(each / 2), keys: random.pick([4, 8, 16]) };
 }
 
 function generateLayoutChanges(

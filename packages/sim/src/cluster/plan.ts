@@ -81,6 +81,19 @@ export interface WorkloadPlan {
   readonly collections?: CollectionWorkloadPlan | undefined;
   /** Further clients, which cache what they read. */
   readonly tracking?: TrackingWorkloadPlan | undefined;
+  /** Further clients, whose commands cross slots. The pairs of collections are then in different slots too. */
+  readonly transactions?: TransactionWorkloadPlan | undefined;
+}
+
+export interface TransactionWorkloadPlan {
+  readonly clients: number;
+  /** The number of operations of each client. */
+  readonly operations: number;
+  readonly keys: number;
+  /**
+   * Whether clients also read in a MULTI that is split among the leaders. That is not atomic, and tests the checker.
+   */
+  readonly splitsReads?: boolean;
 }
 
 export interface EvictionWorkloadPlan {

@@ -16,6 +16,7 @@ import {
 } from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { isArrayReply, bulkStringsOf, type RequestResult } from './requests.ts';
+import { APPENDED_KEY_PREFIX } from './transactions/workload.ts';
 
 const MAX_FAILURES = 3;
 
@@ -39,7 +40,8 @@ export async function scanDatabase(
     connection?.close();
     if (page?.outcome === 'applied') {
       for (const key of page.values.slice(1))
-        if (!isCollectionKey(key) && !key.startsWith(CACHED_KEY_PREFIX)) keys.add(key);
+        if (!isCollectionKey(key) && ![CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX].some((one) => key.startsWith(one)))
+          keys.add(key);
       cursor = page.values[0] as string;
       if (cursor === '0') return { keys, invoked, replied: log.now() };
     } else failures += 1;

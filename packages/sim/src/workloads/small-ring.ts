@@ -23,6 +23,7 @@ type Options = Pick<SimCoverageAndFaultProbeOptions, 'always' | 'planted'> &
     /** The numbers of the unsharded databases. */
     readonly unsharded?: readonly number[];
     readonly predatesCollections?: boolean;
+    readonly allowsTransactions?: boolean;
   };
 
 export function createSmallRingFixture(seed: number, name: string, options: Options): SmallRingFixture {
@@ -34,6 +35,7 @@ export function createSmallRingFixture(seed: number, name: string, options: Opti
     partitionBits,
     unsharded,
     predatesCollections: options.predatesCollections,
+    allowsTransactions: options.allowsTransactions,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });

@@ -509,6 +509,7 @@ export class Leader {
     const { partition, successor, term, waits } = state;
     if (!state.serves && isCommitted(state, state.gathered)) {
       state.serves = true;
+      this.#context.onElected?.(partition);
       state.replica.electionAttempts = 0;
       this.#catchUp.onServing(state, state.streams);
       outbox.notify({ type: 'serves', partition, term });

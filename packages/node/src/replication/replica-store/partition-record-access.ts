@@ -226,9 +226,9 @@ export class PartitionRecordAccess {
     if (!reader.next()) return 'had';
     const { bytes, keyStart, keyEnd, end } = reader;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
+    const hint = decodeRecord(bytes, keyEnd, end);
+    const winner = hint.siblings[0] as Sibling;
     const merge = (): void => {
-      const hint = decodeRecord(bytes, keyEnd, end);
-      const winner = hint.siblings[0] as Sibling;
       const isLate = lastWriteWinsStamp(winner) <= evictor.horizons.hintHorizonOf(key.bucket);
       const local = hint.siblings.length > 1 || isLate ? recordStore.record(key) : undefined;
       const merged = withoutDeadSiblings(hint, local, horizon);
@@ -243,19 +243,16 @@ export class PartitionRecordAccess {
       );
       if (winner.tombstone !== true) evictor.noteWrite(key.bucket, key.bytes, key.start, key.end);
     };
+    const tryMerge = (): boolean => recordStore.slotLocks.mergeHint(key, lastWriteWinsStamp(winner), merge);
     recordStore.running.begin(0);
     try {
       const merged = this.#loads.answer(
         `hint for ${keyBytesToString(bytes, keyStart, keyEnd)}`,
-        (mayWait) => {
-          if (mayWait) this.#engine.withLoaded(merge);
-          else merge();
-          return true;
-        },
+        (mayWait) => (mayWait ? this.#engine.withLoaded(tryMerge) : tryMerge()),
         () => this.#engine.load([key], new RecordView()),
       );
       const written = recordStore.running.end();
-      return merged === undefined ? 'loading' : ((written && recordChangesInByteRange(written)) ?? 'had');
+      return merged !== true ? 'loading' : ((written && recordChangesInByteRange(written)) ?? 'had');
     } catch (error) {
       recordStore.running.end();
       // A refusal means that the disk or the memtable is full. Return `loading`, so that the caller retries the merge

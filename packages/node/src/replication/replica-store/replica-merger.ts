@@ -9,9 +9,10 @@ import {
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
-import { EngineKey, isCollectionPageBucket } from '@torc/storage/key';
+import { EngineKey, isCollectionPageBucket, isTransactionBucket } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
 import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
+import { KeyConflict } from '../../store/slot-locks.ts';
 import { ChangeListReader } from './change-list.ts';
 import { ReplicaCollectionMerger } from './replica-collection-merger.ts';
 import type { PartitionRecordAccess } from './partition-record-access.ts';
@@ -45,6 +46,7 @@ export class ReplicaMerger {
     }
     if (next !== undefined) return true;
     for (const [key, record] of merge.heads()) {
+      if (this.#node.recordStore.slotLocks.isPrepared(key)) return false;
       if (!this.#write(() => this.#records.mergeRecord(key, record, this.#node.recordStore), changed)) return false;
     }
     this.#end(source, merge);
@@ -59,14 +61,17 @@ export class ReplicaMerger {
   #take(merge: ReplicaCollectionMerger, { bytes, keyStart, keyEnd, end }: ChangeListReader): void {
     const { recordStore } = this.#node;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
+    // The other replica's intents belong to another history, whose pages may not fit the merged collections.
+    if (isTransactionBucket(key.bucket)) return;
     if (isCollectionPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
+    recordStore.slotLocks.requireWritable(key);
     if (winningSiblingType(bytes, keyEnd) === STRING)
       return this.#records.mergeBytes(key, bytes, keyEnd, end, recordStore);
     const record = merge.takeHead(key, decodeRecord(bytes, keyEnd, end));
     if (record !== undefined) this.#records.mergeRecord(key, record, recordStore);
   }
 
-  /** Runs `work`, and reports what it wrote. Returns false if there was no room, or a block is damaged. */
+  /** Runs `work`, and reports what it wrote. Returns false if it lacks room, or meets damage or a locked key. */
   #write(work: () => void, changed: (changes: EncodedRecordChanges) => void): boolean {
     const { engine, recordStore } = this.#node;
     recordStore.running.begin(0);
@@ -74,7 +79,7 @@ export class ReplicaMerger {
       engine.withLoaded(work);
       return true;
     } catch (error) {
-      if (error instanceof Refusal || error instanceof DamageError) return false;
+      if (error instanceof Refusal || error instanceof DamageError || error instanceof KeyConflict) return false;
       throw error;
     } finally {
       const written = recordStore.running.end();

@@ -163,13 +163,12 @@ export class CrossNodeCommandPipeline {
   #isBarrier(command: Command): boolean {
     const call = this.#call;
     if (command.comesAfterAll?.(call.args) === true) return true;
+    if (command.script === undefined || call.ringHost === undefined || isUnshardedDatabase(call, call.db)) return false;
     // A script may use undeclared keys. If a read overtook the client's own write of such a key, NOLOOP would suppress
     // the invalidation of the stale value.
-    return (
-      command.script !== undefined &&
-      call.session.tracking?.options.noLoop === true &&
-      !isUnshardedDatabase(call, call.db)
-    );
+    if (call.session.tracking?.options.noLoop === true) return true;
+    // A script across slots takes long, so later commands on its undeclared keys would nearly always overtake it.
+    return call.ringHost.leaders.allowsTransactions && targetHashRangeIdOf(call, call.ringHost, command) === undefined;
   }
 
   /** Whether following the last conflicting command also puts this command after all others that conflict with it. */

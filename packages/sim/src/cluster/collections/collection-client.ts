@@ -4,7 +4,7 @@ import { LWW_DB } from '../buckets.ts';
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimMember } from '../sim-member.ts';
 import type { SimRandom } from '../../random.ts';
-import type { CollectionWorkload, SameSlotKeyPair } from './collection-workload.ts';
+import type { CollectionWorkload, KeyPair } from './collection-workload.ts';
 import { CommandGenerator, randomBlockingTimeout, commandsToReadWholeKey } from './command-generator.ts';
 import type { CommandArgs } from './model/keyspace.ts';
 import { BLMOVE_SOURCE_KEY, BLPOP_QUEUE_KEYS, BLMOVE_DESTINATION_KEY } from './key-names.ts';
@@ -59,7 +59,7 @@ export class CollectionClient {
     return undefined;
   }
 
-  async #usePair(connection: SimConnection, pair: SameSlotKeyPair): Promise<unknown> {
+  async #usePair(connection: SimConnection, pair: KeyPair): Promise<unknown> {
     const [random, draw] = [this.#random, this.#draw];
     const { db, type, keys } = pair;
     const [key, other] = random.chance(0.8) ? keys : [keys[1], keys[0]];
@@ -84,16 +84,20 @@ export class CollectionClient {
     }
     if (kind < 20) return this.#watchAndWrite(connection, pair);
     const blocking = kind < 30 ? draw.blocking(type, key, other) : undefined;
-    if (blocking !== undefined) return ask('alone', [blocking]);
+    // Pops try keys of different slots in turn, so only a move is atomic.
+    if (blocking !== undefined && (!this.#load.crossesSlots || blocking[0] === 'BLMOVE'))
+      return ask('alone', [blocking]);
     const commands = draw.commands(type, key, other);
     if (kind >= 50 && commands.length === 1) return ask('alone', commands);
     if (kind < 33) commands.push(['DEL', key]);
     if (kind < 50) commands.push(...draw.commands(type, key, other), ...draw.commands(type, other, key));
-    return ask(random.pick(['multi', 'script']), commands, kind < 33 ? 'strict' : this.#level());
+    // Without WATCH, a MULTI of reads and deletions would be split among the leaders.
+    const form = this.#load.crossesSlots ? 'script' : random.pick(['multi', 'script'] as const);
+    return ask(form, commands, kind < 33 ? 'strict' : this.#level());
   }
 
   /** If the transaction runs, the watched key must still be as it was read. */
-  async #watchAndWrite(connection: SimConnection, pair: SameSlotKeyPair): Promise<void> {
+  async #watchAndWrite(connection: SimConnection, pair: KeyPair): Promise<void> {
     const { db, type, keys } = pair;
     const [load, name] = [this.#load, this.#name];
     const sending = { db, keys, level: 'strict', form: 'alone' } as const;

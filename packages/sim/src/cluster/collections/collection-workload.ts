@@ -17,12 +17,12 @@ import { CollectionClient } from './collection-client.ts';
 import { type CollectionType, commandsToReadWholeKey } from './command-generator.ts';
 import { describeTransaction, findLinearization, type Transaction } from './transaction-history.ts';
 import type { CommandArgs } from './model/keyspace.ts';
-import { BLMOVE_SOURCE_KEY, sameSlotKeyNames, BLPOP_QUEUE_KEYS, BLMOVE_DESTINATION_KEY } from './key-names.ts';
+import { BLMOVE_SOURCE_KEY, keyPairNames, BLPOP_QUEUE_KEYS, BLMOVE_DESTINATION_KEY } from './key-names.ts';
 import { sendCommands, type CommandBatch, type CommandBatchResult } from './send.ts';
 import { checkStoredCollections } from './stored-trees.ts';
 
-/** Two keys of one type in one slot. */
-export interface SameSlotKeyPair {
+/** Two keys of one type. */
+export interface KeyPair {
   readonly db: number;
   readonly type: CollectionType;
   readonly keys: readonly [string, string];
@@ -38,6 +38,8 @@ export class CollectionWorkload {
   readonly pace: RequestTimingPlan;
   /** The number of bursts in which the run's other clients send their requests. */
   readonly bursts: number;
+  /** Whether the two keys of a pair are in different slots. */
+  readonly crossesSlots: boolean;
   readonly world: ClusterWorld;
   readonly queues: Readonly<Record<'popped' | 'moved', JobQueueChecker>> = {
     popped: new JobQueueChecker(),
@@ -48,9 +50,9 @@ export class CollectionWorkload {
   readonly #log: CallLog;
   readonly #random: SimRandom;
   readonly #databases: readonly number[];
-  readonly #pairs: SameSlotKeyPair[] = [];
+  readonly #pairs: KeyPair[] = [];
   /** The pairs in use. With only two, clients often contend. */
-  readonly #current: (SameSlotKeyPair | undefined)[] = [undefined, undefined];
+  readonly #current: (KeyPair | undefined)[] = [undefined, undefined];
 
   constructor(
     { workload, shape }: ClusterPlan,
@@ -63,6 +65,7 @@ export class CollectionWorkload {
     this.plan = plan;
     this.pace = pace;
     this.bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
+    this.crossesSlots = workload.transactions !== undefined;
     this.world = world;
     this.#log = log;
     this.#random = random;
@@ -74,16 +77,16 @@ export class CollectionWorkload {
     await Promise.all(names.map((name) => new CollectionClient(name, this, this.#random.fork(name)).run()));
   }
 
-  pickPair(random: SimRandom): SameSlotKeyPair {
+  pickPair(random: SimRandom): KeyPair {
     const place = random.below(this.#current.length);
     const pair = this.#current[place];
     const unknown = pair?.history.filter(({ results }) => results === undefined).length ?? 0;
     if (pair !== undefined && pair.history.length < MAX_TRANSACTIONS && unknown < MAX_UNKNOWN) return pair;
     const type = random.pick(this.plan.types);
-    const fresh: SameSlotKeyPair = {
+    const fresh: KeyPair = {
       db: random.pick(this.#databases),
       type,
-      keys: sameSlotKeyNames(type, this.#pairs.length),
+      keys: keyPairNames(type, this.#pairs.length, this.crossesSlots),
       history: [],
     };
     this.#pairs.push(fresh);
@@ -108,7 +111,7 @@ export class CollectionWorkload {
   async transact(
     client: string,
     connection: SimConnection,
-    pair: SameSlotKeyPair,
+    pair: KeyPair,
     sending: CommandBatch,
     watched?: CommandBatchResult,
   ): Promise<CommandBatchResult> {
@@ -124,7 +127,7 @@ export class CollectionWorkload {
   /** Reads every key once more, and checks the queues and the stored trees. The ring must have healed. */
   async checkFinalState(): Promise<string[]> {
     const violations: string[] = [];
-    const read = async (db: number, command: CommandArgs, pair?: SameSlotKeyPair): Promise<CommandArgs> => {
+    const read = async (db: number, command: CommandArgs, pair?: KeyPair): Promise<CommandArgs> => {
       const connection = this.#random.pick(this.world.members).connect();
       const sending = {
         db,

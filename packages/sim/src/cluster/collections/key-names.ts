@@ -8,8 +8,8 @@ export const BLPOP_QUEUE_KEYS = ['{queue-a}jobs', '{queue-b}jobs'] as const;
 export const BLMOVE_SOURCE_KEY = '{queue-c}jobs';
 export const BLMOVE_DESTINATION_KEY = '{queue-c}active';
 
-export function sameSlotKeyNames(type: CollectionType, number: number): [string, string] {
-  return [`{${type}-${number}}a`, `{${type}-${number}}b`];
+export function keyPairNames(type: CollectionType, number: number, crossesSlots: boolean): [string, string] {
+  return [`{${type}-${number}}a`, `{${type}-${number}${crossesSlots ? 'b' : ''}}b`];
 }
 
 export function isCollectionKey(key: string): boolean {

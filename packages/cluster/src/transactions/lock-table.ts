@@ -1,0 +1,139 @@
+/**
+ * The locks and intents in the slots that a node leads, and the commands that wait for them. Conflicts are decided by
+ * wound-wait: a command waits for the lock of an older transaction, and ends that of a younger one.
+ *
+ * 1. A key has at most one lock. An intent is a lock that has been prepared.
+ * 2. A lock that is not prepared may end at any time. Its transaction notices that by the token, which is never reused.
+ * 3. A prepared lock ends only with the outcome of its transaction, or with the leader's term.
+ * 4. Waits lead only to older transactions, or to prepared ones, which wait for no lock. So there is no deadlock.
+ */
+import { assert } from '@torc/base/assert';
+import type { SlotId, TransactionInfo } from './messages.ts';
+
+/** `in-doubt`: the outcome of the awaited intent cannot be determined or applied, so waiting is useless. */
+export type WaitOutcome = 'changed' | 'in-doubt';
+
+/** The commands that wait for one obstacle. */
+export class WaitQueue {
+  #state: 'pending' | 'in-doubt' | 'ended' = 'pending';
+  #waiters: { readonly stamp: number; readonly wake: (outcome: WaitOutcome) => void }[] = [];
+
+  get isInDoubt(): boolean {
+    return this.#state === 'in-doubt';
+  }
+
+  /** `stamp` is the age of the waiting command. */
+  wait(stamp: number): Promise<WaitOutcome> {
+    if (this.#state !== 'pending') return Promise.resolve(this.isInDoubt ? 'in-doubt' : 'changed');
+    return new Promise((wake) => void this.#waiters.push({ stamp, wake }));
+  }
+
+  /** Changes the state, and wakes all waiters, oldest first. */
+  update(state: 'pending' | 'in-doubt' | 'ended'): void {
+    if (this.#state === 'ended') return;
+    this.#state = state;
+    const waiters = this.#waiters.sort((a, b) => a.stamp - b.stamp);
+    this.#waiters = [];
+    for (const { wake } of waiters) wake(state === 'in-doubt' ? state : 'changed');
+  }
+}
+
+/** The keys of one transaction in one slot. */
+export interface SlotLock {
+  readonly transaction: TransactionInfo;
+  readonly slot: SlotId;
+  readonly partition: number;
+  readonly token: string;
+  readonly keys: Set<string>;
+  readonly queue: WaitQueue;
+  /** The keys that the transaction writes. Undefined until the lock is prepared. */
+  written: ReadonlySet<string> | undefined;
+}
+
+interface LockedSlot {
+  readonly byTransaction: Map<string, SlotLock>;
+  readonly byKey: Map<string, SlotLock>;
+}
+
+export class LockTable {
+  readonly #all = new Set<SlotLock>();
+  readonly #slots = new Map<SlotId, LockedSlot>();
+  readonly #onChange: () => void;
+  readonly #olderWaits: boolean;
+
+  /** `onChange` is called when a lock has been added or removed. `olderWaits` is a planted bug. */
+  constructor(onChange: () => void, olderWaits = false) {
+    this.#onChange = onChange;
+    this.#olderWaits = olderWaits;
+  }
+
+  get all(): ReadonlySet<SlotLock> {
+    return this.#all;
+  }
+
+  /** Returns the locks of a slot by key, or `undefined` if it has none. */
+  in(slot: SlotId): ReadonlyMap<string, SlotLock> | undefined {
+    return this.#slots.get(slot)?.byKey;
+  }
+
+  find(slot: SlotId, transactionId: string): SlotLock | undefined {
+    return this.#slots.get(slot)?.byTransaction.get(transactionId);
+  }
+
+  /** Adds a lock without keys. */
+  open({ transaction, slot, partition, token }: Omit<SlotLock, 'keys' | 'queue' | 'written'>): SlotLock {
+    const locked = this.#slots.get(slot) ?? { byTransaction: new Map(), byKey: new Map() };
+    assert(!locked.byTransaction.has(transaction.id), 'a transaction has at most one lock in a slot');
+    const keys = new Set<string>();
+    const lock: SlotLock = { transaction, slot, partition, token, keys, queue: new WaitQueue(), written: undefined };
+    this.#slots.set(slot, locked);
+    locked.byTransaction.set(transaction.id, lock);
+    this.#all.add(lock);
+    this.#onChange();
+    return lock;
+  }
+
+  /**
+   * Adds keys to a lock. Returns another lock if some of them must wait for it. The available keys are added even then,
+   * so that younger transactions cannot keep taking them.
+   */
+  extend(lock: SlotLock, keys: readonly string[]): SlotLock | undefined {
+    assert(this.#all.has(lock) && lock.written === undefined, 'only an open lock can gain keys');
+    const { byKey } = this.#slots.get(lock.slot) as LockedSlot;
+    let obstacle: SlotLock | undefined;
+    for (const key of keys) {
+      const holder = byKey.get(key);
+      if (holder === lock) continue;
+      if (holder !== undefined && !this.preempt(holder, isOlder(holder.transaction, lock.transaction))) {
+        obstacle ??= holder;
+        continue;
+      }
+      byKey.set(key, lock);
+      lock.keys.add(key);
+    }
+    return obstacle;
+  }
+
+  /** Ends a lock for a command that needs one of its keys. Returns false if that command must wait instead. */
+  preempt(holder: SlotLock, isHolderOlder: boolean): boolean {
+    if (holder.written !== undefined || isHolderOlder || this.#olderWaits) return false;
+    this.end(holder);
+    return true;
+  }
+
+  end(lock: SlotLock): void {
+    if (!this.#all.delete(lock)) return;
+    const { byKey, byTransaction } = this.#slots.get(lock.slot) as LockedSlot;
+    for (const key of lock.keys) byKey.delete(key);
+    byTransaction.delete(lock.transaction.id);
+    if (byTransaction.size === 0) this.#slots.delete(lock.slot);
+    lock.queue.update('ended');
+    this.#onChange();
+  }
+}
+
+/** False for two attempts of one command, so a new attempt does not wait for the locks of an aborted one. */
+function isOlder({ stamp, request }: TransactionInfo, other: TransactionInfo): boolean {
+  const { node, boot, count } = other.request;
+  return (stamp - other.stamp || request.node - node || request.boot - boot || request.count - count) < 0;
+}

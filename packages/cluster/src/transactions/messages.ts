@@ -1,0 +1,159 @@
+/**
+ * The messages and stored records of commands across slots (`docs/internals/transactions.md`). The protocol addresses
+ * slots, because no split divides one. Every message can be repeated. A key is a string with one character per byte.
+ */
+import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import type { ValueType } from '@torc/base/record/value-type';
+import type { RequestId } from '../replication/messages.ts';
+
+/** A database and one of its slots, as one number. */
+export type SlotId = number;
+
+export function slotIdAt(db: number, position: number): SlotId {
+  return db * SLOT_COUNT + slotOf(position);
+}
+
+export function databaseOfSlot(slot: SlotId): number {
+  return Math.floor(slot / SLOT_COUNT);
+}
+
+export function firstPositionOfSlot(slot: SlotId): number {
+  return (slot % SLOT_COUNT) * (2 ** 32 / SLOT_COUNT);
+}
+
+/** Identifies one attempt to run a command. All attempts have the same `stamp` and `request`, which are their age. */
+export interface TransactionInfo {
+  /** Never reused. */
+  readonly id: string;
+  /** The slot whose leader runs the command, and which stores the commit record. */
+  readonly primary: SlotId;
+  /** The timestamp at which the command was first sent. */
+  readonly stamp: number;
+  readonly request: RequestId;
+}
+
+export interface PageAddress {
+  readonly collection: { readonly position: number; readonly actor: number; readonly stamp: number };
+  readonly number: number;
+}
+
+export interface Page extends PageAddress {
+  /** Absent if the page does not exist, or is to be freed. */
+  readonly content?: Uint8Array | undefined;
+}
+
+export interface PageChange extends Page {
+  /** The approximate size of the page that it replaces. Absent for a new page. */
+  readonly storedBytes?: number | undefined;
+}
+
+export interface Value {
+  readonly type: ValueType;
+  readonly expiresAtMs: number;
+  readonly bytes: Uint8Array;
+}
+
+export interface KeyWrite {
+  readonly key: string;
+  /** Absent for a deletion. */
+  readonly value?: Value | undefined;
+}
+
+export interface AcquiredKey extends KeyWrite {
+  /** The version that WATCH compares. */
+  readonly stamp: number;
+  /** Whether `value.bytes` is empty because the value is large. It is fetched if the command reads it. */
+  readonly isOmitted: boolean;
+}
+
+export interface KeyspaceEvent {
+  readonly channel: Uint8Array;
+  readonly payload: Uint8Array;
+}
+
+/** The effects of a command in one slot. */
+export interface SlotChanges {
+  /** The time by which the command decided expiry. */
+  readonly wallMs: number;
+  readonly writes: readonly KeyWrite[];
+  /** The keys that the command found expired. They are deleted, so that a slower clock cannot revive them. */
+  readonly expired: readonly string[];
+  readonly pages: readonly PageChange[];
+  readonly events: readonly KeyspaceEvent[];
+}
+
+/** The keys and pages that a transaction requests from one slot. */
+export interface Wanted {
+  readonly keys: readonly string[];
+  /** Whether the first key's value is returned even if it is large. */
+  readonly needsValue: boolean;
+  /** Other values are omitted beyond this total size. */
+  readonly valueBytes: number;
+  /** Whether a script uses the keys, so that client-side caching must learn of them. */
+  readonly isForScript: boolean;
+  readonly page?: PageAddress | undefined;
+  /** All pages of that page's collection are returned if they fit into this size. */
+  readonly collectionBytes: number;
+}
+
+export interface Acquire extends Wanted {
+  readonly type: 'acquire';
+  readonly transaction: TransactionInfo;
+  /** Present if the transaction already has a lock in the slot. */
+  readonly token?: string | undefined;
+}
+
+export interface Prepare {
+  readonly type: 'prepare';
+  readonly id: string;
+  readonly token: string;
+  readonly changes: SlotChanges;
+  /** Whether the command is rejected if its database is above its budget. */
+  readonly needsRoom: boolean;
+}
+
+export type TransactionRequest =
+  | Acquire
+  | Prepare
+  | { readonly type: 'validate'; readonly id: string; readonly token: string }
+  | { readonly type: 'resolve'; readonly id: string; readonly isCommitted: boolean }
+  | { readonly type: 'status'; readonly id: string }
+  /** Answered when the partition's last entry is on as many replicas as the request's level requires. */
+  | { readonly type: 'replicate' };
+
+export interface Granted {
+  readonly type: 'granted';
+  readonly token: string;
+  readonly keys: readonly AcquiredKey[];
+  readonly pages: readonly Page[];
+}
+
+/** A failure that ends the command, such as a full disk. `code` decides the prefix of the client's error. */
+export interface Refused {
+  readonly type: 'refused';
+  readonly code: string;
+  readonly text: string;
+}
+
+export type TransactionResponse =
+  | Granted
+  | Refused
+  | { readonly type: 'ok' }
+  | { readonly type: 'lock-ended' }
+  | { readonly type: 'status'; readonly state: 'running' | 'committed' | 'aborted' };
+
+/** A prepared lock. It is stored in its slot, so it survives a failover. */
+export interface Intent {
+  readonly type: 'intent';
+  readonly transaction: TransactionInfo;
+  /** All locked keys, including those that were only read. */
+  readonly keys: readonly string[];
+  readonly changes: SlotChanges;
+}
+
+/** Stored in the primary slot from the commit until all participants have applied their intents. */
+export interface CommitRecord {
+  readonly type: 'commit';
+  readonly transaction: TransactionInfo;
+  readonly participants: readonly SlotId[];
+}

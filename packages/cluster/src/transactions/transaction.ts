@@ -1,0 +1,122 @@
+/**
+ * One attempt to run a command across slots, as its primary sees it: two-phase locking, and the first phase of a
+ * two-phase commit with presumed abort. The caller logs the commit record.
+ *
+ * 1. A transaction can commit only while it is open, and it never opens again.
+ * 2. It aborts at the first response that is not a success. No abort is recorded.
+ * 3. If it writes anywhere, every slot is prepared, even one that it only read. Reads pass locks, so after an early
+ *    release a client could write the key that was read, and then still see the old value of a written one.
+ */
+import { assert } from '@torc/base/assert';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
+import type {
+  Granted,
+  Refused,
+  SlotChanges,
+  SlotId,
+  TransactionInfo,
+  TransactionRequest,
+  TransactionResponse,
+  Wanted,
+} from './messages.ts';
+
+/** Sends a request to the leader of a slot, and repeats it after a failover. It resolves to `refused` on a timeout. */
+export type SendToSlot = (slot: SlotId, request: TransactionRequest) => Promise<TransactionResponse>;
+
+/** Thrown by each step of a transaction that has aborted. See `Transaction.refusal`. */
+export const TRANSACTION_ABORTED: Error = new Error('the transaction has aborted');
+
+type Requests = readonly (readonly [SlotId, TransactionRequest])[];
+
+export class Transaction {
+  readonly info: TransactionInfo;
+  isOpen = true;
+  /** The failure that ends the command. If an aborted transaction has none, the command may try again. */
+  refusal: Refused | undefined;
+  readonly #send: SendToSlot;
+  readonly #probe: TestInstrumentationProbe;
+  /** All slots that may have a lock. A token is undefined until the first grant has arrived. */
+  readonly #tokens = new Map<SlotId, string | undefined>();
+
+  constructor(info: TransactionInfo, send: SendToSlot, probe: TestInstrumentationProbe) {
+    this.info = info;
+    this.#send = send;
+    this.#probe = probe;
+  }
+
+  /** The locked slots other than the primary. */
+  get participants(): SlotId[] {
+    return [...this.#tokens.keys()].filter((slot) => slot !== this.info.primary);
+  }
+
+  tokenOf(slot: SlotId): string {
+    const token = this.#tokens.get(slot);
+    assert(token !== undefined, 'a transaction uses only slots that it has locked');
+    return token;
+  }
+
+  /** Locks keys, and resolves to their records. */
+  async acquire(wanted: ReadonlyMap<SlotId, Wanted>): Promise<Granted[]> {
+    const requests = [...wanted].map(([slot, keys]) => {
+      const token = this.#tokens.get(slot);
+      this.#tokens.set(slot, token);
+      return [slot, { ...keys, type: 'acquire', transaction: this.info, token }] as const;
+    });
+    return (await this.#sendAll(requests)).filter((response) => response.type === 'granted');
+  }
+
+  /** Ends a transaction that wrote nothing. If this resolves, all its locks were held at one moment. */
+  async validate(): Promise<void> {
+    if (this.#probe.planted('read-only-unchecked')) return this.abort();
+    await this.#sendAll([...this.#tokens.keys()].map((slot) => [slot, this.#validation(slot)]));
+    this.isOpen = false;
+  }
+
+  /** Resolves when every participant has committed its intent. */
+  async prepare(changesOf: (slot: SlotId) => SlotChanges, needsRoom: boolean): Promise<void> {
+    const requestFor = (slot: SlotId): TransactionRequest => {
+      const changes = changesOf(slot);
+      if (changes.writes.length === 0 && this.#probe.planted('reader-not-prepared')) return this.#validation(slot);
+      return { type: 'prepare', id: this.info.id, token: this.tokenOf(slot), changes, needsRoom };
+    };
+    await this.#sendAll(this.participants.map((slot) => [slot, requestFor(slot)]));
+  }
+
+  /** Releases the locks. A participant that misses the message learns the outcome by `status`. */
+  abort(): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    for (const slot of this.#tokens.keys()) this.#release(slot);
+  }
+
+  requireOpen(): void {
+    if (!this.isOpen) throw TRANSACTION_ABORTED;
+  }
+
+  #validation(slot: SlotId): TransactionRequest {
+    return { type: 'validate', id: this.info.id, token: this.tokenOf(slot) };
+  }
+
+  #release(slot: SlotId): void {
+    void this.#send(slot, { type: 'resolve', id: this.info.id, isCommitted: false });
+  }
+
+  /** Waits for all responses even after an abort, so that the next attempt starts when its slots have leaders. */
+  async #sendAll(requests: Requests): Promise<TransactionResponse[]> {
+    this.requireOpen();
+    const responses = await Promise.all(
+      requests.map(async ([slot, request]) => this.#onResponse(slot, await this.#send(slot, request))),
+    );
+    this.requireOpen();
+    return responses;
+  }
+
+  #onResponse(slot: SlotId, response: TransactionResponse): TransactionResponse {
+    if (response.type === 'refused') this.refusal ??= response;
+    if (response.type !== 'granted' && response.type !== 'ok') this.abort();
+    // The request may have waited, and have taken its lock after the abort had passed.
+    else if (!this.isOpen) this.#release(slot);
+    else if (response.type === 'granted') this.#tokens.set(slot, response.token);
+    return response;
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Runs a command, transaction or script on the records that its primary has acquired
+ * (`docs/internals/transactions.md`). The command's code is unchanged. A missing record abandons the run, which is
+ * repeated once that has been fetched.
+ */
+import type { KeyLock } from '@torc/node/store/key-lock';
+import { type AcquiredRecords, RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
+import { CommandEffects } from '@torc/node/transactions/command-effects';
+import {
+  type CrossSlotCommand,
+  type CrossSlotResult,
+  TRANSACTION_ABORTED,
+} from '@torc/node/transactions/cross-slot-command';
+import type { EngineKey } from '@torc/storage/key';
+import type { Call } from '../call.ts';
+import type { Command, LongRunningCommandContext } from '../command.ts';
+import { errorReplyOfException, TorcLimitError, VERSIONS_ACROSS_SLOTS } from '../errors.ts';
+import { RESTART_AS_LONG_RUNNING_SIGNAL, RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL } from '../restart.ts';
+import { replyWithDiscarded, runCommand } from '../run-command.ts';
+import { LongRunningCommand } from '../slicing/long-running-command.ts';
+import { runTimeSlicedSteps } from '../slicing/sliced.ts';
+import { longWorkOf } from '../slicing/start-long-running-command.ts';
+import { commandKeys } from '../table/keys.ts';
+import type { Transaction } from '../transaction.ts';
+import { deleteExpiredFields } from './expired-fields.ts';
+
+/** After this many restarts, the command becomes a long run, which repeats only the nested command that has missed. */
+const MAX_INLINE_RESTARTS = 16;
+
+export class CrossSlotCall implements CrossSlotCommand {
+  readonly db: number;
+  readonly position: number;
+  readonly hasScripts: boolean;
+  isLong = false;
+  readonly #call: Call;
+  readonly #command: Command;
+  readonly #transaction: Transaction<Command> | undefined;
+  readonly #keys: readonly EngineKey[];
+  readonly #encodeResult: () => Uint8Array;
+  #hasWaitedForVacancy = false;
+  #isInterrupted = false;
+
+  /** `call` must have its own session and arguments. `encodeResult` encodes its reply and its published messages. */
+  constructor(call: Call, command: Command, encodeResult: () => Uint8Array) {
+    const { scriptContext } = call.origin;
+    this.#call = call;
+    this.#command = command;
+    this.#encodeResult = encodeResult;
+    this.#transaction = call.session.transaction;
+    this.#keys = commandKeys(command, call);
+    this.db = this.#keys[0]?.bucket ?? this.#transaction?.queue[0]?.db ?? call.db;
+    this.position = scriptContext?.position ?? this.#keys[0]?.position ?? 0;
+    this.hasScripts = scriptContext !== undefined;
+  }
+
+  async run(records: AcquiredRecords): Promise<CrossSlotResult> {
+    const call = this.#call;
+    const commands = this.#transaction?.queue.map(({ command }) => command) ?? [this.#command];
+    call.origin.crossSlot = records;
+    records.needsRoom = commands.some(({ needsRoom }) => needsRoom);
+    for (const key of this.#keys) records.request(key);
+    let effects: CommandEffects | undefined;
+    try {
+      // The sender has not checked this if only a script or a pattern leaves the slot.
+      if (commands.some(({ optionsAt }) => optionsAt !== undefined)) {
+        throw new TorcLimitError(VERSIONS_ACROSS_SLOTS);
+      }
+      effects = await this.#runUntilComplete(records);
+    } catch (error) {
+      if (errorReplyOfException(error) === undefined) throw error;
+      call.session.outbox.truncate(0);
+      replyWithDiscarded(call, this.#command, error);
+    }
+    return { reply: this.#encodeResult(), effects, isInterrupted: this.#isInterrupted };
+  }
+
+  async #runUntilComplete(records: AcquiredRecords): Promise<CommandEffects> {
+    const { node, reply, server, session } = this.#call;
+    for (let restarts = 0; ; restarts += 1) {
+      await records.fetch();
+      reply.end = 0;
+      this.#call.failure = undefined;
+      session.outbox.truncate(0);
+      session.transaction = this.#transaction;
+      this.isLong ||= restarts > MAX_INLINE_RESTARTS && (!this.hasScripts || server.scripts.workers !== undefined);
+      try {
+        return this.isLong ? await this.#runLong(records) : this.#runInline(records);
+      } catch (error) {
+        if (error === RESTART_AS_LONG_RUNNING_SIGNAL) this.isLong = true;
+        else if (error === RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL) await node.workBudget.nextTurn();
+        else if (error !== RECORDS_MISSING) throw error;
+      }
+    }
+  }
+
+  #runInline(records: AcquiredRecords): CommandEffects {
+    const call = this.#call;
+    const lock = records.openForOneTurn(call.origin.partition);
+    call.keyspace = lock.keyspace;
+    lock.run(() => runCommand(call, this.#command));
+    records.requireRequested();
+    if (lock.expired.length > 0) lock.run(() => runTimeSlicedSteps(call, deleteExpiredFields(call, lock)));
+    return this.#effectsOf(lock);
+  }
+
+  async #runLong(records: AcquiredRecords): Promise<CommandEffects> {
+    const call = this.#call;
+    const work = longWorkOf(call, this.#command);
+    await this.#requireVacancy(records, work.scope !== undefined);
+    const runWork = async (context: LongRunningCommandContext): Promise<void> => {
+      await work.run(context);
+      await context.steps(deleteExpiredFields(context.call, context.lock));
+    };
+    const run = new LongRunningCommand(call, { ...work, run: runWork });
+    const { failure, finish } = await run.complete();
+    run.lock.close('released');
+    this.#isInterrupted = failure !== undefined && run.lock.end !== 'released';
+    if (finish === undefined) throw failure ?? TRANSACTION_ABORTED;
+    call.reply.raw(run.call.reply.bytes.subarray(0, run.call.reply.end));
+    run.call.session.outbox.copyTo(call.session.outbox, true);
+    return this.#effectsOf(run.lock);
+  }
+
+  /** A transaction must not queue with its locks, because the runs ahead of it may be waiting for them. */
+  async #requireVacancy({ transaction }: AcquiredRecords, isExclusive: boolean): Promise<void> {
+    const vacancy = this.#call.node.keyLocks.waitForVacancy(isExclusive, this.#hasWaitedForVacancy);
+    if (vacancy === undefined) return;
+    this.#hasWaitedForVacancy = true;
+    transaction.abort();
+    await vacancy;
+    throw TRANSACTION_ABORTED;
+  }
+
+  #effectsOf(lock: KeyLock): CommandEffects {
+    return new CommandEffects(this.db, lock, this.#call.session.outbox.events);
+  }
+}

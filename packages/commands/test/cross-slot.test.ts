@@ -1,0 +1,56 @@
+/**
+ * Runs the transcripts on a sharded ring that allows commands across slots, with their hash tags disabled. The replies
+ * must be those of an unsharded database.
+ */
+import assert from 'node:assert/strict';
+import { before, describe, test } from 'node:test';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
+import type { TranscriptCase } from '@torc/testkit/clients/transcript';
+import { FAMILIES } from './support/families.ts';
+import { assertReplies, replay } from './support/replay.ts';
+import { type Setup, SimulatedTorc } from './support/simulated-torc.ts';
+
+const RING = { layout: 'sharded', allowsTransactions: true, treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS } as const;
+
+const SETUPS: Readonly<Record<string, Setup>> = {
+  'in one turn': RING,
+  'in slices, and with each page fetched alone': {
+    ...RING,
+    always: ['command-runs-long', 'script-runs-long', 'single-pages'],
+  },
+};
+
+/** Matches a hash tag at the start of a key, but not a Lua table. */
+const HASH_TAG = /\{(\w+)\}(?=[\w:*])/g;
+
+/** A second database is refused, DBSIZE runs after its transaction, and a script's declared keys are all tracked. */
+const DIFFERENCES = /^(SELECT |MOVE |COPY .* DB |DBSIZE|CLIENT TRACKING[^]*EVAL)/im;
+
+function withoutHashTags(one: TranscriptCase): TranscriptCase {
+  const untag = (text: string): string => text.replaceAll(HASH_TAG, '|$1|');
+  const exchanges = one.exchanges.map((sent) => ({ ...sent, request: untag(sent.request), reply: untag(sent.reply) }));
+  return { ...one, exchanges };
+}
+
+function mayCrossSlots({ tags, exchanges }: TranscriptCase): boolean {
+  const requests = exchanges.map(({ request }) => request).join('\n');
+  if (DIFFERENCES.test(requests) || tags.includes('sharded')) return false;
+  return tags.includes('unsharded') || (!tags.includes('standalone') && requests.search(HASH_TAG) >= 0);
+}
+
+for (const [how, setup] of Object.entries(SETUPS)) {
+  describe(`commands across slots, ${how}`, () => {
+    let torc: SimulatedTorc;
+    before(async () => {
+      torc = await SimulatedTorc.start(setup);
+    });
+
+    for (const { name, path, cases } of FAMILIES) {
+      for (const one of cases.filter(mayCrossSlots)) {
+        test(`${name}: ${one.title}`, async () => assertReplies(path, await replay(torc, withoutHashTags(one))));
+      }
+    }
+
+    test('these cases have committed transactions', () => assert.ok(torc.committedTransactions > 40));
+  });
+}

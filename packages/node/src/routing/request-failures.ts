@@ -1,0 +1,24 @@
+/** The outcomes with which a coordinator ends a request that no leader has answered. */
+import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
+import { rejectedOutcome } from '../outcome.ts';
+import { type RequestOutcome, type RoutedRequest, unknownOutcome } from '../request.ts';
+
+export const TOO_LARGE: RequestOutcome = rejectedOutcome(
+  'batch-too-large',
+  `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes); nothing was written`,
+);
+export const TIMED_OUT: RequestOutcome = unknownOutcome('no answer came before the deadline');
+export const NO_MAJORITY = "no majority of the key's replicas can be reached";
+export const PARTITIONS_SPLIT_ERROR_MESSAGE = 'partitions were split while the command was waiting';
+const LEADER_CHANGED = 'the leader changed while the command was in progress';
+export const NO_LEADER = "no leader of the key's partition could be reached before the deadline";
+export const KEY_IN_DOUBT = 'the key is locked by a command across slots whose outcome is in doubt';
+
+export function unavailable({ writes }: RoutedRequest, why: string): RequestOutcome {
+  return rejectedOutcome('unavailable', writes ? `${why}; nothing was written` : why);
+}
+
+/** The outcome of a request that may have run at an earlier leader, and must not run again. */
+export function lostInFailover({ writes }: RoutedRequest): RequestOutcome {
+  return writes ? unknownOutcome(LEADER_CHANGED) : rejectedOutcome('unavailable', LEADER_CHANGED);
+}

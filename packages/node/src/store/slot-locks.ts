@@ -1,0 +1,142 @@
+/**
+ * Enforces the locks and intents of commands across slots (`docs/internals/transactions.md`) on this node's records.
+ *
+ * 1. A command is checked where the `RecordStore` reads a key or admits a write, so undeclared keys are covered too.
+ * 2. A background writer asks `isLocked` or `isPrepared` before it writes.
+ * 3. Every write to a locked key ends the lock. A write under an intent would be lost, and breaks an invariant.
+ * 4. A new leader treats all keys of the partition as prepared, until it has loaded the stored intents.
+ */
+import { assert } from '@torc/base/assert';
+import { latin1Text } from '@torc/base/bytes';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
+import { LockTable, type SlotLock, type WaitOutcome, WaitQueue } from '@torc/cluster/transactions/lock-table';
+import { slotIdAt } from '@torc/cluster/transactions/messages';
+import type { EngineKey } from '@torc/storage/key';
+import type { KeyWriteSignal } from './key-write-signal.ts';
+import type { RunningCommand } from './running-command.ts';
+
+/** Abandons a command that has met a lock or an intent, as `NeedsDisk` does for a disk read. */
+export class KeyConflict extends Error {
+  readonly wait: () => Promise<WaitOutcome>;
+
+  constructor(queue: WaitQueue, stamp: number) {
+    super('a command across slots has locked the key');
+    this.wait = () => queue.wait(stamp);
+  }
+}
+
+/** The age of a command that has no timestamp, such as a read. */
+const YOUNGEST: number = Number.MAX_SAFE_INTEGER;
+
+export function keyNameOf({ bytes, start, end }: Pick<EngineKey, 'bytes' | 'start' | 'end'>): string {
+  return latin1Text(bytes, start, end);
+}
+
+export class SlotLocks {
+  /** Whether any key may be locked. Otherwise no method needs to be called. */
+  any = false;
+  readonly table: LockTable;
+  partitionOf: (key: EngineKey) => number | undefined = () => undefined;
+  /** Implements `mergeHint` for a key with an intent. */
+  mergeUnderIntent: (key: EngineKey, rank: number, merge: () => void) => boolean = () => false;
+  readonly #unloaded = new Map<number, WaitQueue>();
+  readonly #running: RunningCommand;
+  readonly #keyWrites: KeyWriteSignal;
+  readonly #readsIgnoreIntents: boolean;
+  #isExempt = false;
+
+  constructor(running: RunningCommand, keyWrites: KeyWriteSignal, probe: TestInstrumentationProbe) {
+    this.#running = running;
+    this.#keyWrites = keyWrites;
+    this.#readsIgnoreIntents = probe.planted('reads-ignore-intents');
+    this.table = new LockTable(() => this.#update(), probe.planted('older-waits'));
+  }
+
+  /** The partitions whose intents have not been loaded in the current term. */
+  get unloaded(): ReadonlyMap<number, WaitQueue> {
+    return this.#unloaded;
+  }
+
+  setUnloaded(partition: number, isUnloaded: boolean): void {
+    this.#unloaded.get(partition)?.update('ended');
+    if (isUnloaded) this.#unloaded.set(partition, new WaitQueue());
+    else this.#unloaded.delete(partition);
+    this.#update();
+  }
+
+  lockOf(key: EngineKey): SlotLock | undefined {
+    return this.table.in(slotIdAt(key.bucket, key.position))?.get(keyNameOf(key));
+  }
+
+  /** Whether the key has, or may have, a lock or an intent. */
+  isLocked(key: EngineKey): boolean {
+    return this.any && !this.#isExempt && (this.#unloadedQueueOf(key) ?? this.lockOf(key)) !== undefined;
+  }
+
+  /** Whether the key has, or may have, an intent. */
+  isPrepared(key: EngineKey): boolean {
+    return this.any && !this.#isExempt && (this.#unloadedQueueOf(key) ?? this.lockOf(key)?.written) !== undefined;
+  }
+
+  /** Throws a `KeyConflict` if an intent writes the key. Reads of a local replica ignore intents. */
+  requireReadable(key: EngineKey): void {
+    const lock = this.#lockForCommand(key);
+    if (lock?.written?.has(keyNameOf(key)) === true && !this.#readsIgnoreIntents) throw this.#conflict(lock.queue);
+  }
+
+  /** Ends the key's lock if the running command is older. Throws a `KeyConflict` if the command must wait. */
+  requireWritable(key: EngineKey): void {
+    const lock = this.#lockForCommand(key);
+    if (lock === undefined || this.table.preempt(lock, lock.transaction.stamp < this.#commandStamp())) return;
+    throw this.#conflict(lock.queue);
+  }
+
+  /** Runs `merge` for a hint with this rank, and returns true, unless the hint must wait for an intent. */
+  mergeHint(key: EngineKey, rank: number, merge: () => void): boolean {
+    if (this.isPrepared(key)) return this.mergeUnderIntent(key, rank, merge);
+    merge();
+    return true;
+  }
+
+  /** Runs `work` on behalf of the transaction that has locked the keys. */
+  asOwner<T>(work: () => T): T {
+    const wasExempt = this.#isExempt;
+    this.#isExempt = true;
+    try {
+      return work();
+    } finally {
+      this.#isExempt = wasExempt;
+    }
+  }
+
+  #lockForCommand(key: EngineKey): SlotLock | undefined {
+    if (this.#isExempt || !this.#running.isActive) return undefined;
+    const queue = this.#unloadedQueueOf(key);
+    if (queue !== undefined) throw this.#conflict(queue);
+    return this.lockOf(key);
+  }
+
+  #unloadedQueueOf(key: EngineKey): WaitQueue | undefined {
+    return this.#unloaded.size === 0 ? undefined : this.#unloaded.get(this.partitionOf(key) ?? -1);
+  }
+
+  #commandStamp(): number {
+    return this.#running.age || YOUNGEST;
+  }
+
+  #conflict(queue: WaitQueue): KeyConflict {
+    return new KeyConflict(queue, this.#commandStamp());
+  }
+
+  #update(): void {
+    this.any = this.table.all.size > 0 || this.#unloaded.size > 0;
+    this.#keyWrites.set('transactions', this.any ? this.#onWrite : undefined);
+  }
+
+  readonly #onWrite = (key: EngineKey): void => {
+    const lock = this.#isExempt ? undefined : this.lockOf(key);
+    if (lock === undefined) return;
+    assert(lock.written === undefined, 'no key may be written while it has an intent');
+    this.table.end(lock);
+  };
+}

@@ -1,0 +1,199 @@
+/**
+ * Encodes the messages and records of commands across slots (`docs/internals/formats/transaction.md`). Malformed bytes
+ * throw a `CodecError`. The byte fields of a decoded value are views of its buffer.
+ */
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { latin1Text, writeLatin1 } from '@torc/base/bytes';
+import { HASH, LIST, SET, SORTED_SET, STREAM, STRING, type ValueType } from '@torc/base/record/value-type';
+import type { RequestId } from '@torc/cluster/replication/messages';
+import type {
+  AcquiredKey,
+  CommitRecord,
+  Intent,
+  KeyspaceEvent,
+  KeyWrite,
+  Page,
+  PageAddress,
+  PageChange,
+  Refused,
+  SlotChanges,
+  SlotId,
+  TransactionInfo,
+  TransactionRequest,
+  TransactionResponse,
+  Value,
+} from '@torc/cluster/transactions/messages';
+import { blob, booleanField, type FieldCodec, oneOf, optional, struct, text, u32, u53 } from '@torc/wire/peer/fields';
+
+/** The first byte of every encoding. No RESP reply begins with it, so a `CommandOutcome` can be told from one. */
+const VERSION = 1;
+
+export interface AddressedRequest {
+  readonly slot: SlotId;
+  readonly request: TransactionRequest;
+}
+
+/** The primary's answer to the client's node. It is also the reply that is kept for a retry. */
+export type CommandOutcome =
+  | Refused
+  | { readonly type: 'ran'; readonly writtenSlots: readonly SlotId[]; readonly result: Uint8Array };
+
+export class Encoding<T> {
+  readonly #field: FieldCodec<T>;
+  readonly #what: string;
+
+  constructor(what: string, field: FieldCodec<T>) {
+    this.#what = what;
+    this.#field = field;
+  }
+
+  sizeOf(value: T): number {
+    return 1 + this.#field.bytes(value);
+  }
+
+  encode(value: T): Uint8Array {
+    const writer = new ByteWriter(this.sizeOf(value));
+    writer.u8(VERSION);
+    this.#field.write(writer, value);
+    return writer.written;
+  }
+
+  matches(encoded: Uint8Array): boolean {
+    return encoded[0] === VERSION;
+  }
+
+  decode(encoded: Uint8Array): T {
+    const reader: ByteReader = new ByteReader(this.#what, encoded);
+    reader.require(reader.u8() === VERSION, 'unknown version');
+    const value = this.#field.read(reader);
+    reader.finish();
+    return value;
+  }
+}
+
+/** A u32 count, then the items. */
+function list<T>(item: FieldCodec<T>): FieldCodec<readonly T[]> {
+  return {
+    bytes: (items) => items.reduce((sum, one) => sum + item.bytes(one), 4),
+    write(writer, items) {
+      writer.u32(items.length);
+      for (const one of items) item.write(writer, one);
+    },
+    read(reader) {
+      const items: T[] = [];
+      for (let left = reader.u32(); left > 0; left -= 1) items.push(item.read(reader));
+      return items;
+    },
+  };
+}
+
+type Fields<T> = { readonly [K in keyof Required<T>]: FieldCodec<T[K]> };
+
+/** A byte with the variant's place in `variants`, from 1, and then its fields. */
+function union<T extends { readonly type: string }>(
+  variants: { readonly [Variant in T as Variant['type']]: Fields<Omit<Variant, 'type'>> },
+): FieldCodec<T> {
+  const type = oneOf(Object.keys(variants), 'type');
+  const structs = new Map(Object.entries(variants).map(([name, fields]) => [name, struct<T>(fields as Fields<T>)]));
+  const structOf = (name: string): FieldCodec<T> => structs.get(name) as FieldCodec<T>;
+  return {
+    bytes: (value) => 1 + structOf(value.type).bytes(value),
+    write(writer, value) {
+      type.write(writer, value.type);
+      structOf(value.type).write(writer, value);
+    },
+    read(reader) {
+      const name = type.read(reader);
+      return Object.assign(structOf(name).read(reader), { type: name });
+    },
+  };
+}
+
+/** A u32 length, then one byte for each character. */
+const name: FieldCodec<string> = {
+  bytes: (value) => 4 + value.length,
+  write(writer, value) {
+    writer.u32(value.length);
+    const at = writer.grow(value.length);
+    writeLatin1(writer.bytes, at, value);
+  },
+  read: (reader) => latin1Text(reader.raw(reader.u32())),
+};
+
+const timeMs: FieldCodec<number> = {
+  bytes: () => 8,
+  write: (writer, value) => writer.f64(value),
+  read: (reader) => reader.f64(),
+};
+
+const bytes = blob('messageBytes');
+const request = struct<RequestId>({ node: u32, boot: u53, count: u53 });
+const transaction = struct<TransactionInfo>({ id: name, primary: u32, stamp: u53, request });
+const address = {
+  collection: struct<PageAddress['collection']>({ position: u32, actor: u32, stamp: u53 }),
+  number: u53,
+};
+const page = { ...address, content: optional(bytes) };
+const valueType = oneOf<ValueType>([STRING, HASH, LIST, SET, SORTED_SET, STREAM], 'value type', 0);
+const keyWrite = { key: name, value: optional(struct<Value>({ type: valueType, expiresAtMs: timeMs, bytes })) };
+const refused = { code: name, text };
+const changes = struct<SlotChanges>({
+  wallMs: timeMs,
+  writes: list(struct<KeyWrite>(keyWrite)),
+  expired: list(name),
+  pages: list(struct<PageChange>({ ...page, storedBytes: optional(u32) })),
+  events: list(struct<KeyspaceEvent>({ channel: bytes, payload: bytes })),
+});
+
+export const REQUEST_ENCODING: Encoding<AddressedRequest> = new Encoding(
+  'a request of a transaction',
+  struct<AddressedRequest>({
+    slot: u32,
+    request: union<TransactionRequest>({
+      acquire: {
+        transaction,
+        token: optional(name),
+        keys: list(name),
+        needsValue: booleanField,
+        valueBytes: u32,
+        isForScript: booleanField,
+        page: optional(struct<PageAddress>(address)),
+        collectionBytes: u32,
+      },
+      prepare: { id: name, token: name, changes, needsRoom: booleanField },
+      validate: { id: name, token: name },
+      resolve: { id: name, isCommitted: booleanField },
+      status: { id: name },
+      replicate: {},
+    }),
+  }),
+);
+
+export const RESPONSE_ENCODING: Encoding<TransactionResponse> = new Encoding(
+  'a response to a transaction',
+  union<TransactionResponse>({
+    granted: {
+      token: name,
+      keys: list(struct<AcquiredKey>({ ...keyWrite, stamp: u53, isOmitted: booleanField })),
+      pages: list(struct<Page>(page)),
+    },
+    refused,
+    ok: {},
+    'lock-ended': {},
+    status: { state: oneOf(['running', 'committed', 'aborted'] as const, 'state') },
+  }),
+);
+
+export const OUTCOME_ENCODING: Encoding<CommandOutcome> = new Encoding(
+  'the outcome of a command across slots',
+  union<CommandOutcome>({ ran: { writtenSlots: list(u32), result: bytes }, refused }),
+);
+
+export const RECORD_ENCODING: Encoding<Intent | CommitRecord> = new Encoding(
+  'an intent or commit record',
+  union<Intent | CommitRecord>({
+    intent: { transaction, keys: list(name), changes },
+    commit: { transaction, participants: list(u32) },
+  }),
+);

@@ -1,0 +1,26 @@
+/** The interface between the primary of a command across slots, and the code that runs Redis commands. */
+import type { AcquiredRecords } from './acquired-records.ts';
+import type { CommandEffects } from './command-effects.ts';
+
+export { TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
+
+export interface CrossSlotResult {
+  /** See `CommandResult.reply`. */
+  readonly reply: Uint8Array;
+  /** Undefined if the command has failed as a whole. */
+  readonly effects: CommandEffects | undefined;
+  /** Whether it was killed or stopped. Its reply then depends on no record, and it must not run again. */
+  readonly isInterrupted: boolean;
+}
+
+/** A decoded command, transaction or script. It is run once for each transaction, until one of them ends well. */
+export interface CrossSlotCommand {
+  readonly db: number;
+  /** A ring position in the slot to which the command was routed. */
+  readonly position: number;
+  readonly hasScripts: boolean;
+  /** Whether it has turned out to need a long run. */
+  readonly isLong: boolean;
+  /** Acquires the records that it needs, and changes nothing. Throws `TRANSACTION_ABORTED`. */
+  run(records: AcquiredRecords): Promise<CrossSlotResult>;
+}

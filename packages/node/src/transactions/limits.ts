@@ -1,0 +1,29 @@
+/** The limits and intervals of commands across slots. They are listed in `docs/internals/transactions.md`. */
+import { Refusal } from '@torc/base/errors';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+
+const MIB = 1024 * 1024;
+
+/** The changes in one slot, which must fit into one record and one message. The margin is for the record's header. */
+export const MAX_SLOT_BYTES: number = PEER_LIMITS.recordBytes - 1024;
+
+/** Limits the changes in all slots, and separately the records that a transaction acquires. */
+export const MAX_TRANSACTION_BYTES: number = 64 * MIB;
+export const MAX_TRANSACTION_KEYS = 65_536;
+
+/** Each fetch repeats the command. This is reached only in a collection that is too large to be fetched whole. */
+export const MAX_FETCHES_PER_COMMAND = 2048;
+
+/** Further commands wait until one of these has ended. */
+export const MAX_RUNNING_COMMANDS = 1024;
+
+/** A command that has not committed by then is aborted. `long` applies to long runs and large values. */
+export const DEADLINE_MS = { short: 3000, long: 60_000 } as const;
+
+/** The interval at which a node checks deadlines, and asks for the outcome of old locks and intents. */
+export const CHECK_INTERVAL_MS = 50;
+
+export function limitExceeded(db: number, what: string): Refusal {
+  const advice = `give its keys the same hash tag, or run torc db unshard ${db}`;
+  return new Refusal('value-too-long', `a command across slots may ${what}: ${advice}; nothing was written`);
+}

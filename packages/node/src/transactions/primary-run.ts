@@ -1,0 +1,224 @@
+/**
+ * Runs one command across slots on the leader of its primary slot, and answers its sender. It starts transactions until
+ * one commits or is validated, or until the deadline.
+ *
+ * 1. No reply, error, message or event leaves a transaction before that. One whose lock has ended may have seen a state
+ *    that never existed.
+ * 2. One entry has the primary's own writes, the commit record, the request id and the reply.
+ * 3. The reply is sent when all participants have applied their writes, so an acknowledged write is an ordinary record.
+ * 4. Once that entry is logged, the sender is never told that the command has not run.
+ */
+import { ByteRange } from '@torc/base/byte-range';
+import { SLOT_COUNT } from '@torc/base/position';
+import {
+  type Refused,
+  type SlotId,
+  slotIdAt,
+  type TransactionRequest,
+  type TransactionResponse,
+} from '@torc/cluster/transactions/messages';
+import { Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
+import type { NodeParts } from '../node-parts.ts';
+import type { RoutedRequest } from '../request.ts';
+import type { ResultKind } from '../routing/command-codec.ts';
+import type { ForwardedRequest } from '../routing/forwarded-request.ts';
+import type { TransactionExecutor } from '../routing/transaction-handler.ts';
+import { sleep } from '../time/sleep.ts';
+import { AcquiredRecords } from './acquired-records.ts';
+import { OUTCOME_ENCODING } from './codec.ts';
+import type { CommandEffects } from './command-effects.ts';
+import type { CrossSlotCommand } from './cross-slot-command.ts';
+import { DEADLINE_MS } from './limits.ts';
+import { type Participant, requireIntentFits } from './participant.ts';
+import { refusalOf, refused } from './refusal.ts';
+import type { Resolver } from './resolver.ts';
+import { admitChanges, applyChanges } from './slot-changes.ts';
+import type { SlotMessenger } from './slot-messenger.ts';
+import type { StoredRecord, StoredRecords } from './stored-records.ts';
+
+const TIMED_OUT = refused('unavailable', 'the keys could not all be locked before the deadline; nothing was written');
+
+/** A command with more data than this gets the long deadline. */
+const LARGE_BYTES: number = 256 * 1024;
+
+/** Counters since the node started, for the commands whose primary it was. */
+export interface TransactionCounts {
+  committed: number;
+  readOnly: number;
+  /** Transactions that were aborted, and followed by another. */
+  conflicts: number;
+  failed: number;
+}
+
+export interface PrimaryRunDeps {
+  readonly node: NodeParts;
+  readonly executor: TransactionExecutor;
+  readonly messenger: SlotMessenger;
+  readonly participant: Participant;
+  readonly records: StoredRecords;
+  readonly resolver: Resolver;
+  readonly counts: TransactionCounts;
+  /** The ids of the transactions that have been started here, and have not ended. */
+  readonly open: Map<string, Transaction>;
+  uniqueId(): string;
+  onEnd(run: PrimaryRun): void;
+}
+
+export class PrimaryRun {
+  /** The latest attempt of the sender. A retry replaces it. */
+  request: ForwardedRequest;
+  readonly #deps: PrimaryRunDeps;
+  readonly #command: CrossSlotCommand;
+  readonly #beganMs: number;
+  readonly #stamp: number;
+  readonly #pending = new Set<RoutedRequest>();
+  #records: AcquiredRecords | undefined;
+  #isLarge: boolean;
+  #isLogged = false;
+  #hasEnded = false;
+
+  constructor(deps: PrimaryRunDeps, request: ForwardedRequest, command: CrossSlotCommand) {
+    this.#deps = deps;
+    this.request = request;
+    this.#command = command;
+    this.#beganMs = deps.node.ports.clock.monotonicMs();
+    this.#stamp = request.firstSentStamp || deps.node.stamps.advance();
+    this.#isLarge = request.body.length > LARGE_BYTES;
+  }
+
+  async run(): Promise<void> {
+    const { counts, node, open } = this.#deps;
+    while (!this.#hasEnded) {
+      const records = this.#begin();
+      const { transaction } = records;
+      open.set(transaction.info.id, transaction);
+      try {
+        return await this.#attempt(records);
+      } catch (error) {
+        const refusal = error === TRANSACTION_ABORTED ? transaction.refusal : refusalOf(error);
+        if (refusal !== undefined) return this.#refuse(refusal);
+        if (error !== TRANSACTION_ABORTED) throw error;
+      } finally {
+        transaction.abort();
+        open.delete(transaction.info.id);
+      }
+      counts.conflicts += 1;
+      node.ports.probe.reached('transaction: restarted');
+      // If this node leads all the slots, an attempt may need no I/O, and would otherwise never yield the turn.
+      await sleep(node.ports.clock, 1);
+    }
+  }
+
+  /** Enforces the deadline, and tells the sender that the command is in progress. Call it regularly. */
+  check(nowMs: number): void {
+    if (nowMs >= this.#deadlineMs()) return this.#isLogged ? this.#end('unknown') : this.#refuse(TIMED_OUT);
+    this.request.reportRunning();
+    // Keep no locks while a slot has no leader.
+    if ([...this.#pending].some(({ at }) => at === undefined)) this.#records?.transaction.abort();
+  }
+
+  /** Returns the command to its sender, because this node's term has ended. */
+  abandon(): void {
+    this.#end('left');
+  }
+
+  #deadlineMs(): number {
+    this.#isLarge ||= (this.#records?.sizeBytes ?? 0) > LARGE_BYTES;
+    return this.#beganMs + (this.#isLarge || this.#command.isLong ? DEADLINE_MS.long : DEADLINE_MS.short);
+  }
+
+  #begin(): AcquiredRecords {
+    const { db, hasScripts, position } = this.#command;
+    const { node, boot, count } = this.request;
+    const [id, primary] = [this.#deps.uniqueId(), slotIdAt(db, position)];
+    const info = { id, primary, stamp: this.#stamp, request: { node, boot, count } };
+    const transaction = new Transaction(info, (slot, step) => this.#send(slot, step), this.#deps.node.ports.probe);
+    return (this.#records = new AcquiredRecords(this.#deps.node, transaction, db, hasScripts));
+  }
+
+  #send(slot: SlotId, step: TransactionRequest): Promise<TransactionResponse> {
+    const { messenger, node } = this.#deps;
+    const { hintedSlots, level } = this.request;
+    if (step.type === 'resolve') {
+      return messenger.send(slot, step, { deadlineMs: node.ports.clock.monotonicMs() + DEADLINE_MS.short });
+    }
+    // The sender's earlier writes to this slot have not reached its leader yet.
+    if (hintedSlots?.some(([first, last]) => slot % SLOT_COUNT >= first && slot % SLOT_COUNT <= last) === true) {
+      this.#end('behind');
+    }
+    if (this.#hasEnded) return Promise.resolve({ type: 'lock-ended' });
+    return messenger.send(slot, step, { deadlineMs: this.#deadlineMs(), level, pending: this.#pending });
+  }
+
+  async #attempt(records: AcquiredRecords): Promise<void> {
+    const { counts, node, resolver } = this.#deps;
+    const { transaction } = records;
+    const { reply: result, effects, isInterrupted } = await this.#command.run(records);
+    const writtenSlots = effects?.writtenSlots ?? [];
+    const reply = OUTCOME_ENCODING.encode({ type: 'ran', writtenSlots, result });
+    if (isInterrupted) return this.#end('answered', reply);
+    if (effects === undefined || writtenSlots.length === 0) {
+      await transaction.validate();
+      for (const event of effects?.events ?? []) node.broker.publishEvent(0, event);
+      counts.readOnly += 1;
+      return this.#end('answered', reply);
+    }
+    this.#requireOwnLock(transaction);
+    for (const slot of writtenSlots) {
+      const changes = effects.changesIn(slot);
+      requireIntentFits(records.db, { type: 'intent', transaction: transaction.info, keys: [], changes });
+    }
+    await transaction.prepare((slot) => effects.changesIn(slot), records.needsRoom);
+    const record = this.#commit(records, effects, reply);
+    if (record === undefined) return this.#end('elsewhere');
+    counts.committed += 1;
+    node.ports.probe.reached('transaction: committed');
+    if (await resolver.complete(record)) this.#end('answered', reply);
+    else this.abandon();
+  }
+
+  #requireOwnLock(transaction: Transaction): void {
+    const { id, primary } = transaction.info;
+    transaction.requireOpen();
+    const lock = this.#deps.participant.intactLock(primary, id, transaction.tokenOf(primary));
+    if (lock?.partition !== this.request.partition) throw TRANSACTION_ABORTED;
+  }
+
+  /** Returns `undefined` if this node cannot write at the moment. If it throws, nothing was logged. */
+  #commit(
+    { db, needsRoom, transaction }: AcquiredRecords,
+    effects: CommandEffects,
+    reply: Uint8Array,
+  ): StoredRecord | undefined {
+    const { executor, node, participant, records } = this.#deps;
+    const { info, participants } = transaction;
+    const changes = effects.changesIn(info.primary);
+    this.#requireOwnLock(transaction);
+    let record: StoredRecord | undefined;
+    executor.writeForRequest(this.request, reply, () => {
+      admitChanges(node, db, changes, needsRoom);
+      const stamp = records.reserveStamp();
+      applyChanges(node, db, changes, info.stamp);
+      const content = { type: 'commit', transaction: info, participants } as const;
+      record = records.put({ slot: info.primary, partition: this.request.partition, content }, stamp);
+      this.#isLogged = true;
+      transaction.isOpen = false;
+      participant.resolve(info.primary, info.id, true);
+    });
+    return record;
+  }
+
+  #refuse(refusal: Refused): void {
+    if (!this.#hasEnded) this.#deps.counts.failed += 1;
+    this.#end('answered', OUTCOME_ENCODING.encode(refusal));
+  }
+
+  #end(kind: ResultKind, reply?: Uint8Array): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#records?.transaction.abort();
+    this.#deps.onEnd(this);
+    if (reply === undefined) this.request.end(kind);
+    else this.request.answer(ByteRange.of(reply));
+  }
+}

@@ -1,0 +1,211 @@
+/**
+ * Connects the protocol for commands across slots (`docs/internals/transactions.md`) to a member's routing and terms.
+ * Locks and open transactions last for one term. Intents and commit records are data, which a new leader loads.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import { requestIdText } from '@torc/cluster/replication/request-log';
+import { isUnsharded } from '@torc/cluster/ring/partition-number';
+import { databaseOfSlot } from '@torc/cluster/transactions/messages';
+import type { Transaction } from '@torc/cluster/transactions/transaction';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { NodeParts } from '../node-parts.ts';
+import type { Partitions } from '../replication/partitions.ts';
+import type { RequestOutcome, RoutedRequest } from '../request.ts';
+import type { ForwardedRequest } from '../routing/forwarded-request.ts';
+import type { OutcomeListener, TransactionHandler, TransactionHandlerDeps } from '../routing/transaction-handler.ts';
+import { sleep } from '../time/sleep.ts';
+import { finishCrossSlotRequest } from './command-outcome.ts';
+import { CHECK_INTERVAL_MS, DEADLINE_MS, MAX_RUNNING_COMMANDS } from './limits.ts';
+import { Participant } from './participant.ts';
+import { PrimaryRun, type PrimaryRunDeps, type TransactionCounts } from './primary-run.ts';
+import { Resolver } from './resolver.ts';
+import { SlotMessenger } from './slot-messenger.ts';
+import { StepHandler, type StepHandlerDeps } from './step-handler.ts';
+import { StoredRecords } from './stored-records.ts';
+
+export interface TransactionHostDeps extends TransactionHandlerDeps, Pick<StepHandlerDeps, 'load'> {
+  readonly node: NodeParts;
+  readonly bootId: number;
+  partitions(): Partitions;
+}
+
+export class TransactionHost implements TransactionHandler {
+  readonly counts: TransactionCounts = { committed: 0, readOnly: 0, conflicts: 0, failed: 0 };
+  readonly #deps: TransactionHostDeps & PrimaryRunDeps;
+  readonly #steps: StepHandler;
+  /** The commands whose primary is here, by request id. */
+  readonly #runs = new Map<string, PrimaryRun>();
+  /** The commands among `#runs` that have not started, because too many others are running. */
+  readonly #queued = new Set<PrimaryRun>();
+  /** The time until which each retry waits for the commit record of its earlier attempt to be resolved. */
+  readonly #retryDeadlines = new WeakMap<ForwardedRequest, number>();
+  #idCount = 0;
+  #isClosed = false;
+  #timer: Timer | undefined;
+
+  constructor(given: TransactionHostDeps) {
+    const { node, bootId } = given;
+    const parts = {
+      ...given,
+      records: new StoredRecords(node),
+      messenger: new SlotMessenger(given),
+      open: new Map<string, Transaction>(),
+      counts: this.counts,
+      uniqueId: () => requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) }),
+      onEnd: (run: PrimaryRun) => this.#onEnd(run),
+    };
+    this.#deps = { ...parts, participant: new Participant(parts), resolver: new Resolver(parts) };
+    this.#steps = new StepHandler(this.#deps);
+    node.recordStore.slotLocks.partitionOf = ({ bucket, position }) => given.partitions().at(bucket, position);
+  }
+
+  get isIdle(): boolean {
+    return this.#runs.size === 0 && this.#deps.records.isEmpty && !this.#deps.node.recordStore.slotLocks.any;
+  }
+
+  hasRecordsOf(db: number): boolean {
+    const { node, records } = this.#deps;
+    const { unloaded } = node.recordStore.slotLocks;
+    return unloaded.size > 0 || [...records.all()].some(({ slot }) => databaseOfSlot(slot) === db);
+  }
+
+  serveStep(request: ForwardedRequest): Promise<unknown> | undefined {
+    if (this.#returnsIfUnloaded(request)) return undefined;
+    this.#scheduleCheck();
+    return this.#steps.serve(request);
+  }
+
+  joinEarlierAttempt(request: ForwardedRequest): boolean | Promise<unknown> {
+    const { node, records } = this.#deps;
+    const { clock, probe } = node.ports;
+    if (this.#returnsIfUnloaded(request)) return true;
+    if (!request.isRetry) return false;
+    const id = requestIdText(request);
+    const run = this.#runs.get(id);
+    if (run !== undefined) {
+      run.request = request;
+      return true;
+    }
+    const isUnresolved = [...records.all()].some(
+      ({ content }) => content.type === 'commit' && requestIdText(content.transaction.request) === id,
+    );
+    if (!isUnresolved || probe.planted('retry-skips-resolve')) return false;
+    const deadlineMs = this.#retryDeadlines.get(request) ?? clock.monotonicMs() + DEADLINE_MS.short;
+    this.#retryDeadlines.set(request, deadlineMs);
+    if (clock.monotonicMs() < deadlineMs) return sleep(clock, CHECK_INTERVAL_MS);
+    request.end('unknown');
+    return true;
+  }
+
+  start(request: ForwardedRequest): boolean {
+    const { node, boot, count, body, partition } = request;
+    const command = this.#deps.runner().crossSlotCommand(body, partition, { node, boot, count });
+    if (command === undefined) return false;
+    const run = new PrimaryRun(this.#deps, request, command);
+    this.#runs.set(requestIdText(request), run);
+    this.#queued.add(run);
+    this.#startQueued();
+    this.#scheduleCheck();
+    return true;
+  }
+
+  finish(request: RoutedRequest, outcome: RequestOutcome, onEnd: OutcomeListener): void {
+    const { messenger, node } = this.#deps;
+    const deps = { clock: node.ports.clock, messenger, partitions: () => this.#deps.partitions() };
+    finishCrossSlotRequest(deps, request, outcome, (converted) => onEnd(request, converted));
+  }
+
+  onElected(partition: number): void {
+    if (this.#mayHaveRecords(partition)) this.#deps.node.recordStore.slotLocks.setUnloaded(partition, true);
+  }
+
+  onTermStart(partition: number): void {
+    if (!this.#mayHaveRecords(partition)) return;
+    this.onTermEnd((other) => other === partition);
+    this.onElected(partition);
+    this.#load(partition);
+    this.#scheduleCheck();
+  }
+
+  onTermEnd(isAffected: (partition: number) => boolean): void {
+    const { node, records } = this.#deps;
+    const { slotLocks } = node.recordStore;
+    for (const record of records.all()) if (isAffected(record.partition)) records.forget(record);
+    for (const lock of slotLocks.table.all) if (isAffected(lock.partition)) slotLocks.table.end(lock);
+    for (const partition of slotLocks.unloaded.keys()) {
+      // A later term may already have begun. Its `onTermStart` follows.
+      const isLeader = node.backgroundWriter.scope.termOf(partition) !== undefined;
+      if (isAffected(partition) && !isLeader) slotLocks.setUnloaded(partition, false);
+    }
+    for (const run of this.#runs.values()) if (isAffected(run.request.partition)) run.abandon();
+  }
+
+  /** The terms may outlast this call. Partitions with stored records therefore stay in doubt, and accept no write. */
+  close(): void {
+    const { slotLocks } = this.#deps.node.recordStore;
+    const partitions = new Set([...this.#deps.records.all()].map(({ partition }) => partition));
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.onTermEnd(() => true);
+    for (const partition of partitions) slotLocks.setUnloaded(partition, true);
+    for (const queue of slotLocks.unloaded.values()) queue.update('in-doubt');
+  }
+
+  #mayHaveRecords(partition: number): boolean {
+    return this.#deps.partitions().allowsTransactions && !isUnsharded(partition);
+  }
+
+  #returnsIfUnloaded(request: ForwardedRequest): boolean {
+    const isUnloaded = this.#isClosed || this.#deps.node.recordStore.slotLocks.unloaded.has(request.partition);
+    if (isUnloaded) request.end('elsewhere');
+    return isUnloaded;
+  }
+
+  /** If the records cannot be read, all keys of the partition are in doubt, and the next check tries again. */
+  #load(partition: number): void {
+    const { node, participant, records, resolver } = this.#deps;
+    const { slotLocks } = node.recordStore;
+    const { clock, probe } = node.ports;
+    try {
+      const loaded = records.load(partition, this.#deps.partitions().rangesOf(partition));
+      slotLocks.setUnloaded(partition, false);
+      for (const record of loaded) {
+        probe.reached(`transaction: ${record.content.type} loaded`);
+        if (record.content.type === 'commit') void runInBackground(clock, resolver.complete(record));
+        else if (!probe.planted('intents-not-loaded')) participant.restore(record, record.content);
+      }
+    } catch (error) {
+      if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+      slotLocks.unloaded.get(partition)?.update('in-doubt');
+    }
+  }
+
+  #startQueued(): void {
+    for (const run of this.#queued) {
+      if (this.#runs.size - this.#queued.size >= MAX_RUNNING_COMMANDS) return;
+      this.#queued.delete(run);
+      void runInBackground(this.#deps.node.ports.clock, run.run());
+    }
+  }
+
+  #onEnd(run: PrimaryRun): void {
+    this.#runs.delete(requestIdText(run.request));
+    this.#queued.delete(run);
+    this.#startQueued();
+  }
+
+  #scheduleCheck(): void {
+    const { node, resolver } = this.#deps;
+    const { clock } = node.ports;
+    if (this.#isClosed) return;
+    this.#timer ??= clock.setTimer(CHECK_INTERVAL_MS, () => {
+      this.#timer = undefined;
+      for (const [partition, { isInDoubt }] of node.recordStore.slotLocks.unloaded)
+        if (isInDoubt) this.#load(partition);
+      for (const run of this.#runs.values()) run.check(clock.monotonicMs());
+      resolver.check();
+      if (!this.isIdle) this.#scheduleCheck();
+    });
+  }
+}

@@ -1,0 +1,245 @@
+/**
+ * One scripted schedule for each rule of the protocol for commands across slots. Random runs reach most of these
+ * schedules too rarely. Each scenario judges only replies and stored values.
+ */
+import { InvariantError } from '@torc/base/assert';
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { KeyConflict } from '@torc/node/store/slot-locks';
+import { generateListElements } from './list-client.ts';
+import { MOMENT_MS, TransactionRing } from './transaction-ring.ts';
+
+type Scenario = (ring: TransactionRing, keys: TransactionRing['keys']) => Promise<void>;
+
+const FAILOVER_MS = 3000;
+
+/** A transaction whose primary is the slot of the first key. */
+export function incrementAll(...keys: readonly string[]): string[] {
+  return ['MULTI', ...keys.map((key) => `INCR ${key}`), 'EXEC'];
+}
+
+export type TransactionScenarioName =
+  | 'a commit record is rolled back'
+  | 'an applied intent is rolled back'
+  | 'a deposed primary is asked'
+  | 'a read meets a committed intent'
+  | 'a participant fails over'
+  | 'a lock ends between two requests'
+  | 'a key that was only read is written'
+  | 'a reader loses a lock'
+  | 'the primary dies after its commit'
+  | 'the primary dies before its commit'
+  | 'two commands lock in opposite orders'
+  | 'a long run has read a prepared key'
+  | 'a later hint arrives after the intent'
+  | 'a later hint meets an intent'
+  | 'an earlier hint meets an intent'
+  | 'a prepared key expires'
+  | 'a prepared key is due for eviction'
+  | 'a hint replaces a head that an intent renames';
+
+const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
+  async 'a commit record is rolled back'(ring, { x, y }) {
+    ring.hold('prepare', y);
+    await ring.begin(ring.leaderOf(x), ...incrementAll(x, y));
+    ring.cutLeaderFromFollowers(x);
+    await ring.release();
+    ring.leaderOf(x).crash('dropped');
+    await ring.world.pass(FAILOVER_MS);
+    ring.expect('the result', await ring.read(x, y), 'null null');
+  },
+
+  async 'an applied intent is rolled back'(ring, { x, y }) {
+    ring.hold('resolve', y);
+    await ring.begin(ring.bystander, ...incrementAll(x, y));
+    ring.cutLeaderFromFollowers(y);
+    await ring.release();
+    ring.leaderOf(y).crash('dropped');
+    await ring.world.pass(FAILOVER_MS);
+    ring.expect('the result', await ring.read(x, y), '1 1');
+  },
+
+  async 'a deposed primary is asked'(ring, { x, y }) {
+    ring.hold('resolve', y, (request) => request.type === 'resolve' && request.isCommitted);
+    ring.cutLeaderFromFollowers(x);
+    // The followers see their connections close, and hold an election that the old leader does not hear of.
+    for (const { running, clock } of ring.replicasOf(x).slice(1)) {
+      running.leaders.leadership?.leaderGone(ring.leaderOf(x).actor, clock.monotonicMs());
+      running.leaders.wake();
+    }
+    ring.send(ring.followerOf(x), ...incrementAll(x, y));
+    await ring.world.pass(1000);
+    await ring.release();
+    ring.world.network.heal();
+    await ring.world.pass(FAILOVER_MS);
+    ring.expect('the result', await ring.read(x, y), '1 1');
+  },
+
+  async 'a read meets a committed intent'(ring, { x, y }) {
+    ring.hold('resolve', y);
+    await ring.begin(ring.bystander, ...incrementAll(x, y));
+    ring.expect('the first key', await ring.read(x), '1');
+    const read = await ring.begin(ring.leaderOf(y), `GET ${y}`);
+    await ring.release();
+    ring.expect('the second key', read.text, '1');
+  },
+
+  async 'a participant fails over'(ring, { x, y }) {
+    ring.hold('resolve', y);
+    await ring.begin(ring.bystander, ...incrementAll(x, y));
+    ring.leaderOf(y).crash('process');
+    const increment = await ring.begin(ring.bystander, `INCR ${y}`);
+    await ring.world.pass(700);
+    await ring.release();
+    ring.expect('a later increment', await ring.replyOf(increment), '2');
+  },
+
+  async 'a lock ends between two requests'(ring, { x, y }) {
+    const script = `local n = redis.call('GET', KEYS[2]) or 0 redis.call('GET', '${y}2') redis.call('SET', KEYS[2], n + 1)`;
+    ring.hold('acquire', y, (request) => request.type === 'acquire' && request.token !== undefined);
+    await ring.begin(ring.leaderOf(x), ['EVAL', script, '2', x, y]);
+    await ring.writeHint(y, '10');
+    await ring.release();
+    await ring.world.pass(MOMENT_MS);
+    ring.expect('the result', await ring.read(y), '11');
+  },
+
+  async 'a key that was only read is written'(ring, { x, y, z }) {
+    ring.hold('prepare', z);
+    const transaction = await ring.begin(ring.bystander, 'MULTI', `INCR ${x}`, `GET ${y}`, `INCR ${z}`, 'EXEC');
+    const isWritten = (await ring.begin(ring.bystander, `INCR ${y}`)).text === '1';
+    const isBefore = isWritten && (await ring.read(x)) === 'null';
+    await ring.release();
+    ring.expect('the reply', transaction.text, isBefore ? '1 1 1' : '1 null 1');
+  },
+
+  async 'a reader loses a lock'(ring, { x, y, z }) {
+    const script = "return {redis.call('GET', KEYS[2]), redis.call('GET', KEYS[3])}";
+    ring.hold('acquire', z);
+    const reader = await ring.begin(ring.leaderOf(x), ['EVAL', script, '3', x, y, z]);
+    await ring.writeHint(y, 'first');
+    await ring.ask(ring.bystander, `SET ${z} second`);
+    await ring.release();
+    ring.expect('the reply', reader.text, 'first second');
+  },
+
+  async 'the primary dies after its commit'(ring, { x, y }) {
+    ring.hold('resolve', y);
+    const transaction = await ring.begin(ring.bystander, ...incrementAll(x, y));
+    ring.leaderOf(x).crash('process');
+    await ring.world.pass(700);
+    ring.expect('the reply before the intent is applied', transaction.text, undefined);
+    await ring.release();
+    ring.expect('the reply', await ring.replyOf(transaction), '1 1');
+    ring.expect('the result', await ring.read(x, y), '1 1');
+  },
+
+  async 'the primary dies before its commit'(ring, { x, y, z }) {
+    ring.hold('prepare', z);
+    await ring.begin(ring.leaderOf(x), ...incrementAll(x, y, z));
+    ring.leaderOf(x).crash('process');
+    await ring.release();
+    await ring.world.pass(1000);
+    ring.expect('the result', await ring.read(x, y, z), 'null null null');
+  },
+
+  async 'two commands lock in opposite orders'(ring, { x, y }) {
+    const both = [
+      ring.send(ring.leaderOf(x), ...incrementAll(x, y)),
+      ring.send(ring.leaderOf(y), ...incrementAll(y, x)),
+    ];
+    for (const transaction of both) ring.expect('a reply', await ring.replyOf(transaction), '1 1', '2 2');
+  },
+
+  async 'a long run has read a prepared key'(ring, { x, y }) {
+    ring.hold('prepare', y);
+    await ring.begin(ring.bystander, ...incrementAll(x, y));
+    const filler = Array.from({ length: 200 }, () => `EXISTS${` ${y}3`.repeat(70)}`);
+    const run = await ring.begin(ring.bystander, 'MULTI', `GET ${y}`, `SET ${y}2 1`, ...filler, 'EXEC');
+    ring.hold('resolve', y);
+    await ring.world.pass(MOMENT_MS);
+    // These reads place the transaction before the long run.
+    ring.expect('the state during the long run', `${await ring.read(x)} ${await ring.read(`${y}2`)}`, '1 null');
+    await ring.world.pass(500);
+    await ring.release();
+    ring.expect('the value that the long run read', (await ring.replyOf(run)).split(' ')[0], '1');
+  },
+
+  async 'a later hint arrives after the intent'(ring, { x, y }) {
+    ring.hold('resolve', y);
+    await ring.begin(ring.leaderOf(x), ...incrementAll(x, y));
+    ring.world.network.isolate([ring.followerOf(y).host]);
+    await ring.writeHint(y, 'later');
+    await ring.release();
+    ring.world.network.heal();
+    await ring.world.pass(FAILOVER_MS);
+    ring.expect('the result', await ring.read(x, y), '1 later');
+  },
+
+  async 'a later hint meets an intent'(ring, { x, y }) {
+    ring.hold('resolve', y);
+    await ring.begin(ring.leaderOf(x), ...incrementAll(x, y));
+    await ring.writeHint(y, 'later');
+    await ring.release();
+    ring.expect('the result', await ring.read(x, y), '1 later');
+  },
+
+  async 'an earlier hint meets an intent'(ring, { x, y }) {
+    ring.world.network.isolate([ring.followerOf(y).host]);
+    await ring.writeHint(y, 'earlier');
+    ring.hold('resolve', y);
+    await ring.begin(ring.leaderOf(x), ...incrementAll(x, y));
+    ring.world.network.heal();
+    await ring.world.pass(700);
+    await ring.release();
+    await ring.world.pass(1000);
+    ring.expect('the result', await ring.read(x, y), '1 1');
+  },
+
+  async 'a prepared key expires'(ring, { x, y }) {
+    await ring.ask(ring.bystander, `SET ${y} kept PX 200`);
+    ring.hold('resolve', y);
+    await ring.begin(ring.bystander, 'MULTI', `INCR ${x}`, `PERSIST ${y}`, 'EXEC');
+    await ring.world.pass(2500);
+    await ring.release();
+    ring.expect('the result', await ring.read(x, y), '1 kept');
+  },
+
+  async 'a prepared key is due for eviction'(ring, { x, y }) {
+    await ring.ask(ring.bystander, `SET ${y} ${'v'.repeat(4000)} EX 1000`);
+    ring.hold('resolve', y);
+    await ring.begin(ring.bystander, 'MULTI', `INCR ${x}`, `SET ${y} kept`, 'EXEC');
+    const budget = await ring.ask(ring.bystander, 'CONFIG SET maxmemory-policy volatile-lru maxmemory 2000');
+    ring.expect('the reply to CONFIG SET', budget, 'OK');
+    await ring.world.pass(2500);
+    await ring.release();
+    ring.expect('the result', await ring.read(x, y), '1 kept');
+  },
+
+  async 'a hint replaces a head that an intent renames'(ring, { x, y }) {
+    const elements = generateListElements('e', 100);
+    await ring.ask(ring.bystander, `RPUSH ${y} ${elements}`);
+    ring.hold('resolve', y);
+    await ring.begin(ring.leaderOf(x), 'MULTI', `INCR ${x}`, `RENAME ${y} ${y}2`, 'EXEC');
+    await ring.writeHint(y, 'later');
+    await ring.world.pass(700);
+    await ring.release();
+    const list = await ring.ask(ring.bystander, `LRANGE ${y}2 0 -1`);
+    ring.expect('the renamed list', list.replace(elements, 'whole'), 'whole');
+  },
+};
+
+export async function runTransactionScenario(
+  name: TransactionScenarioName,
+  seed: number,
+  planted: readonly PlantedBug[],
+): Promise<readonly string[]> {
+  const ring = await new TransactionRing(seed, planted, ['command-runs-long', 'tiny-slices']).start();
+  try {
+    await SCENARIOS[name](ring, ring.keys);
+  } catch (error) {
+    // Either error would stop a real node.
+    if (!(error instanceof InvariantError || error instanceof KeyConflict)) throw error;
+    return [error.message];
+  }
+  return ring.violations;
+}

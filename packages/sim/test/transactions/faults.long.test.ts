@@ -1,0 +1,31 @@
+/** Commands across slots in whole cluster runs. `npm run sim -- --transactions` runs further seeds. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ClusterRun } from '../../src/cluster/cluster-run.ts';
+import { generatePlan } from '../../src/cluster/plan-generator.ts';
+
+for (const isUnsharded of [true, false]) {
+  test(`the checker ${isUnsharded ? 'accepts a MULTI of reads in an unsharded database' : 'rejects a split MULTI of reads'}`, async () => {
+    const plan = generatePlan({ seed: 1, faults: 0, changes: 0, dcs: 1, pace: 'dense' });
+    const transactions = { clients: 6, operations: 25, keys: 4, splitsReads: true };
+    const workload = { keys: 1, pace: { ...plan.workload.pace, pauseMs: 1 }, clients: [], transactions };
+    const { violations } = await new ClusterRun({
+      plan: { ...plan, shape: { ...plan.shape, isUnsharded }, workload },
+    }).run();
+    assert.match(violations.join(), isUnsharded ? /^$/ : /^appends across slots: no serial order/);
+  });
+}
+
+test('commands across slots are strictly serializable under faults and changes of members and layout', async () => {
+  const plan = generatePlan({
+    seed: 3,
+    operations: 600,
+    hasTransactions: true,
+    changesLayout: true,
+    changesReplicas: true,
+  });
+  const { violations, reached } = await new ClusterRun({ plan }).run();
+  assert.deepEqual(violations, []);
+  const missed = ['committed', 'restarted'].filter((branch) => !reached.has(`transaction: ${branch}`));
+  assert.deepEqual(missed, []);
+});

@@ -1,0 +1,214 @@
+/** Commands across slots together with the other features. The planted bugs cover the protocol's own rules. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimRing } from '@torc/testkit/sim-ring';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
+import { checkStoredCollections } from '../../src/cluster/collections/stored-trees.ts';
+import { generateListElements, replyText } from '../../src/workloads/list-client.ts';
+import { type CommandLine, TransactionRing } from '../../src/workloads/transaction-ring.ts';
+import { incrementAll } from '../../src/workloads/transaction-scenarios.ts';
+
+async function start() {
+  const ring = await new TransactionRing(1, []).start();
+  const ask = (...commands: CommandLine[]) => ring.ask(ring.bystander, ...commands);
+  return { ring, world: ring.world, ask, ...ring.keys };
+}
+
+test('a key in doubt serves reads and blind writes as without a leader, and its neighbours as usual', async () => {
+  const { ring, world, x, y } = await start();
+  const ask = (...commands: CommandLine[]) => ring.ask(ring.leaderOf(y), ...commands);
+  await ask(`SET ${y} 5`);
+  ring.hold('resolve', y);
+  const transaction = await ring.begin(ring.bystander, ...incrementAll(x, y));
+  assert.match(await ask(`INCR ${y}`), /^UNAVAILABLE the key is locked .* in doubt; nothing was written/);
+  assert.match(await ask(`RENAME ${x} ${y}`), /^UNAVAILABLE .* in doubt; nothing was written/);
+  assert.match(await ring.read(y), /^UNAVAILABLE/);
+  assert.equal(await ask(`GET ${y}`), '5');
+  assert.equal(await ask(`INCR ${y}other`), '1');
+  assert.equal(await ask(`SET ${y} later`), 'OK');
+  assert.match(await ring.replyOf(transaction), /^UNKNOWN/);
+  await ring.release();
+  await world.pass(500);
+  assert.equal(await ring.read(x, y), '1 later');
+  assert.ok(world.members.every(({ running }) => running.transactions.isIdle));
+});
+
+test("a command waits for its node's undelivered hints in the slots that it uses", async () => {
+  const { ring, world, x, y, z } = await start();
+  const client = ring.followerOf(y);
+  const cut = world.network.cut([client.host], [ring.leaderOf(y).host]);
+  await ring.writeHint(y, '10');
+  assert.equal((await ring.begin(client, ...incrementAll(x, z))).text, '1 1');
+  const transaction = await ring.begin(client, ...incrementAll(x, y));
+  const neighbour = ring.send(client, `INCR ${x}other`);
+  await world.pass(10);
+  assert.equal(neighbour.text, '1');
+  cut.heal();
+  assert.equal(await ring.replyOf(transaction), '2 11');
+});
+
+test('a command that lacks a majority in one slot is rejected, and keeps no other key locked', async () => {
+  const { ring, world, x, y } = await start();
+  for (const member of ring.replicasOf(y).filter((one) => !ring.replicasOf(x).includes(one))) member.crash('process');
+  world.network.isolate(
+    ring
+      .replicasOf(y)
+      .filter(({ member }) => member !== undefined)
+      .slice(0, 1)
+      .map(({ host }) => host),
+  );
+  const transaction = await ring.begin(ring.leaderOf(x), ...incrementAll(x, y));
+  const increment = ring.send(ring.leaderOf(x), `INCR ${x}`);
+  await world.pass(600);
+  assert.equal(increment.text, '1');
+  assert.match(await ring.replyOf(transaction), /^UNAVAILABLE/);
+});
+
+test('WAIT and the level `all` cover every written slot', async () => {
+  const { ring, world, x, y } = await start();
+  const ask = (...commands: CommandLine[]) => ring.ask(ring.leaderOf(x), ...commands);
+  assert.equal(await ask(...incrementAll(x, y), 'WAIT 2 200'), '2');
+  ring.hold('resolve', y);
+  const transaction = await ring.begin(ring.leaderOf(x), 'TORC.LEVEL WRITE all', ...incrementAll(x, y));
+  const cut = world.network.cut([ring.leaderOf(y).host], [ring.followerOf(y).host]);
+  await ring.release();
+  assert.equal(await ask(...incrementAll(x, y), 'WAIT 2 200'), '1');
+  assert.equal(transaction.text, undefined);
+  cut.heal();
+  assert.equal(await ring.replyOf(transaction), '2 2');
+});
+
+test('events and messages are sent once, and only after the commit', async () => {
+  const { ring, world, ask, x, y } = await start();
+  await ask(`SET ${x} v`);
+  for (const member of world.members) await ring.ask(member, 'CONFIG SET notify-keyspace-events KEg');
+  const subscriber = ring.bystander.connectRaw();
+  subscriber.send(encodeRespCommand(['PSUBSCRIBE', '*']));
+  await world.pass(500);
+  const messages = () => subscriber.received.slice(1).map((reply) => replyText(reply).replace('pmessage * ', ''));
+  ring.hold('prepare', y);
+  await ring.begin(ring.bystander, [
+    'EVAL',
+    `redis.call('PUBLISH', 'c', 'm') redis.call('RENAME', KEYS[1], '${y}')`,
+    '1',
+    x,
+  ]);
+  assert.deepEqual(messages(), []);
+  await ring.release();
+  const expected = [
+    `__keyevent@0__:rename_from ${x}`,
+    `__keyevent@0__:rename_to ${y}`,
+    `__keyspace@0__:${x} rename_from`,
+    `__keyspace@0__:${y} rename_to`,
+    'c m',
+  ];
+  assert.deepEqual(messages().sort(), expected.sort());
+});
+
+test('keys and fields that a command finds expired stay deleted at a leader whose clock is behind', async () => {
+  const { ring, ask, x, y } = await start();
+  await ask(`SET ${y} v PX 5000`, `HSET ${y}h gone 1 kept 2`, `HPEXPIRE ${y}h 5000 FIELDS 1 gone`);
+  ring.leaderOf(x).clock.jumpWall(10_000);
+  const script = "return {redis.call('GET', KEYS[2]), redis.call('HGET', KEYS[3], 'gone')}";
+  assert.equal(await ask(['EVAL_RO', script, '3', x, y, `${y}h`]), 'null null');
+  assert.equal(await ask(`GET ${y}`), 'null');
+  assert.equal(await ask(`HKEYS ${y}h`), 'kept');
+});
+
+test("KEYS and SCAN in a script cover the ring, and show the script's own writes", async () => {
+  const { ask } = await start();
+  await ask('MSET a:1 v a:2 v a:3 v b:1 v');
+  const keys = "redis.call('DEL', 'a:1') redis.call('SET', 'a:4', 'v') local all = redis.call('KEYS', 'a:*')";
+  assert.equal(await ask(['EVAL', `${keys} table.sort(all) return all`, '0']), 'a:2 a:3 a:4');
+  const scan = `redis.call('SET', 'a:5', 'v') redis.call('DEL', 'a:2')
+    local cursor, count = '0', 0
+    repeat
+      local page = redis.call('SCAN', cursor, 'MATCH', 'a:*', 'COUNT', 1)
+      for _, key in ipairs(page[2]) do redis.call('DEL', key) count = count + 1 end
+      cursor = page[1]
+    until cursor == '0'
+    return count`;
+  assert.equal(await ask(['EVAL', scan, '0']), '3');
+  assert.equal(await ask('KEYS *'), 'b:1');
+  assert.match(await ask(['EVAL', "return redis.call('DBSIZE')", '0']), /^ERR a script cannot run 'dbsize' here/);
+});
+
+test('scripts that need more workers than there are, and the same keys, all finish', async () => {
+  const { ring, x } = await start();
+  const script = "for n = 1, 20 do redis.call('INCR', 'n' .. n) end return redis.call('GET', 'n20')";
+  const calls = Array.from({ length: 8 }, (_, n) => ring.send(ring.bystander, ['EVAL', script, '1', `${x}${n}`]));
+  const replies = [];
+  for (const call of calls) replies.push(await ring.replyOf(call));
+  assert.equal(replies.sort().join(''), '12345678');
+});
+
+test('a renamed collection gets its pages in the new slot, and the old ones are freed', async () => {
+  const { world, ask, x, y } = await start();
+  const elements = generateListElements('e', 3000);
+  await ask(`RPUSH ${x} ${elements}`);
+  assert.equal(await ask(`RENAME ${x} ${y}`), 'OK');
+  assert.equal(await ask(`LRANGE ${y} 0 -1`), elements);
+  assert.deepEqual(await checkStoredCollections(world), []);
+});
+
+test('a command is rejected whole if one of its slots is above the budget, but can still remove data', async () => {
+  const { ring, world, ask, x, y } = await start();
+  await ask(`SET ${y} ${'v'.repeat(4000)}`, 'CONFIG SET maxmemory-policy noeviction maxmemory 2000');
+  await world.pass(3000);
+  assert.match(await ask(...incrementAll(x, `${y}2`)), /OOM/);
+  assert.equal(await ring.read(x, `${y}2`), 'null null');
+  assert.equal(await ask(`WATCH ${x}`, 'MULTI', `DEL ${y}`, 'EXEC'), '1');
+});
+
+test("a second database and Torc's own key commands still get CROSSSLOT", async () => {
+  const pipeline = (await SimRing.start({ unsharded: [], partitionBits: 2, allowsTransactions: true })).pipeline('n1');
+  const script = `EVAL "redis.call('SET', 'a', 1) redis.call('SELECT', 1) redis.call('SET', 'b', 1)" 2 a b`;
+  for (const commands of [['COPY a b DB 1'], [script], ['MULTI', 'INCR a', 'TORC.PUT b v', 'EXEC']]) {
+    assert.match(String((await pipeline(...commands)).at(-1)), /^-CROSSSLOT/);
+  }
+  const readsB = `EVAL "return redis.call('GET', 'b')" 1 a`;
+  for (const command of ['TORC.GET a', 'TORC.PUT a v', 'TORC.DUMP a 0']) {
+    assert.match(String((await pipeline('MULTI', command, readsB, 'EXEC')).at(-1)), /^-EXECABORT .*CROSSSLOT/);
+  }
+  assert.deepEqual(await pipeline('EXISTS a b'), [0]);
+});
+
+test('a large value crosses slots, and a command past a limit names the cure and changes nothing', async () => {
+  const pipeline = (await SimRing.start({ unsharded: [], partitionBits: 2, allowsTransactions: true })).pipeline('n1');
+  assert.deepEqual(await pipeline('SETRANGE a 999999 x', 'RENAME a b', 'STRLEN b'), [1_000_000, 'OK', 1_000_000]);
+  const large = (key: string) => `SETRANGE ${key} 15000000 x`;
+  const cases = [
+    [['{s}1', '{s}2'], /may change at most \d+ bytes in one slot: .* hash tag, or run torc db unshard 0/],
+    [['1', '2', '3', '4', '5'], /^-EXECABORT .* may change at most 67108864 bytes: /],
+  ] as const;
+  for (const [keys, error] of cases) {
+    assert.match(String((await pipeline('MULTI', 'DEL b', ...keys.map(large), 'EXEC')).at(-1)), error);
+    assert.deepEqual(await pipeline('KEYS *'), [['b']]);
+  }
+});
+
+test('large values that are only watched, counted or deleted do not count towards the limit', async () => {
+  const pipeline = (await SimRing.start({ unsharded: [], partitionBits: 2, allowsTransactions: true })).pipeline('n1');
+  const keys = 'a b c d e';
+  for (const key of keys.split(' ')) await pipeline(`SETRANGE ${key} 14000000 x`);
+  assert.deepEqual((await pipeline(`WATCH ${keys}`, 'MULTI', `EXISTS ${keys}`, `DEL ${keys}`, 'EXEC')).at(-1), [5, 5]);
+});
+
+test('a stopping leader does not release the writes that wait for an intent', async () => {
+  const { ring, x, y } = await start();
+  ring.hold('resolve', y);
+  await ring.begin(ring.bystander, ...incrementAll(x, y));
+  const waiting = await ring.begin(ring.leaderOf(y), `INCR ${y}`);
+  ring.leaderOf(y).running.transactions.close();
+  assert.match(await ring.replyOf(waiting), /^UNAVAILABLE/);
+});
+
+test('a killed script does not start again because one of its locks has ended', async () => {
+  const { ring, world, ask, x, y } = await start();
+  const script = await ring.begin(ring.bystander, ['EVAL', "while true do redis.call('GET', KEYS[2]) end", '2', x, y]);
+  await world.pass(200);
+  await ring.writeHint(y, 'v');
+  await world.pass(200);
+  assert.equal(await ask('SCRIPT KILL'), 'OK');
+  assert.match(await ring.replyOf(script), /^ERR Script killed/);
+});
