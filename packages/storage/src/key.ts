@@ -2,7 +2,7 @@
  * The keys of the storage engine. An engine key is `bucket (u16, big-endian) | ring position (u32, big-endian) | user
  * key`. The bucket is the database number, and the ring position is the key's position on the hash ring. Keys sort by
  * their bytes. So the keys of one database form a contiguous range, as do its keys in one partition or with one hash
- * tag.
+ * tag. Lookups do not compare the position, so one user key must never be stored at two positions of a bucket.
  *
  * An `EngineKey` object describes a key without allocating its encoded form. Each caller reuses one object, and points
  * it at the bytes of a key. Those bytes must not change until the call that uses the object returns.

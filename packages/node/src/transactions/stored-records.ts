@@ -2,8 +2,8 @@
  * Stores the intents and commit records of the slots that this node leads. They are records in a hidden bucket, at the
  * first position of their slot, so replication, repair and moves carry them like pages.
  *
- * A record's key is the lowest number that is free in its slot. Keys are thus reused, and a new leader's scan does not
- * cross a tombstone for every past transaction.
+ * A record's key is its slot, and the lowest number that is free there. Keys are thus reused, and a new leader's scan
+ * does not cross a tombstone for every past transaction.
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
@@ -14,10 +14,8 @@ import {
   firstPositionOfSlot,
   type Intent,
   type SlotId,
-  slotIdAt,
 } from '@torc/cluster/transactions/messages';
 import {
-  databaseOfBucket,
   EngineKey,
   isTransactionBucket,
   type KeyRange,
@@ -105,8 +103,8 @@ export class StoredRecords {
     if (own.length === 0) return records;
     forEachRecordSync(this.#node.engine, own, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd }) => {
       if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
-      const { bucket, position, start } = new EngineKey().pointAtEncoded(keyBytes, keyStart, keyEnd);
-      const [slot, number] = [slotIdAt(databaseOfBucket(bucket), position), readU32BigEndian(keyBytes, start)];
+      const { start } = new EngineKey().pointAtEncoded(keyBytes, keyStart, keyEnd);
+      const [slot, number] = [readU32BigEndian(keyBytes, start), readU32BigEndian(keyBytes, start + 4)];
       for (const { value } of decodeRecord(recordBytes, recordStart, recordEnd).siblings) {
         records.push({ slot, partition, number, content: RECORD_ENCODING.decode(value) });
       }
@@ -132,8 +130,9 @@ function keyOf({ slot, number }: StoredRecord): EngineKey {
   const key = new EngineKey();
   key.bucket = transactionBucketOf(databaseOfSlot(slot));
   key.position = firstPositionOfSlot(slot);
-  key.bytes = new Uint8Array(4);
+  key.bytes = new Uint8Array(8);
   key.end = key.bytes.length;
-  writeU32BigEndian(key.bytes, 0, number);
+  writeU32BigEndian(key.bytes, 0, slot);
+  writeU32BigEndian(key.bytes, 4, number);
   return key;
 }

@@ -212,3 +212,16 @@ test('a killed script does not start again because one of its locks has ended', 
   assert.equal(await ask('SCRIPT KILL'), 'OK');
   assert.match(await ring.replyOf(script), /^ERR Script killed/);
 });
+
+test('the intents of many neighbouring slots all survive a failover', async () => {
+  const { ring, world, x, y, z } = await start();
+  const keys = Array.from({ length: 400 }, (_, n) => `n${n}`).filter((key) => ring.leaderOf(key) === ring.leaderOf(z));
+  ring.hold('prepare', y);
+  const transaction = await ring.begin(ring.bystander, ...incrementAll(x, y, ...keys));
+  ring.leaderOf(z).crash('process');
+  await world.pass(1000);
+  await ring.release();
+  const ones = keys.map(() => '1').join(' ');
+  assert.equal(await ring.replyOf(transaction), `1 1 ${ones}`);
+  assert.equal(await ring.read(...keys), ones);
+});
