@@ -33,10 +33,18 @@ const commands = fc
       isFetch: fc.boolean(),
       isRetry: fc.boolean(),
       body: bytes,
+      role: fc.constantFrom('command', 'cross-slot', 'transaction-step'),
+      hintedSlots: fc.array(fc.tuple(fc.nat(16_383), fc.nat(16_383)), { maxLength: 3 }),
     }),
     { maxLength: 5 },
   )
-  .map((list) => list.map((command, index) => ({ ...command, gap: command.gap % (index + 1) })));
+  .map((list) =>
+    list.map((command, index) => ({
+      ...command,
+      gap: command.gap % (index + 1),
+      hintedSlots: command.role === 'cross-slot' ? command.hintedSlots : undefined,
+    })),
+  );
 
 const results = fc.array(
   fc.record({
