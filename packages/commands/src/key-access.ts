@@ -74,7 +74,7 @@ export function lookUpKey(call: Call, arg: number): boolean {
   return found;
 }
 
-/** Like `lookUpKey`, for EXISTS, TYPE and TTL. They need no value, and as in Redis, record no read for eviction. */
+/** Reads a key's metadata, for EXISTS, TYPE and TTL. As in Redis, this does not count as an access for eviction. */
 export function inspectKey(call: Call, arg: number): boolean {
   const { args, db, view } = call;
   const found = call.keyspace.readMetadata(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);

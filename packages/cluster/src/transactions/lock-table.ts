@@ -38,7 +38,7 @@ export class WaitQueue {
   }
 }
 
-/** The keys of one transaction in one slot. */
+/** A transaction's lock on some keys of one slot. */
 export interface SlotLock {
   readonly transaction: TransactionInfo;
   readonly slot: SlotId;

@@ -35,7 +35,7 @@ export class Transaction {
   refusal: Refused | undefined;
   readonly #send: SendToSlot;
   readonly #probe: TestInstrumentationProbe;
-  /** All slots that may have a lock. A token is undefined until the first grant has arrived. */
+  /** The lock token of each slot in which a lock was requested, or `undefined` until that lock is granted. */
   readonly #tokens = new Map<SlotId, string | undefined>();
 
   constructor(info: TransactionInfo, send: SendToSlot, probe: TestInstrumentationProbe) {

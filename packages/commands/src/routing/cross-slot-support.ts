@@ -8,7 +8,7 @@ export function supportsCrossSlotCommands({ node, ringHost }: Call, db: number):
   return node.buckets.some((bucket) => bucket.db === db && bucket.conflict !== 'siblings');
 }
 
-/** Whether the call can be, or be part of, a command across the slots of `db`. Torc's own key commands cannot. */
+/** Whether the command may run in a cross-slot transaction in `db`. Commands such as TORC.GET may not. */
 export function canRunAcrossSlots(call: Call, command: Command, db: number = call.db): boolean {
   if (call.db !== db || command.optionsAt !== undefined || !supportsCrossSlotCommands(call, db)) return false;
   return command.places?.(call).every(({ bucket }) => bucket === db) ?? true;

@@ -22,7 +22,7 @@ export class RunningCommand {
    * writes conflict with concurrent writes, they are ranked by this timestamp.
    */
   sentStamp = 0;
-  /** Decides conflicts with commands across slots. It is `sentStamp`, also in the slices of a long run. */
+  /** The timestamp that decides lock conflicts. Unlike `sentStamp`, it is also set in the slices of a long run. */
   age = 0;
   isActive = false;
   /**

@@ -25,7 +25,7 @@ export class KeyConflict extends Error {
   }
 }
 
-/** The age of a command that has no timestamp, such as a read. */
+/** A command without a timestamp, such as a read, counts as the youngest in a lock conflict. */
 const YOUNGEST: number = Number.MAX_SAFE_INTEGER;
 
 export function keyNameOf({ bytes, start, end }: Pick<EngineKey, 'bytes' | 'start' | 'end'>): string {
@@ -98,7 +98,7 @@ export class SlotLocks {
     return true;
   }
 
-  /** Runs `work` on behalf of the transaction that has locked the keys. */
+  /** Runs `work` without lock checks, for writes that the keys' lock or intent permits. */
   asOwner<T>(work: () => T): T {
     const wasExempt = this.#isExempt;
     this.#isExempt = true;

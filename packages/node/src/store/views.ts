@@ -15,7 +15,7 @@ const KEEP_BYTES = 64 * 1024;
 export class KeyReadResultView {
   /** Whether there is a live value. */
   live = false;
-  /** Set by the reader. If false, a value that another node has may be shown as empty. */
+  /** False during a read of metadata only. A cross-slot command then does not fetch an omitted value. */
   needsValue = true;
   /**
    * The commit log batch that must be committed before this read's result is sent, or 0 if the read need not wait. It

@@ -98,7 +98,7 @@ export class Participant {
     admitChanges(node, db, changes, needsRoom);
     records.put({ slot, partition: lock.partition, content }, records.reserveStamp());
     lock.written = writtenKeysOf(content);
-    // A long run stores its writes long after it has passed the check for intents.
+    // Restart long-running commands on these keys. They checked for intents earlier, and would miss this one.
     if (node.keyLocks.any && !node.ports.probe.planted('long-run-survives')) {
       for (const name of lock.keys) for (const run of node.keyLocks.on(engineKeyOf(db, name))) run.close('outdated');
     }

@@ -34,7 +34,7 @@ export function applyChanges(node: NodeParts, db: number, changes: SlotChanges, 
   const { garbage, running, slotLocks } = recordStore;
   const apply = (): void => {
     recordStore.prepare();
-    // That may have found the disk full, and rolled the log back. Changes without writes would not notice.
+    // Throw if `prepare` rolled the log back on a full disk. An empty write set skips this check.
     running.requireRoom(0);
     buffer(node, db, changes).apply();
     for (const name of changes.expired) {
