@@ -11,7 +11,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { PLANTED_BUGS } from '@torc/base/ports/probe';
-import { detectPlantedBugs, type KnownSeedsByPlantedBug } from '@torc/sim/bugs/detectors';
+import { detectPlantedBugs, type KnownSeedsByPlantedBug } from '@torc/sim/bugs/detection';
 import { booleanFlag, flag, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
 import { integer, subsetOf } from '../cli/flag-parsers.ts';
 import { Progress } from '../cli/progress.ts';

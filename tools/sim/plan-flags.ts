@@ -3,6 +3,7 @@ import {
   type generatePlan,
   shouldSeedChangeReplicas,
   shouldSeedChangeShardingLayout,
+  shouldSeedCrossSlots,
   shouldSeedEvict,
   shouldSeedTrack,
   TRAFFIC_PATTERNS,
@@ -21,7 +22,10 @@ export const PLAN_FLAGS = {
   layouts: booleanFlag('--layouts', 'keep changing the layout of database 0 in every run (default: in one of four)'),
   replicas: booleanFlag('--replicas', 'keep changing the replication factor in every run (default: in one of five)'),
   tracking: booleanFlag('--tracking', 'add clients with client-side caches to every run (default: to one of three)'),
-  transactions: booleanFlag('--transactions', 'add clients whose commands cross slots to every run'),
+  transactions: booleanFlag(
+    '--transactions',
+    'add clients whose commands cross slots to every run (default: to one of three)',
+  ),
   pace: optionalFlag(
     '--pace <name>',
     'dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours',
@@ -39,7 +43,7 @@ export function planOptions(
     changesLayout: layouts || shouldSeedChangeShardingLayout(seed),
     changesReplicas: replicas || shouldSeedChangeReplicas(seed),
     hasTracking: tracking || shouldSeedTrack(seed),
-    hasTransactions: transactions,
+    hasTransactions: transactions || shouldSeedCrossSlots(seed),
     ...(faults === undefined ? {} : { faults }),
     ...(changes === undefined ? {} : { changes }),
     ...(pace === undefined ? {} : { pace }),

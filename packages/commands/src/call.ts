@@ -73,6 +73,8 @@ class CallOrigin {
   localScriptAt: number | undefined;
   /** Present if the command runs across slots, on these records. */
   crossSlot: AcquiredRecords | undefined;
+  /** Present with `crossSlot`. Counts a script's call, and returns false if an abandoned run has reported it. */
+  scriptCalls: { isNew(): boolean } | undefined;
   /** Whether a blocking command runs again after its client has waited. */
   isWoken = false;
   /**

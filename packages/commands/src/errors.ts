@@ -30,6 +30,9 @@ export class CommandAborted extends Error {
 /** Ends a command that Redis would run, because of a limit or restriction that only Torc has. */
 export class TorcLimitError extends CommandAborted {}
 
+export const CROSS_DATABASE_ERROR =
+  'CROSSSLOT this command or transaction cannot use several databases: keep its keys in one database';
+
 export const VERSIONS_ACROSS_SLOTS =
   "CROSSSLOT Torc's own key commands cannot be combined with keys of other slots: give them the same hash tag";
 

@@ -115,7 +115,10 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
     // Only a routed command has an age and a deadline, and can be returned to its sender.
     if (!call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
     if (!(error instanceof KeyConflict)) return Promise.resolve(MUST_RUN_ACROSS_SLOTS);
-    return error.wait().then((outcome) => (outcome === 'in-doubt' ? KEY_IS_IN_DOUBT : RETRY_COMMAND_AFTER_WAIT));
+    return error.wait().then((outcome) => {
+      if (outcome === 'busy') return { failure: new CommandAborted(SCRIPT_BUSY_ERROR) };
+      return outcome === 'in-doubt' ? KEY_IS_IN_DOUBT : RETRY_COMMAND_AFTER_WAIT;
+    });
   }
   if (error === RESTART_ON_LOCKED_KEY_SIGNAL) {
     return Promise.race(keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(
@@ -130,8 +133,7 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
 function runLong(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparationResult> {
   if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
   const run = startLongRunningCommand(call, command, hasWaited);
-  const mayConflict = call.ringHost?.leaders.allowsTransactions === true;
-  return mayConflict ? run.catch((error: unknown) => restart(call, command, error)) : run;
+  return call.ringHost === undefined ? run : run.catch((error: unknown) => restart(call, command, error));
 }
 
 function sendEvents({ node, session, waitBatch }: Call): void {

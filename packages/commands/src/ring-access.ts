@@ -3,10 +3,10 @@ import type { RingApi } from '@torc/node/ring-api';
 import type { RouterApi } from '@torc/node/request';
 
 /**
- * The options for a MULTI whose keys span several slots. `each` runs its commands separately, if they allow that.
- * `refuse` rejects the transaction.
+ * The options for a MULTI whose keys span several slots. `each` runs its commands separately if they are only reads and
+ * blind writes, and `atomic` never does. `refuse` rejects it, and every other command that cannot be split.
  */
-export const CROSS_SLOT_TRANSACTION_MODES = ['each', 'refuse'] as const;
+export const CROSS_SLOT_TRANSACTION_MODES = ['each', 'atomic', 'refuse'] as const;
 
 /**
  * The keys that SCAN, KEYS and DBSIZE cover. With `node` they cover only the keys that this node leads, so a cluster

@@ -1,5 +1,5 @@
 /**
- * Runs the transcripts on a sharded ring that allows commands across slots, with their hash tags disabled. The replies
+ * Runs the transcripts on a sharded ring, with their hash tags disabled. The replies
  * must be those of an unsharded database.
  */
 import assert from 'node:assert/strict';
@@ -8,9 +8,9 @@ import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-si
 import type { TranscriptCase } from '@torc/testkit/clients/transcript';
 import { FAMILIES } from './support/families.ts';
 import { assertReplies, replay } from './support/replay.ts';
-import { type Setup, SimulatedTorc } from './support/simulated-torc.ts';
+import { LAYOUTS, type Setup, SimulatedTorc } from './support/simulated-torc.ts';
 
-const RING = { layout: 'sharded', allowsTransactions: true, treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS } as const;
+const RING = { layout: 'sharded', treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS } as const;
 
 const SETUPS: Readonly<Record<string, Setup>> = {
   'in one turn': RING,
@@ -23,8 +23,8 @@ const SETUPS: Readonly<Record<string, Setup>> = {
 /** Matches a hash tag at the start of a key, but not a Lua table. */
 const HASH_TAG = /\{(\w+)\}(?=[\w:*])/g;
 
-/** A second database is refused, DBSIZE runs after its transaction, and a script's declared keys are all tracked. */
-const DIFFERENCES = /^(SELECT |MOVE |COPY .* DB |DBSIZE|CLIENT TRACKING[^]*EVAL)/im;
+/** A script's declared keys are all tracked, even if it does not read them. */
+const DIFFERENCES = /^CLIENT TRACKING[^]*EVAL/im;
 
 function withoutHashTags(one: TranscriptCase): TranscriptCase {
   const untag = (text: string): string => text.replaceAll(HASH_TAG, '|$1|');
@@ -34,8 +34,9 @@ function withoutHashTags(one: TranscriptCase): TranscriptCase {
 
 function mayCrossSlots({ tags, exchanges }: TranscriptCase): boolean {
   const requests = exchanges.map(({ request }) => request).join('\n');
-  if (DIFFERENCES.test(requests) || tags.includes('sharded')) return false;
-  return tags.includes('unsharded') || (!tags.includes('standalone') && requests.search(HASH_TAG) >= 0);
+  const runsSharded = tags.includes('sharded') || !LAYOUTS.some((layout) => tags.includes(layout));
+  const hasSeveralKeys = requests.search(HASH_TAG) >= 0 || /^(SELECT|MOVE|COPY|RENAME) /m.test(requests);
+  return runsSharded && hasSeveralKeys && !DIFFERENCES.test(requests);
 }
 
 for (const [how, setup] of Object.entries(SETUPS)) {

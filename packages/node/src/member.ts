@@ -10,7 +10,7 @@ import {
   FEATURE_ACL_USERS,
 } from '@torc/base/ports/transport';
 import { PeerSilenceDetector } from '@torc/cluster/failure/detector';
-import { MIN_FORMAT_FOR_REPLICATION_CHANGES, type Topology } from '@torc/cluster/topology/topology';
+import { MIN_FORMAT_FOR_TRANSACTIONS, type Topology } from '@torc/cluster/topology/topology';
 import { isShardingRequested } from '@torc/cluster/layout/change-state';
 import { isShardingLayoutChangeManualOnly } from '@torc/cluster/layout/shard-on-growth';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
@@ -59,6 +59,7 @@ import { RingScan } from './scan/ring-scan.ts';
 import { SentinelMaster } from './sentinel/sentinel-master.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { type DiskHistoryListener, StaleDiskCheck } from './membership/stale-disk-check.ts';
+import { TransactionSupportUpgrade } from './membership/transaction-support-upgrade.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
 import { markIfOldShardingLayoutKeysRemain } from './replication/stray-keys.ts';
 import { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
@@ -68,7 +69,7 @@ import { RecoveryStatus } from './store/recovery-status.ts';
 import { TransactionHost } from './transactions/transaction-host.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
-const FORMAT_NUMBER = MIN_FORMAT_FOR_REPLICATION_CHANGES;
+const FORMAT_NUMBER = MIN_FORMAT_FOR_TRANSACTIONS;
 
 export interface JoinRingOptions {
   readonly actor: number;
@@ -176,12 +177,12 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const leaders = new ReplicationHost({ ...shared, ...commitListener(opened), requests, random: random.fork('trees') });
   const affinity = new LeaderToClientAffinity(shared);
   const router = new Router({ ...shared, leaders, affinity, bootId: start.bootId, withoutMajority, policy });
-  const transactions = transactionsOf(opened, leaders, router);
-  const core = { ring, peers, changes, recoveryStatus, leaders, router, transactions };
+  const core = { ring, peers, changes, recoveryStatus, leaders, router };
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
   const exchanges = exchangesOf(shared, membership);
   const [scripts, reports] = [new ScriptBroadcast(shared), new PeerDashboardReports(shared)];
   const mover = moverOf(opened, { ...core, gossip }, membership);
+  const transactions = transactionsOf(opened, { ...core, gossip, mover });
   const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
@@ -207,12 +208,21 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
     leaders.noteStop();
   };
   const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
-  const isRestored = files.restored !== undefined;
-  return { ...core, ...services, sentinelMaster, node, peerBoots: files.peerBoots, isRestored, begin, leave };
+  const state = { peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
+  return { ...core, ...services, ...state, transactions, sentinelMaster, node, begin, leave };
 }
 
-function transactionsOf({ node, parts, start }: Opened, leaders: ReplicationHost, router: Router): TransactionHost {
-  const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions };
+function transactionsOf(
+  { node, parts, start }: Opened,
+  member: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders' | 'mover' | 'router'>,
+): TransactionHost {
+  const { leaders, mover, router } = member;
+  const upgrade = new TransactionSupportUpgrade({
+    ...member,
+    ...parts.ports,
+    mayMoveReplicas: () => mover.mayAllowMoves(),
+  });
+  const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions, upgrade };
   return router.handleTransactions(
     (routing) => new TransactionHost({ ...deps, ...routing, load: (keys) => node.load(keys) }),
   );

@@ -29,7 +29,7 @@ export type NoMajorityPolicy = (typeof NO_MAJORITY_POLICIES)[number];
  */
 export type RequestRole = 'command' | 'cross-slot' | 'transaction-step';
 
-/** Ranges of slots, each with its first and its last one. */
+/** Ranges of slot ids (`SlotId`), each with its first and its last one. */
 export type SlotRanges = readonly (readonly [number, number])[];
 
 export interface RoutedRequestInit {
@@ -298,7 +298,7 @@ export { isUnsharded } from '@torc/cluster/ring/partition-number';
 
 /** The router's interface for servers. */
 export interface RouterApi {
-  /** Whether the ring runs requests with the role `cross-slot`. */
+  /** Whether requests may have the role `cross-slot`, because no member is known to run an older release. */
   readonly allowsTransactions: boolean;
   /**
    * Returns the partition that contains a ring position of database `db`, or `undefined` if there is no such database.

@@ -45,7 +45,7 @@ export interface SimRingOptions
     Partial<Omit<ClusterShape['classes'][number], 'name'>>,
     Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
-    Pick<SimServerSettings, 'keyScope' | 'sentinelMinority'>,
+    Pick<SimServerSettings, 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
     Pick<NonNullable<MemberOverrides['membership']>, 'withoutMajority'>,
     Pick<MemberOverrides, 'wrapTransport'>,
     Partial<Pick<NodeOptions, 'limits' | 'treeSizes'>> {
@@ -276,11 +276,18 @@ function topologyOf(options: SimRingOptions): Topology {
 }
 
 function overridesOf(options: SimRingOptions): MemberOverrides {
-  const { keyScope = 'ring', sentinelMinority, withoutMajority, partitionsPerMember, wrapTransport } = options;
+  const {
+    keyScope = 'ring',
+    multiOverSlots = 'each',
+    sentinelMinority,
+    withoutMajority,
+    partitionsPerMember,
+    wrapTransport,
+  } = options;
   const { limits = DEFAULT_NODE_OPTIONS.limits, treeSizes } = options;
   const [node, server] = [
     { limits, ...(treeSizes && { treeSizes }) },
-    { keyScope, sentinelMinority },
+    { keyScope, multiOverSlots, sentinelMinority },
   ];
   if (options.isStressed === true) return { node, membership: { withoutMajority }, server, wrapTransport };
   return {

@@ -34,12 +34,12 @@ test('an in-process cluster runs scripts', async (t) => {
   await check(ring.node(2).store);
 });
 
-test('in an unsharded database of an in-process cluster, a script may use keys of several slots', async (t) => {
+test('in both layouts of an in-process cluster, a script may use keys of several slots', async (t) => {
   await assert.rejects(cluster({ nodes: 2, unsharded: [16] }), { code: 'invalid' });
   const ring = await cluster({ nodes: 2, unsharded: [1] });
   t.after(() => ring.close());
   const source = "return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])";
-  await assert.rejects(ring.store.eval(source, { keys: ['a', 'b'] }), /same slot/);
+  assert.equal(await ring.store.eval(source, { keys: ['a', 'b'] }), 2);
   assert.equal(
     await ring
       .node(2)

@@ -146,6 +146,8 @@ export const PLANTED_BUGS = [
   'nobody-asks',
   'older-waits',
   'long-run-survives',
+  'flush-ignores-intents',
+  'transactions-ignore-absent-member',
   'resolve-ranks-now',
   'hint-leaves-write',
   'old-hint-cancels',

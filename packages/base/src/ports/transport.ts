@@ -176,6 +176,9 @@ export const FEATURE_EVICTION = 'eviction';
 /** Feature: the node reads topologies in which the replication factor changes. */
 export const FEATURE_REPLICATION_CHANGES = 'replication-changes';
 
+/** Feature: the node runs commands across slots, and reads topologies that allow them. */
+export const FEATURE_TRANSACTIONS = 'transactions';
+
 /** Feature: the node stores function libraries. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
 export const FEATURE_LUA_FUNCTIONS = 'functions';
 
@@ -216,6 +219,7 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_SENTINEL,
   FEATURE_EVICTION,
   FEATURE_REPLICATION_CHANGES,
+  FEATURE_TRANSACTIONS,
 ];
 
 export function isReplicationModeMismatch(a: PeerIdentity, b: PeerIdentity): boolean {

@@ -306,7 +306,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       ),
       choiceSetting(
         'multi-over-slots',
-        'how to handle a MULTI of simple reads and writes whose keys are in different slots; "each" runs the commands separately (not atomically), and "refuse" rejects the transaction as Redis Cluster does',
+        'how to handle a MULTI of simple reads and writes whose keys are in different slots; "each" runs the commands separately, "atomic" runs them as one command across slots, and "refuse" rejects it and all other commands across slots, as Redis Cluster does',
         'each',
         CROSS_SLOT_TRANSACTION_MODES,
         mapSettingToServerOption('multiOverSlots'),

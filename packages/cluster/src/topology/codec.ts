@@ -42,7 +42,8 @@ const MAGIC = 'TORCTOPO';
  * The latest version of the topology encoding. Version 2 added the history of topology changes. Version 3 added
  * membership changes. Version 4 added unsharded databases. Version 5 adds no bytes: it says that collections are
  * allowed, and is used with format numbers up to 5. Version 6 adds none either: it keeps releases that ignore the
- * labels of layout changes out of the ring. Version 7 added changes of the replication factor.
+ * labels of layout changes out of the ring. Version 7 added changes of the replication factor, and is also used with
+ * format number 8, which allows commands across slots.
  */
 const VERSION = 7;
 const LAYOUT_CHANGES_VERSION = 6;

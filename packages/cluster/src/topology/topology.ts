@@ -208,7 +208,7 @@ export const MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES = 6;
 /** The first value of `Topology.formatNumber` in which the replication factor may change. */
 export const MIN_FORMAT_FOR_REPLICATION_CHANGES = 7;
 
-/** From this format number on, commands may use several slots. Only simulated rings have it so far. */
+/** The first value of `Topology.formatNumber` in which a ring may store intents and commit records. */
 export const MIN_FORMAT_FOR_TRANSACTIONS = 8;
 
 /** Thrown for an invalid topology or edit. Nothing was changed. */

@@ -10,32 +10,46 @@
 import { assert } from '@torc/base/assert';
 import type { SlotId, TransactionInfo } from './messages.ts';
 
-/** `in-doubt`: the outcome of the awaited intent cannot be determined or applied, so waiting is useless. */
-export type WaitOutcome = 'changed' | 'in-doubt';
+/**
+ * Waiting is useless in two cases:
+ * - `in-doubt`: the outcome of the awaited intent cannot be determined or applied.
+ * - `busy`: the awaited lock belongs to a script that has run for too long.
+ */
+export type WaitOutcome = 'changed' | 'in-doubt' | 'busy';
+
+type WaitState = 'pending' | 'in-doubt' | 'busy' | 'ended';
 
 /** The commands that wait for one obstacle. */
 export class WaitQueue {
-  #state: 'pending' | 'in-doubt' | 'ended' = 'pending';
+  #state: WaitState = 'pending';
   #waiters: { readonly stamp: number; readonly wake: (outcome: WaitOutcome) => void }[] = [];
 
   get isInDoubt(): boolean {
     return this.#state === 'in-doubt';
   }
 
+  get isBusy(): boolean {
+    return this.#state === 'busy';
+  }
+
   /** `stamp` is the age of the waiting command. */
   wait(stamp: number): Promise<WaitOutcome> {
-    if (this.#state !== 'pending') return Promise.resolve(this.isInDoubt ? 'in-doubt' : 'changed');
+    if (this.#state !== 'pending') return Promise.resolve(outcomeOf(this.#state));
     return new Promise((wake) => void this.#waiters.push({ stamp, wake }));
   }
 
   /** Changes the state, and wakes all waiters, oldest first. */
-  update(state: 'pending' | 'in-doubt' | 'ended'): void {
+  update(state: WaitState): void {
     if (this.#state === 'ended') return;
     this.#state = state;
     const waiters = this.#waiters.sort((a, b) => a.stamp - b.stamp);
     this.#waiters = [];
-    for (const { wake } of waiters) wake(state === 'in-doubt' ? state : 'changed');
+    for (const { wake } of waiters) wake(outcomeOf(state));
   }
+}
+
+function outcomeOf(state: WaitState): WaitOutcome {
+  return state === 'in-doubt' || state === 'busy' ? state : 'changed';
 }
 
 /** A transaction's lock on some keys of one slot. */
@@ -74,6 +88,10 @@ export class LockTable {
   /** Returns the locks of a slot by key, or `undefined` if it has none. */
   in(slot: SlotId): ReadonlyMap<string, SlotLock> | undefined {
     return this.#slots.get(slot)?.byKey;
+  }
+
+  locksIn(slot: SlotId): SlotLock[] {
+    return [...(this.#slots.get(slot)?.byTransaction.values() ?? [])];
   }
 
   find(slot: SlotId, transactionId: string): SlotLock | undefined {

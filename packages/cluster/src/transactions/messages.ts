@@ -6,7 +6,10 @@ import { SLOT_COUNT, slotOf } from '@torc/base/position';
 import type { ValueType } from '@torc/base/record/value-type';
 import type { RequestId } from '../replication/messages.ts';
 
-/** A database and one of its slots, as one number. */
+/**
+ * A database and one of its slots, as one number. An unsharded database takes part as its slot 0, because the pages of
+ * its collections may be in other slots than their keys.
+ */
 export type SlotId = number;
 
 export function slotIdAt(db: number, position: number): SlotId {
@@ -140,7 +143,10 @@ export type TransactionResponse =
   | Refused
   | { readonly type: 'ok' }
   | { readonly type: 'lock-ended' }
-  | { readonly type: 'status'; readonly state: 'running' | 'committed' | 'aborted' };
+  /** `busy` is `running` with a script that has run so long that other commands no longer wait for it. */
+  | { readonly type: 'status'; readonly state: 'running' | 'committed' | 'aborted' | 'busy' }
+  /** Such a script has locked one of the wanted keys. */
+  | { readonly type: 'busy' };
 
 /** A prepared lock. It is stored in its slot, so it survives a failover. */
 export interface Intent {

@@ -33,6 +33,10 @@ export class Transaction {
   isOpen = true;
   /** The failure that ends the command. If an aborted transaction has none, the command may try again. */
   refusal: Refused | undefined;
+  /** Whether its script has run so long that other commands no longer wait for its locks. */
+  isBusy = false;
+  /** Whether it has aborted because of such a script. */
+  hasMetBusyScript = false;
   readonly #send: SendToSlot;
   readonly #probe: TestInstrumentationProbe;
   /** The lock token of each slot in which a lock was requested, or `undefined` until that lock is granted. */
@@ -49,13 +53,17 @@ export class Transaction {
     return [...this.#tokens.keys()].filter((slot) => slot !== this.info.primary);
   }
 
+  hasLocked(slot: SlotId): boolean {
+    return this.#tokens.get(slot) !== undefined;
+  }
+
   tokenOf(slot: SlotId): string {
     const token = this.#tokens.get(slot);
     assert(token !== undefined, 'a transaction uses only slots that it has locked');
     return token;
   }
 
-  /** Locks keys, and resolves to their records. */
+  /** Locks keys, and resolves to the records of each slot, in order. */
   async acquire(wanted: ReadonlyMap<SlotId, Wanted>): Promise<Granted[]> {
     const requests = [...wanted].map(([slot, keys]) => {
       const token = this.#tokens.get(slot);
@@ -113,6 +121,7 @@ export class Transaction {
 
   #onResponse(slot: SlotId, response: TransactionResponse): TransactionResponse {
     if (response.type === 'refused') this.refusal ??= response;
+    if (response.type === 'busy') this.hasMetBusyScript = true;
     if (response.type !== 'granted' && response.type !== 'ok') this.abort();
     // The request may have waited, and have taken its lock after the abort had passed.
     else if (!this.isOpen) this.#release(slot);

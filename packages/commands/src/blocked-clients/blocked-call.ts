@@ -142,7 +142,7 @@ export class BlockedCall {
     const role = place.roleOf(call, this.command);
     const problem =
       role === 'cross-slot' ? undefined : (place.problem ?? (mayRedirect ? this.#client.redirect?.() : undefined));
-    if (problem !== undefined) return this.end(routingErrorReply(problem, call.db));
+    if (problem !== undefined) return this.end(routingErrorReply(call, problem));
     this.#begin(part);
     tryBlockingCommandAtLeader(
       call,

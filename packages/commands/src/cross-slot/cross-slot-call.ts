@@ -14,8 +14,16 @@ import {
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandContext } from '../command.ts';
-import { errorReplyOfException, TorcLimitError, VERSIONS_ACROSS_SLOTS } from '../errors.ts';
+import {
+  CommandAborted,
+  CROSS_DATABASE_ERROR,
+  errorReplyOfException,
+  TorcLimitError,
+  VERSIONS_ACROSS_SLOTS,
+} from '../errors.ts';
+import { SCRIPT_BUSY_ERROR } from '../locked-keys.ts';
 import { RESTART_AS_LONG_RUNNING_SIGNAL, RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL } from '../restart.ts';
+import { supportsCrossSlotCommands, worksOnAcquiredRecords } from './support.ts';
 import { replyWithDiscarded, runCommand } from '../run-command.ts';
 import { LongRunningCommand } from '../slicing/long-running-command.ts';
 import { runTimeSlicedSteps } from '../slicing/sliced.ts';
@@ -37,6 +45,8 @@ export class CrossSlotCall implements CrossSlotCommand {
   readonly #transaction: Transaction<Command> | undefined;
   readonly #keys: readonly EngineKey[];
   readonly #encodeResult: () => Uint8Array;
+  readonly #scriptCalls = new ScriptCallCounter();
+  #longRun: KeyLock | undefined;
   #hasWaitedForVacancy = false;
   #isInterrupted = false;
 
@@ -53,25 +63,38 @@ export class CrossSlotCall implements CrossSlotCommand {
     this.hasScripts = scriptContext !== undefined;
   }
 
+  get isBusy(): boolean {
+    return this.#longRun?.isBusy === true && this.#longRun.end === undefined;
+  }
+
   async run(records: AcquiredRecords): Promise<CrossSlotResult> {
     const call = this.#call;
     const commands = this.#transaction?.queue.map(({ command }) => command) ?? [this.#command];
     call.origin.crossSlot = records;
+    call.origin.scriptCalls = this.#scriptCalls;
     records.needsRoom = commands.some(({ needsRoom }) => needsRoom);
-    for (const key of this.#keys) records.request(key);
     let effects: CommandEffects | undefined;
     try {
-      // The sender has not checked this if only a script or a pattern leaves the slot.
-      if (commands.some(({ optionsAt }) => optionsAt !== undefined)) {
-        throw new TorcLimitError(VERSIONS_ACROSS_SLOTS);
-      }
+      this.#requireSupported(commands);
+      for (const key of this.#keys) records.request(key);
       effects = await this.#runUntilComplete(records);
     } catch (error) {
-      if (errorReplyOfException(error) === undefined) throw error;
+      const isBlocked = error === TRANSACTION_ABORTED && records.transaction.hasMetBusyScript;
+      if (!isBlocked && errorReplyOfException(error) === undefined) throw error;
+      this.#isInterrupted ||= isBlocked;
       call.session.outbox.truncate(0);
-      replyWithDiscarded(call, this.#command, error);
+      replyWithDiscarded(call, this.#command, isBlocked ? new CommandAborted(SCRIPT_BUSY_ERROR) : error);
     }
     return { reply: this.#encodeResult(), effects, isInterrupted: this.#isInterrupted };
+  }
+
+  /** The sender has not checked this if only a script or a pattern leaves the slot. */
+  #requireSupported(commands: readonly Command[]): void {
+    if (commands.some(({ optionsAt }) => optionsAt !== undefined)) throw new TorcLimitError(VERSIONS_ACROSS_SLOTS);
+    const isSupported = ({ bucket }: EngineKey): boolean => supportsCrossSlotCommands(this.#call, bucket);
+    if (!commands.every(worksOnAcquiredRecords) || !this.#keys.every(isSupported)) {
+      throw new TorcLimitError(CROSS_DATABASE_ERROR);
+    }
   }
 
   async #runUntilComplete(records: AcquiredRecords): Promise<CommandEffects> {
@@ -82,6 +105,7 @@ export class CrossSlotCall implements CrossSlotCommand {
       this.#call.failure = undefined;
       session.outbox.truncate(0);
       session.transaction = this.#transaction;
+      this.#scriptCalls.restart();
       this.isLong ||= restarts > MAX_INLINE_RESTARTS && (!this.hasScripts || server.scripts.workers !== undefined);
       try {
         return this.isLong ? await this.#runLong(records) : this.#runInline(records);
@@ -97,10 +121,17 @@ export class CrossSlotCall implements CrossSlotCommand {
     const call = this.#call;
     const lock = records.openForOneTurn(call.origin.partition);
     call.keyspace = lock.keyspace;
-    lock.run(() => runCommand(call, this.#command));
-    records.requireRequested();
+    const { stats } = call.server;
+    const { keyspaceHits, keyspaceMisses } = stats;
+    try {
+      lock.run(() => runCommand(call, this.#command));
+      records.requireRequested();
+    } catch (error) {
+      Object.assign(stats, { keyspaceHits, keyspaceMisses });
+      throw error;
+    }
     if (lock.expired.length > 0) lock.run(() => runTimeSlicedSteps(call, deleteExpiredFields(call, lock)));
-    return this.#effectsOf(lock);
+    return new CommandEffects(records, lock, call.session.outbox.events);
   }
 
   async #runLong(records: AcquiredRecords): Promise<CommandEffects> {
@@ -112,13 +143,14 @@ export class CrossSlotCall implements CrossSlotCommand {
       await context.steps(deleteExpiredFields(context.call, context.lock));
     };
     const run = new LongRunningCommand(call, { ...work, run: runWork });
+    this.#longRun = run.lock;
     const { failure, finish } = await run.complete();
     run.lock.close('released');
     this.#isInterrupted = failure !== undefined && run.lock.end !== 'released';
     if (finish === undefined) throw failure ?? TRANSACTION_ABORTED;
     call.reply.raw(run.call.reply.bytes.subarray(0, run.call.reply.end));
     run.call.session.outbox.copyTo(call.session.outbox, true);
-    return this.#effectsOf(run.lock);
+    return new CommandEffects(records, run.lock, call.session.outbox.events);
   }
 
   /** A transaction must not queue with its locks, because the runs ahead of it may be waiting for them. */
@@ -130,8 +162,21 @@ export class CrossSlotCall implements CrossSlotCommand {
     await vacancy;
     throw TRANSACTION_ABORTED;
   }
+}
 
-  #effectsOf(lock: KeyLock): CommandEffects {
-    return new CommandEffects(this.db, lock, this.#call.session.outbox.events);
+/** A script that runs again repeats its first calls, which MONITOR and the statistics must show only once. */
+class ScriptCallCounter {
+  #made = 0;
+  #reported = 0;
+
+  restart(): void {
+    this.#made = 0;
+  }
+
+  isNew(): boolean {
+    this.#made += 1;
+    if (this.#made <= this.#reported) return false;
+    this.#reported = this.#made;
+    return true;
   }
 }

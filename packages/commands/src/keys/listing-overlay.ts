@@ -10,11 +10,11 @@ export const SCAN_FAILED_ERROR = "UNAVAILABLE the script could not list all of t
 
 /** Whether the script has deleted a stored key, or has given it another type than the wanted one. */
 export function isHiddenByOwnWrite(call: Call, key: Uint8Array, type?: ValueType): boolean {
-  return call.origin.crossSlot?.mayHaveWritten(latin1Text(key)) === true && !exists(call, key, type);
+  return call.origin.crossSlot?.mayHaveWritten(call.db, latin1Text(key)) === true && !exists(call, key, type);
 }
 
 export function keysCreatedByOwnWrites(call: Call, type?: ValueType): Uint8Array[] {
-  return [...(call.origin.crossSlot?.possiblyCreatedKeys() ?? [])].filter((key) => exists(call, key, type));
+  return [...(call.origin.crossSlot?.possiblyCreatedKeys(call.db) ?? [])].filter((key) => exists(call, key, type));
 }
 
 function exists({ db, keyspace, view }: Call, key: Uint8Array, type: ValueType | undefined): boolean {

@@ -18,7 +18,7 @@ import {
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
 import { singleKeyArgIndex } from '../table/keys.ts';
-import { canRunAcrossSlots } from './cross-slot-support.ts';
+import { canRunAcrossSlots } from '../cross-slot/support.ts';
 import {
   decodeArgs,
   encodeForwardedCommand,
@@ -27,7 +27,13 @@ import {
   leaderExecutionTimeUsOf,
 } from './wire-format.ts';
 import { consistencyLevelOf } from './levels.ts';
-import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder, unroutableError } from './shared-hash-range.ts';
+import {
+  CROSS_SLOT,
+  isCrossSlotProblem,
+  routingErrorReply,
+  HashRangeOfKeysFinder,
+  unroutableError,
+} from './shared-hash-range.ts';
 import { leaderReplyOrRebuiltAfterFailover, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
 import { readAcrossPartitions } from './cross-partition-mget.ts';
 import { fetchKeysAndRunLocally } from './fetched-values.ts';
@@ -152,9 +158,9 @@ function forwardSeveral(
     if (typeof parts === 'string') {
       const readsValues = parts === CROSS_SLOT && command.acrossSlots === 'values';
       if (readsValues) return fetchKeysAndRunLocally(call, ringHost, command, settle);
-      if (parts === CROSS_SLOT && canRunAcrossSlots(call, command))
+      if (isCrossSlotProblem(parts) && canRunAcrossSlots(call, command))
         return forwardAcrossSlots(call, ringHost, command, sink);
-      return settle(renderError(routingErrorReply(parts, call.db)));
+      return settle(renderError(routingErrorReply(call, parts)));
     }
     const [only] = parts;
     if (only !== undefined && parts.length === 1) forwardWhole(call, ringHost, command, only.rangeId, sink, redirect);

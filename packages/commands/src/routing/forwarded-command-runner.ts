@@ -110,16 +110,16 @@ export class ForwardedCommandRunner implements CommandRunner {
     const { clock, ringHost } = this.#server;
     const command = this.#decode(body);
     if (command === undefined || ringHost === undefined) return undefined;
-    if (misroutedDatabase(this.#call, command, ringHost.leaders, partition) !== undefined) return undefined;
     const call = this.#call.detached(copyArgs(this.#args));
     call.session.transaction = this.#call.session.transaction;
     call.origin.partition = partition;
     call.origin.scriptRequest = id;
     const beganMs = clock.monotonicMs();
-    return new CrossSlotCall(call, command, () => {
+    const crossSlotCall = new CrossSlotCall(call, command, () => {
       writeResend(call, command);
       return encodeResult(call, Math.round((clock.monotonicMs() - beganMs) * 1000)).view();
     });
+    return ringHost.leaders.admits(partition, crossSlotCall.db) ? crossSlotCall : undefined;
   }
 
   manageScripts(action: ScriptSubcommand, source: Uint8Array): boolean {

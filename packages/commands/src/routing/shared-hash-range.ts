@@ -1,26 +1,32 @@
 /** Decides whether a command is forwarded, and whether all of its keys have the same leader. */
-import { FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
+import { FEATURE_DATABASE_WIDE_COMMANDS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/node/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
+import { CROSS_DATABASE_ERROR } from '../errors.ts';
 import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
-import { canRunAcrossSlots } from './cross-slot-support.ts';
+import { canRunAcrossSlots } from '../cross-slot/support.ts';
 
 /** Clients receive this text through `routingErrorReply`. */
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
 
-export const CROSS_DATABASE_ERROR =
-  'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both: keep its keys in one database';
-
-/** Adds the second remedy to an error about keys in different slots. */
-export function appendUnshardDatabaseAdviceToError(error: string, db: number): string {
-  return `${error}, or make this an unsharded database with torc db unshard ${db}`;
+/** Whether a `HashRangeOfKeysFinder.problem` is one that a command across slots does not have. */
+export function isCrossSlotProblem(problem: string | undefined): boolean {
+  return problem === CROSS_SLOT || problem === CROSS_DATABASE_ERROR;
 }
 
-/** The error reply for a `HashRangeOfKeysFinder.problem` of a command in this database. */
-export function routingErrorReply(problem: string, db: number): string {
-  return problem === CROSS_SLOT ? appendUnshardDatabaseAdviceToError(problem, db) : problem;
+/** Adds the further remedies to an error about keys in different slots of `db`. */
+export function withCrossSlotAdvice(call: Call, error: string, db: number = call.db): string {
+  const unshard =
+    error === CROSS_DATABASE_ERROR ? '' : `, or make this an unsharded database with torc db unshard ${db}`;
+  const member = call.ringHost?.ring.memberWithout(FEATURE_TRANSACTIONS);
+  return `${error}${unshard}${member === undefined ? '' : `, or upgrade member ${member}, which runs an older release`}`;
+}
+
+/** The error reply for a `HashRangeOfKeysFinder.problem`. */
+export function routingErrorReply(call: Call, problem: string): string {
+  return isCrossSlotProblem(problem) ? withCrossSlotAdvice(call, problem) : problem;
 }
 
 /** The error reply for a database that does not exist, or whose layout is changing. */
@@ -101,7 +107,7 @@ export class HashRangeOfKeysFinder {
 
   /** The role of the request for a call whose keys have been added. With `cross-slot`, `problem` does not apply. */
   roleOf(call: Call, command: Command): 'command' | 'cross-slot' {
-    return this.problem === CROSS_SLOT && canRunAcrossSlots(call, command) ? 'cross-slot' : 'command';
+    return isCrossSlotProblem(this.problem) && canRunAcrossSlots(call, command) ? 'cross-slot' : 'command';
   }
 
   #addArgument({ args, db, keyspace }: Call, arg: number): void {

@@ -34,6 +34,7 @@ import type { Session } from '../session.ts';
 import type { QueuedTransactionCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
+import type { ScriptingState } from './scripts.ts';
 import { scriptAclAccountOf } from './script-command-runner.ts';
 
 const NO_PROGRAMS: readonly ForwardedScriptSource[] = [];
@@ -53,7 +54,7 @@ export function forwardScript(
   const rangeId = place.rangeId ?? leaders.rangeIdAt(db, place.position);
   if (refusal !== undefined || rangeId === undefined) {
     return sink.settle(
-      renderError(routingErrorReply(refusal ?? unroutableError(leaders, db), db)),
+      renderError(routingErrorReply(call, refusal ?? unroutableError(leaders, db))),
       0,
       copyCallArgsWithSession(call),
     );
@@ -69,9 +70,27 @@ export function forwardScript(
   const level = writes ? session.writeLevel : session.readLevel;
   const head = { rangeId, body, writes, level, client: session.id, role };
   const deadlineMs = call.origin.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
-  const request = new ForwardedScript(head, deadlineMs, { leaders, script, session, sink });
+  const request = new ForwardedScript(head, deadlineMs, {
+    leaders,
+    script,
+    session,
+    sink,
+    scripts: call.server.scripts,
+  });
   sink.order?.(request);
   leaders.run(request);
+}
+
+/** Whether a script's declared keys are in several slots, or it has used several slots in an earlier call here. */
+export function mayScriptCrossSlots(call: Call, { leaders }: RingAccess, command: Command): boolean {
+  const { cache, crossingSlots, libraries } = call.server.scripts;
+  const place = new HashRangeOfKeysFinder(leaders);
+  place.addKeys(call, command);
+  if (place.problem !== undefined || crossingSlots === undefined) return place.problem !== undefined;
+  const text = argText(call.args, 1);
+  const named = command.script === 'function' ? libraries.find(text) : undefined;
+  const program = command.script === 'sha' ? cache.find(text.toLowerCase()) : (named ?? cache.findBySource(text));
+  return program !== undefined && crossingSlots.has(program);
 }
 
 /**
@@ -136,6 +155,7 @@ interface Sender {
   readonly script: ResolvedScript;
   readonly session: Session;
   readonly sink: ReplySink;
+  readonly scripts: Pick<ScriptingState, 'crossingSlots'>;
 }
 
 /** One attempt to run a script at a leader. Its arguments are kept encoded, and decoded only on demand. */
@@ -156,7 +176,8 @@ class ForwardedScript extends RoutedRequest implements CallArgsAndSession {
   }
 
   onEnd(outcome: RequestOutcome): void {
-    const { session, sink } = this.#sender;
+    const { script, scripts, session, sink } = this.#sender;
+    if (this.role === 'cross-slot') (scripts.crossingSlots ??= new WeakSet()).add(script.program);
     if (
       outcome.outcome === 'answered' &&
       outcome.reply.bytes[outcome.reply.start] === SCRIPT_RESEND_REPLY_PREFIX.charCodeAt(0)

@@ -1,6 +1,6 @@
 /**
- * The keys that a script may use on a ring: those of one slot, or of one database if it is unsharded or the script runs
- * across slots.
+ * The keys that a script may use on a ring: those of one slot, or of one database if it is unsharded. A script that
+ * uses another key is run again as a command across slots.
  */
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/node/request';
@@ -9,21 +9,15 @@ import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { TorcLimitError } from '../errors.ts';
+import { CROSS_DATABASE_ERROR, TorcLimitError } from '../errors.ts';
 import { RESTART_ACROSS_SLOTS_SIGNAL } from '../restart.ts';
-import { supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
+import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
-import {
-  appendUnshardDatabaseAdviceToError,
-  CROSS_DATABASE_ERROR,
-  unroutableError,
-} from '../routing/shared-hash-range.ts';
+import { withCrossSlotAdvice, unroutableError } from '../routing/shared-hash-range.ts';
 import { keyArguments, singleKeyArgIndex, commandKeys } from '../table/keys.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
-
-const SECOND_DATABASE = 'CROSSSLOT a script that uses several slots must stay in one database; nothing was written';
 
 /** Returns `undefined` on a standalone node, where a script may use any key. */
 export function scriptAllowedKeyScopeOf({ origin, ringHost }: Call): ScriptAllowedKeyScope | undefined {
@@ -82,12 +76,13 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
   #requireKey(call: Call, bucket: number, position: number): void {
     const leaders = this.#leaders;
     if (this.#allows(bucket, position)) return;
-    if (!this.covers(bucket, this.#position)) throw new TorcLimitError(CROSS_DATABASE_ERROR);
-    if (!leaders.admits(this.partition, bucket)) throw new TorcLimitError(unroutableError(leaders, bucket));
-    if (this.#isGuess) throw new ScriptResendNeededError(position);
-    throw supportsCrossSlotCommands(call, bucket)
-      ? RESTART_ACROSS_SLOTS_SIGNAL
-      : new TorcLimitError(appendUnshardDatabaseAdviceToError(OTHER_SLOT, bucket));
+    const isOtherDatabase = !this.covers(bucket, this.#position);
+    if (!isOtherDatabase && !leaders.admits(this.partition, bucket)) {
+      throw new TorcLimitError(unroutableError(leaders, bucket));
+    }
+    if (!isOtherDatabase && this.#isGuess) throw new ScriptResendNeededError(position);
+    if (supportsCrossSlotCommands(call, bucket)) throw RESTART_ACROSS_SLOTS_SIGNAL;
+    throw new TorcLimitError(withCrossSlotAdvice(call, isOtherDatabase ? CROSS_DATABASE_ERROR : OTHER_SLOT, bucket));
   }
 }
 
@@ -95,7 +90,7 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
 function requestKeys(call: Call, command: Command, records: AcquiredRecords): void {
   records.needsRoom ||= command.needsRoom && !call.session.allowsOom;
   for (const key of commandKeys(command, call)) {
-    if (key.bucket !== records.db) throw new TorcLimitError(SECOND_DATABASE);
+    if (!supportsCrossSlotCommands(call, key.bucket)) throw new TorcLimitError(CROSS_DATABASE_ERROR);
     if (command.coversDatabase !== true) records.request(key);
   }
 }

@@ -45,10 +45,14 @@ export class ScriptCache {
     return (this.#recent[slot] = this.find(latin1Text(bytes, start, start + SHA1_HEX_LENGTH).toLowerCase()));
   }
 
+  findBySource(source: string): LuaProgramSource | undefined {
+    const known = this.#bySource.get(sourceKeyOf(source));
+    return known?.source === source ? known : undefined;
+  }
+
   /** Returns the program with this source, without adding it. */
   programOf(source: string): LuaProgramSource {
-    const known = this.#bySource.get(sourceKeyOf(source));
-    return known?.source === source ? known : { sha: sha1Hex(source), source };
+    return this.findBySource(source) ?? { sha: sha1Hex(source), source };
   }
 
   add(program: LuaProgramSource, from: 'eval' | 'load'): void {

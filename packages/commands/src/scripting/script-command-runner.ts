@@ -20,7 +20,7 @@ import {
   RESTART_ACROSS_SLOTS_SIGNAL,
   RESTART_AS_LONG_RUNNING_SIGNAL,
 } from '../restart.ts';
-import { supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
+import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
@@ -125,7 +125,7 @@ export class ScriptCommandRunner {
     // The difference is negative if the script shrinks a collection that its transaction has already changed.
     if (writtenBytes !== 0) call.session.allowsOom = true;
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
-    call.server.onScriptCommand(command, call);
+    if (call.origin.scriptCalls?.isNew() !== false) call.server.onScriptCommand(command, call);
     if (command.isRead && call.node.keyChanges.isActive) reportReadKeys(call, command);
   }
 
@@ -173,9 +173,9 @@ export class ScriptCommandRunner {
 
   #admit(command: Command): void {
     const { call } = this;
-    if (needsAllKeys(call, command) && !(command.coversDatabase === true && isUnshardedDatabase(call, call.db))) {
-      this.#requireRingScan(command);
-    }
+    const listsLocalKeys =
+      command.coversDatabase === true && call.origin.crossSlot === undefined && isUnshardedDatabase(call, call.db);
+    if (needsAllKeys(call, command) && !listsLocalKeys) this.#requireRingScan(command);
     const feature = call.ringHost && command.needsFeature?.(call.args);
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
     if (outdated !== undefined) throw new TorcLimitError(memberNeedsUpgradeError(command, outdated));

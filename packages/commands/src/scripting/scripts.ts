@@ -39,6 +39,8 @@ export class ScriptingState {
   readonly workers: ScriptWorkers | undefined;
   /** In the order in which the calls began. */
   readonly runningFunctions: Set<RunningFunction> = new Set();
+  /** The programs that have used several slots for this node's clients. Undefined until there is one. */
+  crossingSlots: WeakSet<LuaProgramSource> | undefined;
   readonly #clock: Clock;
   readonly #keyLocks: KeyLocks;
   #interpreter: Interpreter | undefined;

@@ -13,9 +13,9 @@ import { TorcLimitError } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { RESTART_ACROSS_SLOTS_SIGNAL } from '../restart.ts';
-import { supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
+import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase, appendUnshardDatabaseAdviceToError } from '../routing/shared-hash-range.ts';
+import { isUnshardedDatabase, withCrossSlotAdvice } from '../routing/shared-hash-range.ts';
 import { copyKeyArg } from '../table/keys.ts';
 
 const OTHER_SLOT =
@@ -44,7 +44,7 @@ export class KeyPattern {
     if (call.origin.crossSlot === undefined && !staysInSlot(call, this.#prefix)) {
       if (isUnshardedDatabase(call, call.db)) recordCrossSlotSortPattern(call, pattern);
       else if (supportsCrossSlotCommands(call, call.db)) throw RESTART_ACROSS_SLOTS_SIGNAL;
-      else throw new TorcLimitError(appendUnshardDatabaseAdviceToError(OTHER_SLOT, call.db));
+      else throw new TorcLimitError(withCrossSlotAdvice(call, OTHER_SLOT));
     }
     this.#lookup = call.nested(call.args, call.db);
   }

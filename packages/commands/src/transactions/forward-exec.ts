@@ -21,7 +21,7 @@ import type { Call } from '../call.ts';
 import type { CommandForwardingContext } from '../command.ts';
 import { EXEC_ABORT, errorReplyOfException } from '../errors.ts';
 import { requirePublishable } from '../pubsub/publish.ts';
-import { canRunAcrossSlots, supportsCrossSlotCommands } from '../routing/cross-slot-support.ts';
+import { canRunAcrossSlots, supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { runsInSplitTransaction } from '../routing/multi-slot-use.ts';
 import { runCommand } from '../run-command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
@@ -37,10 +37,10 @@ import { type TransactionCommand, encodeTransaction } from '../routing/wire-form
 import { copyCallArgsWithSession } from '../routing/forward.ts';
 import {
   HashRangeOfKeysFinder,
-  CROSS_SLOT,
+  isCrossSlotProblem,
   canForwardWholeDatabaseCommand,
   mustRunOnPartitionLeaders,
-  appendUnshardDatabaseAdviceToError,
+  withCrossSlotAdvice,
 } from '../routing/shared-hash-range.ts';
 import {
   encodeErrorReply,
@@ -125,7 +125,7 @@ class ForwardedExec {
     // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.
     for (const { call, command } of steps) if (command.script !== undefined) place.addPosition(call.db, place.position);
     this.#position = place.position;
-    const isCrossSlot = place.problem === CROSS_SLOT && this.#runsAcrossSlots();
+    const isCrossSlot = isCrossSlotProblem(place.problem) && this.#runsAcrossSlots();
     if (isCrossSlot) this.#settings = { ...this.#settings, role: 'cross-slot' };
     const [rangeId, problem] = [place.rangeId, isCrossSlot ? undefined : place.problem];
     const excess = limitErrorOf(problem === undefined ? this.#queue.filter((one) => !('parts' in one)) : this.#queue);
@@ -148,24 +148,25 @@ class ForwardedExec {
 
   #runsAcrossSlots(): boolean {
     const [steps, watched] = [this.#steps, this.#watched];
-    const db = watched[0]?.key.bucket ?? steps[0]?.call.db ?? this.#call.db;
-    if (!supportsCrossSlotCommands(this.#call, db) || watched.some(({ key }) => key.bucket !== db)) return false;
-    const canSplit =
-      watched.length === 0 && steps.every(({ call, command }) => runsInSplitTransaction(command, call.args));
-    return !canSplit && steps.every(({ call, command }) => canRunAcrossSlots(call, command, db));
+    const isSplit = this.#maySplit() && steps.every(({ call, command }) => runsInSplitTransaction(command, call.args));
+    if (isSplit || !watched.every(({ key }) => supportsCrossSlotCommands(this.#call, key.bucket))) return false;
+    return steps.every(({ call, command }) => canRunAcrossSlots(call, command));
+  }
+
+  #maySplit(): boolean {
+    return (this.#ringHost.multiOverSlots ?? 'each') === 'each' && this.#watched.length === 0;
   }
 
   #sendSeparately(problem: string): void {
-    const { leaders, multiOverSlots } = this.#ringHost;
+    const { leaders } = this.#ringHost;
     const { db } = this.#steps[0]?.call ?? this.#call;
     const refused = renderError(
-      problem === CROSS_SLOT
-        ? `${appendUnshardDatabaseAdviceToError(problem, db)}; the transaction was not run`
+      isCrossSlotProblem(problem)
+        ? `${withCrossSlotAdvice(this.#call, problem, db)}; the transaction was not run`
         : problem,
     );
-    const isAllowed = multiOverSlots !== 'refuse' && this.#watched.length === 0;
     const isSeparable = this.#steps.every(({ call, command }) => command.isSeparable(call.args));
-    if (!isAllowed || !isSeparable) return this.#settle(refused);
+    if (!this.#maySplit() || !isSeparable) return this.#settle(refused);
     for (const step of this.#steps) {
       const parts = splitByPartition(step.call, step.command, leaders);
       if (typeof parts === 'string') return this.#settle(refused);

@@ -21,7 +21,7 @@ import type { TestConnection, TestServer } from './replay.ts';
 export const LAYOUTS = ['standalone', 'unsharded', 'sharded'] as const;
 export type Layout = (typeof LAYOUTS)[number];
 
-export interface Setup extends Pick<SimRingOptions, 'allowsTransactions' | 'always' | 'limits' | 'treeSizes'> {
+export interface Setup extends Pick<SimRingOptions, 'always' | 'limits' | 'treeSizes'> {
   readonly layout: Layout;
   /** The index of the node that clients connect to. Default: 0, which leads database 0 if that is unsharded. */
   readonly entryNode?: number;

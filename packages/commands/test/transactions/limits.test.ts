@@ -52,7 +52,6 @@ const CASES: Readonly<Record<string, Case>> = {
   LCS: command(/memory for LCS/, 'LCS', '{t}text', '{t}text'),
   DUMP: command(/payload exceeds/, 'DUMP', '{t}list'),
   SORT: command(/SORT may use/, 'SORT', '{t}list', 'ALPHA', 'STORE', '{t}new'),
-  'SORT pattern': { ...command(/other slots/, 'SORT', '{t}set', 'BY', 'weight:*'), layouts: ['sharded'] },
   'combined keys': command(/may combine/, 'SUNIONSTORE', '{t}new', ...times(4, () => '{t}set')),
   'members of ZUNION': command(/result exceeds/, 'ZUNION', '1', '{t}places'),
   'members of a geo search': command(/result exceeds/, 'GEORADIUS', '{t}places', '1', '1', '9', 'km', 'ASC'),
@@ -77,9 +76,12 @@ const CASES: Readonly<Record<string, Case>> = {
     layouts: ['standalone'],
   },
   'FLUSHALL in a script': lua(/cannot run 'flushall'/, "redis.pcall('FLUSHALL')"),
-  'another slot in a script': { ...lua(/CROSSSLOT/, "redis.pcall('SET', 'other', 1)"), layouts: ['sharded'] },
-  'another database in a script': {
-    ...lua(/CROSSSLOT/, "redis.call('SELECT', 1) redis.pcall('SET', 'other', 1)"),
+  'a key in another slot': {
+    ...lua(/key too long/, `redis.call('SET', 'other', 1) redis.pcall('SET', '${KB}', 1)`),
+    layouts: ['sharded'],
+  },
+  'DBSIZE of another database': {
+    ...lua(/cannot run 'dbsize'/, "redis.call('SELECT', 1) redis.call('SET', 'other', 1) redis.pcall('DBSIZE')"),
     layouts: ['unsharded'],
   },
 };

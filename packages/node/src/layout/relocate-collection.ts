@@ -12,6 +12,7 @@ import type { NodeParts } from '../node-parts.ts';
 import { KEY_LOCK_NO_LONGER_HELD_ERROR, KeyLockTimeSlicer } from '../store/key-lock-time-slicer.ts';
 import type { KeyLock } from '../store/key-lock.ts';
 import type { CollectionPageBuilderHost } from '../store/collection-page-builder.ts';
+import { KeyConflict } from '../store/slot-locks.ts';
 import { KeyReadResultView } from '../store/views.ts';
 
 export interface CollectionRelocationDeps {
@@ -19,7 +20,10 @@ export interface CollectionRelocationDeps {
   readonly parts: Pick<NodeParts, 'collector' | 'keyLocks' | 'ports' | 'recordStore'>;
 }
 
-/** Makes one attempt, which a write to the key or a loss of leadership ends early. Throws if a write is rejected. */
+/**
+ * Makes one attempt, which a write to the key, an intent or a loss of leadership ends early. Throws if a write is
+ * rejected.
+ */
 export async function relocateCollection(
   host: CollectionRelocationDeps,
   partition: number,
@@ -36,7 +40,7 @@ export async function relocateCollection(
     slicer.requireLock();
     replaceHead(host, lock, key);
   } catch (error) {
-    if (error !== KEY_LOCK_NO_LONGER_HELD_ERROR) throw error;
+    if (error !== KEY_LOCK_NO_LONGER_HELD_ERROR && !(error instanceof KeyConflict)) throw error;
   } finally {
     lock.close('released');
   }

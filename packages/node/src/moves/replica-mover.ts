@@ -135,6 +135,14 @@ export class ReplicaMover {
     return actor !== ring.actor && (peers.isDown(actor) || gossip.statusOf(actor).health === 'down');
   }
 
+  /** Whether the format number may allow moves, because no member has unmerged data of release 0.0. */
+  async mayAllowMoves(): Promise<boolean> {
+    const { formatNumber, members } = this.#deps.ring.topology;
+    if (formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES) return true;
+    const answers = await this.queries.survey([]);
+    return !this.#isClosed && members.every(({ actor }) => answers.get(actor)?.hasOldCopies === false);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -166,9 +174,7 @@ export class ReplicaMover {
     const { members } = ring.topology;
     if (!usesTopologyVoting(ring.topology) || spareAfterMs === Number.POSITIVE_INFINITY) return;
     if (!members.every(({ actor }) => actor === ring.actor || peers.isConnected(actor))) return;
-    if (!hasSpareNodes(this.#homePlanOf(ring.topology))) return;
-    const answers = await this.queries.survey([]);
-    if (this.#isClosed || !members.every(({ actor }) => answers.get(actor)?.hasOldCopies === false)) return;
+    if (!hasSpareNodes(this.#homePlanOf(ring.topology)) || !(await this.mayAllowMoves())) return;
     await changes.propose(
       (now) =>
         now.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES

@@ -1,8 +1,10 @@
 /** Keeps one connection open to each other member, reconnects with a backoff, and receives the replies on it. */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import { FEATURE_COLLECTIONS, type Connection, type Transport } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS, FEATURE_TRANSACTIONS, type Connection, type Transport } from '@torc/base/ports/transport';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { PendingRequest, NoReplyReason } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
@@ -11,6 +13,8 @@ import type { MessageIo } from './message-io.ts';
 
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
+
+export const DATA_FEATURES: readonly string[] = [FEATURE_COLLECTIONS, FEATURE_TRANSACTIONS];
 
 /** The state of this node's outgoing connection to a peer. The object persists across reconnects. */
 export interface Link {
@@ -134,12 +138,11 @@ export class OutgoingLinks {
 
   /**
    * Records the features of a member that has connected, in either direction. Returns false instead if its release
-   * cannot store the collections which the ring may have.
+   * is too old for the data that the ring may have.
    */
   admit(actor: number, { peer }: Connection): boolean {
     if (peer === undefined) return true;
-    if (this.#deps.ring.topology.allowsCollections === true && !peer.features.includes(FEATURE_COLLECTIONS))
-      return false;
+    if (requiredFeaturesOf(this.#deps.ring.topology).some((feature) => !peer.features.includes(feature))) return false;
     if (this.links.has(actor)) this.knownFeatures.note(actor, peer.features);
     return true;
   }
@@ -151,10 +154,10 @@ export class OutgoingLinks {
     this.links.clear();
   }
 
-  /** Disconnects the members that were downgraded while the voters were allowing collections. */
+  /** Disconnects the members that were downgraded while the voters were allowing new kinds of data. */
   #refuseOldMembers(): void {
-    if (this.#deps.ring.topology.allowsCollections !== true) return;
-    for (const actor of this.knownFeatures.lacking(FEATURE_COLLECTIONS)) {
+    const required = requiredFeaturesOf(this.#deps.ring.topology);
+    for (const actor of new Set(required.flatMap((feature) => this.knownFeatures.lacking(feature)))) {
       this.knownFeatures.forget(actor);
       this.links.get(actor)?.connection?.close();
       this.#deps.onTooOld(actor);
@@ -218,6 +221,12 @@ export class OutgoingLinks {
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
     else if (!this.#deps.handlers.deliver(link.actor, message)) link.connection?.close();
   }
+}
+
+/** The features without which a member would ignore or damage the data that this topology allows. */
+export function requiredFeaturesOf(topology: Topology): readonly string[] {
+  if (allowsTransactions(topology)) return DATA_FEATURES;
+  return topology.allowsCollections === true ? [FEATURE_COLLECTIONS] : [];
 }
 
 /**

@@ -125,8 +125,12 @@ export function messagesForKeyspaceEvent(classes: number, event: KeyEvent, db: n
   return messages;
 }
 
-/** Returns the key of a message that `messagesForKeyspaceEvent` has built. */
-export function keyOfKeyspaceEvent({ channel, payload }: Message): Uint8Array {
+/** Returns the database and key of a message that `messagesForKeyspaceEvent` has built. */
+export function subjectOfKeyspaceEvent({ channel, payload }: Message): {
+  readonly db: number;
+  readonly key: Uint8Array;
+} {
   const prefixBytes = channel.indexOf(':'.charCodeAt(0)) + 1;
-  return latin1Text(channel, 0, prefixBytes).startsWith('__keyspace@') ? channel.subarray(prefixBytes) : payload;
+  const [kind, db = ''] = latin1Text(channel, 0, prefixBytes).split('@');
+  return { db: Number.parseInt(db, 10), key: kind === '__keyspace' ? channel.subarray(prefixBytes) : payload };
 }

@@ -26,8 +26,9 @@ import {
   type PartitionPlacement,
   type Topology,
   UNSHARDED_PLACEMENT_CLASS,
-  MIN_FORMAT_FOR_TRANSACTIONS,
 } from '@torc/cluster/topology/topology';
+import { type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
+import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
 import {
   readBucketFromKeyPrefix,
   databaseOfBucket,
@@ -58,9 +59,12 @@ export class Partitions {
   /** Each group of sharded databases with the same replication settings has 2^`bits` partitions. */
   readonly bits: number;
   readonly databases: readonly number[];
-  /** Whether commands may use several slots. Otherwise the buckets for transactions belong to no partition. */
+  /** Whether the voters have allowed commands across slots. */
   readonly allowsTransactions: boolean;
-  /** The buckets of all databases, in ascending order. */
+  /**
+   * The buckets of all databases, in ascending order. Those for transactions are always included, because a replica can
+   * receive an intent before the topology that allows it.
+   */
   readonly buckets: readonly number[];
   /** The running attempt to switch a database's layout, if there is one. */
   readonly attempt: ShardingLayoutSwitchAttempt | undefined;
@@ -78,9 +82,12 @@ export class Partitions {
   constructor(topology: Topology) {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
-    this.allowsTransactions = topology.formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS;
-    const forTransactions = this.allowsTransactions ? this.databases.map(transactionBucketOf) : [];
-    this.buckets = [...this.databases, ...this.databases.map(collectionPageBucketOf), ...forTransactions];
+    this.allowsTransactions = allowsTransactions(topology);
+    this.buckets = [
+      ...this.databases,
+      ...this.databases.map(collectionPageBucketOf),
+      ...this.databases.map(transactionBucketOf),
+    ];
     this.attempt = pendingShardingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);
     this.#topology = topology;
@@ -100,6 +107,11 @@ export class Partitions {
   /** The partition of a key or page. Undefined if there is no such bucket. */
   at(bucket: number, position: number): number | undefined {
     return partitionAt(this.#firsts[databaseOfBucket(bucket)], position, this.bits);
+  }
+
+  /** The slot in which a command across slots locks a key or page. */
+  slotAt(db: number, position: number): SlotId {
+    return slotIdAt(db, isUnsharded(this.#firsts[db] ?? 0) ? 0 : position);
   }
 
   /** The partition that runs a command on a key. Undefined if there is no such database, or if it is closed. */

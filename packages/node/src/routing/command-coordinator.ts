@@ -53,6 +53,7 @@ import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
 import {
   KEY_IN_DOUBT,
   lostInFailover,
+  MEMBER_TOO_OLD,
   NO_LEADER,
   NO_MAJORITY,
   PARTITIONS_SPLIT_ERROR_MESSAGE,
@@ -106,6 +107,8 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
   keepsOrder(node: number): boolean;
   /** Whether no member is known to lack that feature. */
   allKeepOrder(): boolean;
+  /** See `RouterApi.allowsTransactions`. */
+  allRunTransactions(): boolean;
   /** Schedules a call of `endTurn`. */
   wake(): void;
   /**
@@ -389,6 +392,11 @@ export class CommandCoordinator {
     if (request.isRetry && !this.#deps.keepsOrder(to) && sendTimestampOfNextWriteInChain(request) > 0) {
       // A leader of an earlier release could run the command again, after the later write.
       this.#end(request, lostInFailover(request));
+      return true;
+    }
+    if (request.role !== 'command' && !this.#deps.allRunTransactions()) {
+      // A member of an earlier release has connected since the request was made, and could not decode it.
+      this.#end(request, request.mayHaveWritten ? lostInFailover(request) : unavailable(request, MEMBER_TOO_OLD));
       return true;
     }
     request.batch = undefined;

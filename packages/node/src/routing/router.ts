@@ -9,8 +9,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS } from '@torc/base/ports/transport';
-import { SLOT_COUNT } from '@torc/base/position';
+import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
@@ -19,6 +18,7 @@ import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
 import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
 import { HintRecordBuilder } from '../hints/hint-record-builder.ts';
+import { ALL_SLOTS, hintedSlotsOf } from '../hints/hinted-slots.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
 import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
@@ -30,7 +30,6 @@ import {
   type NoMajorityPolicy,
   type RouterApi,
   isClientCommand,
-  isUnsharded,
   type SlotRanges,
 } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
@@ -158,6 +157,7 @@ export class Router implements RouterApi, ReplicationObserver {
       gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
       keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINED_FORWARDING),
       allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINED_FORWARDING).length === 0,
+      allRunTransactions: () => this.allowsTransactions,
       prepareLeaderless: (request, onLeaderlessEnd) => this.#prepareLeaderless(request, onLeaderlessEnd),
       suspect: (partition) => deps.leadership()?.suspect(partition, clock.monotonicMs()),
     });
@@ -185,7 +185,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   get allowsTransactions(): boolean {
-    return this.#deps.leaders.partitions.allowsTransactions;
+    return this.#deps.peers.knownFeatures.lacking(FEATURE_TRANSACTIONS).length === 0;
   }
 
   get colocatedAt(): number | undefined {
@@ -217,7 +217,8 @@ export class Router implements RouterApi, ReplicationObserver {
   /** Creates the handler of commands across slots, which sends its own requests through this router. */
   handleTransactions<Handler extends TransactionHandler>(create: (deps: TransactionHandlerDeps) => Handler): Handler {
     const run = (request: RoutedRequest): void => this.run(request);
-    return (this.#transactions = create({ executor: this.#executor, run, runner: () => this.#deps.runner() }));
+    const pauseOf = (db: number): Promise<undefined> | undefined => this.pauseOf(db);
+    return (this.#transactions = create({ executor: this.#executor, run, pauseOf, runner: () => this.#deps.runner() }));
   }
 
   /** Sets the `runner` that executes the commands routed to this node. */
@@ -356,10 +357,8 @@ export class Router implements RouterApi, ReplicationObserver {
   /** All slots count as hinted while the hints cannot be examined. */
   #hintedSlots(serial: number): SlotRanges {
     const { leadership, partitions, hintCount } = this.#deps.leaders;
-    if (leadership === undefined) return hintCount === 0 ? [] : [[0, SLOT_COUNT - 1]];
-    const { hints } = leadership;
-    const waiting = [...hints.partitions].filter((one) => !isUnsharded(one) && !hints.areDelivered(one, serial));
-    return waiting.map((partition) => partitions.slotsOf(partition));
+    if (leadership === undefined) return hintCount === 0 ? [] : ALL_SLOTS;
+    return hintedSlotsOf(leadership.hints, partitions, serial);
   }
 
   #share(deps: RouterDeps): Shared {

@@ -44,5 +44,7 @@ export interface TransactionExecutor {
 export interface TransactionHandlerDeps {
   readonly executor: TransactionExecutor;
   run(request: RoutedRequest): void;
+  /** See `RouterApi.pauseOf`. */
+  pauseOf(db: number): Promise<undefined> | undefined;
   runner(): CommandRunner;
 }

@@ -18,6 +18,7 @@ export { placementClassIndexOf, indexInPlacementClass } from '@torc/cluster/ring
 export {
   MIN_FORMAT_FOR_REPLICATION_CHANGES,
   MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
+  MIN_FORMAT_FOR_TRANSACTIONS,
   UNSHARDED_PLACEMENT_CLASS,
 } from '@torc/cluster/topology/topology';
 

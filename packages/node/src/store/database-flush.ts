@@ -3,9 +3,11 @@
  * listed from a snapshot, and each gets its own tombstone, in small batches.
  *
  * Commands for these databases wait behind a barrier (`key-lock.ts`) meanwhile, so they see all keys or none. The
- * batches are separate log entries, so a flush that is interrupted leaves some keys.
+ * batches are separate log entries, so a flush that is interrupted leaves some keys. The barrier also stops commands
+ * across slots, and the flush begins when their intents have been resolved.
  */
 import { siblingCount, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import type { WaitQueue } from '@torc/cluster/transactions/lock-table';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
@@ -51,7 +53,9 @@ export class DatabaseFlush {
     this.#deps = deps;
     this.#host = host;
     // An empty database is skipped, so its commands need not wait. The count omits siblings behind a tombstone.
-    this.#databases = databases.filter((db) => deps.engine.valueCount(db) > 0 || deps.recordStore.keepsSiblings(db));
+    this.#databases = databases.filter(
+      (db) => deps.engine.valueCount(db) > 0 || deps.recordStore.keepsSiblings(db) || this.#intentIn(db) !== undefined,
+    );
     this.#barrier = deps.keyLocks.openBarrier(host.partition, this.#databases);
   }
 
@@ -70,8 +74,18 @@ export class DatabaseFlush {
     }
   }
 
+  #intentIn(db: number): WaitQueue | undefined {
+    const { partition } = this.#host;
+    const { ports, recordStore } = this.#deps;
+    if (partition === undefined || ports.probe.planted('flush-ignores-intents')) return undefined;
+    return recordStore.slotLocks.endLocksOf(db, partition);
+  }
+
   async #flush(db: number): Promise<boolean> {
     const { engine } = this.#deps;
+    for (let intent = this.#intentIn(db); intent !== undefined; intent = this.#intentIn(db)) {
+      if ((await intent.wait(0)) !== 'changed' || this.#barrier.end !== undefined) return false;
+    }
     const snapshot = engine.snapshots.take();
     try {
       const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));

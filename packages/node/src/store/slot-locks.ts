@@ -10,7 +10,7 @@ import { assert } from '@torc/base/assert';
 import { latin1Text } from '@torc/base/bytes';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { LockTable, type SlotLock, type WaitOutcome, WaitQueue } from '@torc/cluster/transactions/lock-table';
-import { slotIdAt } from '@torc/cluster/transactions/messages';
+import { type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
 import type { EngineKey } from '@torc/storage/key';
 import type { KeyWriteSignal } from './key-write-signal.ts';
 import type { RunningCommand } from './running-command.ts';
@@ -37,6 +37,8 @@ export class SlotLocks {
   any = false;
   readonly table: LockTable;
   partitionOf: (key: EngineKey) => number | undefined = () => undefined;
+  /** See `Partitions.slotAt`. */
+  slotOf: (key: EngineKey) => SlotId = ({ bucket, position }) => slotIdAt(bucket, position);
   /** Implements `mergeHint` for a key with an intent. */
   mergeUnderIntent: (key: EngineKey, rank: number, merge: () => void) => boolean = () => false;
   readonly #unloaded = new Map<number, WaitQueue>();
@@ -65,7 +67,7 @@ export class SlotLocks {
   }
 
   lockOf(key: EngineKey): SlotLock | undefined {
-    return this.table.in(slotIdAt(key.bucket, key.position))?.get(keyNameOf(key));
+    return this.table.in(this.slotOf(key))?.get(keyNameOf(key));
   }
 
   /** Whether the key has, or may have, a lock or an intent. */
@@ -89,6 +91,13 @@ export class SlotLocks {
     const lock = this.#lockForCommand(key);
     if (lock === undefined || this.table.preempt(lock, lock.transaction.stamp < this.#commandStamp())) return;
     throw this.#conflict(lock.queue);
+  }
+
+  /** Ends the locks in an unsharded database. Returns the queue of an intent that remains there, or that may. */
+  endLocksOf(db: number, partition: number): WaitQueue | undefined {
+    const locks = this.table.locksIn(slotIdAt(db, 0));
+    for (const lock of locks) if (lock.written === undefined) this.table.end(lock);
+    return this.#unloaded.get(partition) ?? locks.find(({ written }) => written !== undefined)?.queue;
   }
 
   /** Runs `merge` for a hint with this rank, and returns true, unless the hint must wait for an intent. */

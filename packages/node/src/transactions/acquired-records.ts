@@ -4,16 +4,25 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
-import { type AcquiredKey, type PageAddress, type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
+import {
+  type AcquiredKey,
+  databaseOfSlot,
+  type PageAddress,
+  type SlotId,
+  type Wanted,
+} from '@torc/cluster/transactions/messages';
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
+import { MAX_VALUE_BYTES } from '../limits.ts';
+import type { Partitions } from '../replication/partitions.ts';
 import { KeyLock } from '../store/key-lock.ts';
 import { keyNameOf } from '../store/slot-locks.ts';
 import type { KeyReadResultView, ValueVersionToWrite } from '../store/views.ts';
 import type { WriteSetTotals } from '../store/write-admission.ts';
 import type { WriteSetSource } from '../store/write-set-source.ts';
+import { MAX_UNREQUESTED_BYTES } from './grant.ts';
 import { limitExceeded, MAX_SLOT_BYTES, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_KEYS } from './limits.ts';
 
 export const RECORDS_MISSING: Error = new Error('the command needs records that its transaction has not acquired');
@@ -34,7 +43,16 @@ interface Missing {
   page?: PageAddress;
 }
 
+export interface AcquiredRecordsDeps {
+  readonly node: NodeParts;
+  /** The layouts at the start of the transaction. A leader with another layout ends it. */
+  readonly partitions: Partitions;
+  /** Sets the memory that the transaction needs. Throws `TRANSACTION_ABORTED` if it must wait for that. */
+  reserve(bytes: number): void;
+}
+
 export class AcquiredRecords implements WriteSetSource {
+  /** The database of the primary slot. */
   readonly db: number;
   readonly transaction: Transaction;
   /** The size of the acquired keys, values and pages. */
@@ -46,27 +64,34 @@ export class AcquiredRecords implements WriteSetSource {
     measure: (key, valueBytes, pending) => this.#measure(key, valueBytes, pending),
   };
   readonly pages: WriteSetSource['pages'] = {
-    read: (_db, id, number) => this.#readPage(id, number),
+    read: (db, id, number) => this.#readPage(db, id, number),
     sizeOf: (_db, _id, _number, estimateBytes) => estimateBytes,
   };
   readonly running: WriteSetSource['running'] = { requireRoom: (bytes) => this.#requireRoom(bytes) };
+  readonly #deps: AcquiredRecordsDeps;
   readonly #node: NodeParts;
   readonly #isForScript: boolean;
+  /** The acquired keys, by `qualifiedName`. */
   readonly #keys = new Map<string, AcquiredKey>();
   readonly #pages = new Map<string, ByteRange | undefined>();
   readonly #missesByCollection = new Map<number, number>();
-  /** The keys that the command has written in any of its runs. */
+  /** The keys that the command has written in any of its runs, by `qualifiedName`. */
   readonly #written = new Set<string>();
   #missing = new Map<SlotId, Missing>();
   #missingKeyCount = 0;
 
-  constructor(node: NodeParts, transaction: Transaction, db: number, isForScript: boolean) {
-    this.#node = node;
+  constructor(deps: AcquiredRecordsDeps, transaction: Transaction, isForScript: boolean) {
+    this.#deps = deps;
+    this.#node = deps.node;
     this.transaction = transaction;
-    this.db = db;
+    this.db = databaseOfSlot(transaction.info.primary);
     this.#isForScript = isForScript;
     // The primary is locked even if the command has no key there, because its token shows that the term has lasted.
     this.#missingIn(transaction.info.primary);
+  }
+
+  slotAt(db: number, position: number): SlotId {
+    return this.#deps.partitions.slotAt(db, position);
   }
 
   /** Returns a private write set and a frozen clock, for a run that ends within the current turn. */
@@ -78,11 +103,10 @@ export class AcquiredRecords implements WriteSetSource {
 
   /** Returns whether the key has been acquired. If not, the next `fetch` acquires it. */
   request(key: EngineKey): boolean {
-    if (key.bucket !== this.db) throw limitExceeded(this.db, 'use only one database');
     const name = keyNameOf(key);
-    if (this.#keys.has(name)) return true;
+    if (this.#keys.has(qualifiedName(key.bucket, name))) return true;
     this.#node.recordStore.requireSizes(name.length, 0);
-    const { keys } = this.#missingIn(slotIdAt(this.db, key.position));
+    const { keys } = this.#missingIn(this.slotAt(key.bucket, key.position));
     if (keys.has(name)) return false;
     if (this.#keys.size + this.#missingKeyCount >= MAX_TRANSACTION_KEYS) {
       throw limitExceeded(this.db, `use at most ${MAX_TRANSACTION_KEYS} keys`);
@@ -110,30 +134,34 @@ export class AcquiredRecords implements WriteSetSource {
     });
     this.#missing = new Map();
     this.#missingKeyCount = 0;
-    for (const { keys, pages } of await this.transaction.acquire(new Map(wanted))) {
+    this.#deps.reserve(wanted.reduce((sum, [, one]) => sum + maxResponseBytes(one), this.sizeBytes));
+    for (const [at, { keys, pages }] of (await this.transaction.acquire(new Map(wanted))).entries()) {
+      const db = databaseOfSlot(wanted[at]?.[0] as SlotId);
       for (const acquired of keys) {
-        this.#keys.set(acquired.key, acquired);
+        this.#keys.set(qualifiedName(db, acquired.key), acquired);
         this.sizeBytes += acquired.key.length + (acquired.value?.bytes.length ?? 0);
       }
       for (const { collection, number, content } of pages) {
-        this.#pages.set(pageName(collection, number), content && ByteRange.of(content));
+        this.#pages.set(pageName(db, collection, number), content && ByteRange.of(content));
         this.sizeBytes += content?.length ?? 0;
       }
     }
+    this.#deps.reserve(this.sizeBytes);
     if (this.sizeBytes > MAX_TRANSACTION_BYTES)
       throw limitExceeded(this.db, `read at most ${MAX_TRANSACTION_BYTES} bytes`);
   }
 
   /** Whether the command may have written the key. */
-  mayHaveWritten(name: string): boolean {
-    return this.#written.has(name);
+  mayHaveWritten(db: number, name: string): boolean {
+    return this.#written.has(qualifiedName(db, name));
   }
 
-  /** The keys that the command may have written, and that had no value before. */
-  *possiblyCreatedKeys(): Generator<Uint8Array> {
+  /** The keys of a database that the command may have written, and that had no value before. */
+  *possiblyCreatedKeys(db: number): Generator<Uint8Array> {
     for (const name of this.#written) {
-      const value = this.#keys.get(name)?.value;
-      if (value === undefined || this.#node.recordStore.hasExpired(value.expiresAtMs)) yield latin1Bytes(name);
+      const { key, value } = this.#keys.get(name) as AcquiredKey;
+      if (name !== qualifiedName(db, key)) continue;
+      if (value === undefined || this.#node.recordStore.hasExpired(value.expiresAtMs)) yield latin1Bytes(key);
     }
   }
 
@@ -146,7 +174,7 @@ export class AcquiredRecords implements WriteSetSource {
       return into.show(undefined);
     }
     if (!isOmitted || !into.needsValue) return into.show({ ...value, value: value.bytes });
-    this.#missingIn(slotIdAt(this.db, key.position)).omittedKey = name;
+    this.#missingIn(this.slotAt(key.bucket, key.position)).omittedKey = name;
     throw RECORDS_MISSING;
   }
 
@@ -160,17 +188,17 @@ export class AcquiredRecords implements WriteSetSource {
   }
 
   #find(key: EngineKey): AcquiredKey {
-    const acquired = key.bucket === this.db ? this.#keys.get(keyNameOf(key)) : undefined;
+    const acquired = this.#keys.get(qualifiedName(key.bucket, keyNameOf(key)));
     if (acquired !== undefined) return acquired;
     this.request(key);
     throw RECORDS_MISSING;
   }
 
-  #readPage(collection: CollectionId, number: number): ByteRange | undefined {
-    const name = pageName(collection, number);
+  #readPage(db: number, collection: CollectionId, number: number): ByteRange | undefined {
+    const name = pageName(db, collection, number);
     this.#node.recordStore.pages.lookups += 1;
     if (this.#pages.has(name)) return this.#pages.get(name);
-    this.#missingIn(slotIdAt(this.db, collection.position)).page = { collection, number };
+    this.#missingIn(this.slotAt(db, collection.position)).page = { collection, number };
     throw RECORDS_MISSING;
   }
 
@@ -184,7 +212,7 @@ export class AcquiredRecords implements WriteSetSource {
   }
 
   #measure(key: EngineKey, valueBytes: number, pending: WriteSetTotals): WriteSetTotals {
-    this.#written.add(this.#find(key).key);
+    this.#written.add(qualifiedName(key.bucket, this.#find(key).key));
     const logBytes = pending.logBytes + RECORD_BYTES + key.end - key.start + valueBytes;
     this.#requireRoom(logBytes);
     return { logBytes, highest: 0 };
@@ -192,6 +220,7 @@ export class AcquiredRecords implements WriteSetSource {
 
   #requireRoom(bytes: number): void {
     if (bytes > MAX_TRANSACTION_BYTES) throw limitExceeded(this.db, `change at most ${MAX_TRANSACTION_BYTES} bytes`);
+    this.#deps.reserve(this.sizeBytes + bytes);
   }
 
   #missingIn(slot: SlotId): Missing {
@@ -209,6 +238,15 @@ export class AcquiredRecords implements WriteSetSource {
   }
 }
 
-function pageName({ actor, stamp }: CollectionId, number: number): string {
-  return `${actor}/${stamp}/${number}`;
+function qualifiedName(db: number, name: string): string {
+  return `${db}:${name}`;
+}
+
+function pageName(db: number, { actor, stamp }: CollectionId, number: number): string {
+  return `${db}/${actor}/${stamp}/${number}`;
+}
+
+function maxResponseBytes({ keys, needsValue, valueBytes, collectionBytes }: Wanted): number {
+  const { each, all } = MAX_UNREQUESTED_BYTES;
+  return Math.min(keys.length * each, all, valueBytes) + (needsValue ? MAX_VALUE_BYTES : 0) + collectionBytes;
 }

@@ -181,7 +181,8 @@ export const RESPONSE_ENCODING: Encoding<TransactionResponse> = new Encoding(
     refused,
     ok: {},
     'lock-ended': {},
-    status: { state: oneOf(['running', 'committed', 'aborted'] as const, 'state') },
+    status: { state: oneOf(['running', 'committed', 'aborted', 'busy'] as const, 'state') },
+    busy: {},
   }),
 );
 

@@ -1,11 +1,12 @@
 /** Divides the buffered writes and the keyspace events of a command across slots among its slots. */
 import { ringPositionOf } from '@torc/base/position';
-import { type SlotChanges, type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
-import { keyOfKeyspaceEvent } from '../pubsub/keyspace-events.ts';
+import type { SlotChanges, SlotId } from '@torc/cluster/transactions/messages';
+import { subjectOfKeyspaceEvent } from '../pubsub/keyspace-events.ts';
 import type { Message } from '../pubsub/message.ts';
 import { ExpiredHashFields } from '../store/expired-hash-fields.ts';
 import type { KeyLock } from '../store/key-lock.ts';
 import { keyNameOf } from '../store/slot-locks.ts';
+import type { AcquiredRecords } from './acquired-records.ts';
 import { changesData } from './slot-changes.ts';
 
 type Growing<T> = { readonly [K in keyof T]: T[K] extends readonly (infer Item)[] ? Item[] : T[K] };
@@ -16,31 +17,31 @@ export class CommandEffects {
   readonly #slots = new Map<SlotId, Growing<SlotChanges>>();
 
   /** Copies the effects of the run that has used `lock`. */
-  constructor(db: number, lock: KeyLock, events: readonly Message[]) {
+  constructor(records: Pick<AcquiredRecords, 'slotAt'>, lock: KeyLock, events: readonly Message[]) {
     this.events = events;
     this.#wallMs = lock.wallMs;
-    const at = (position: number): Growing<SlotChanges> => this.#in(slotIdAt(db, position));
+    const at = (db: number, position: number): Growing<SlotChanges> => this.#in(records.slotAt(db, position));
     const changed = new Set<string>();
     for (const [key, { bytes, valueStart, valueEnd, expiresAtMs, tombstone, type }] of lock.writes.finalWrites()) {
       const name = keyNameOf(key);
       const value = tombstone ? undefined : { type, expiresAtMs, bytes: bytes.slice(valueStart, valueEnd) };
-      at(key.position).writes.push({ key: name, value });
-      changed.add(name);
+      at(key.bucket, key.position).writes.push({ key: name, value });
+      changed.add(`${key.bucket}:${name}`);
     }
     for (const key of lock.expired) {
       const name = keyNameOf(key);
-      if (key instanceof ExpiredHashFields || changed.has(name)) continue;
-      at(key.position).expired.push(name);
-      changed.add(name);
+      if (key instanceof ExpiredHashFields || changed.has(`${key.bucket}:${name}`)) continue;
+      at(key.bucket, key.position).expired.push(name);
+      changed.add(`${key.bucket}:${name}`);
     }
-    for (const { id, number, draft, storedBytes } of lock.writes.finalPages()) {
+    for (const { db, id, number, draft, storedBytes } of lock.writes.finalPages()) {
       const content = draft?.content().view().slice();
-      if (storedBytes >= 0) at(id.position).pages.push({ collection: id, number, content, storedBytes });
-      else if (content !== undefined) at(id.position).pages.push({ collection: id, number, content });
+      if (storedBytes >= 0) at(db, id.position).pages.push({ collection: id, number, content, storedBytes });
+      else if (content !== undefined) at(db, id.position).pages.push({ collection: id, number, content });
     }
     for (const event of events) {
-      const key = keyOfKeyspaceEvent(event);
-      at(ringPositionOf(key, 0, key.length)).events.push(event);
+      const { db, key } = subjectOfKeyspaceEvent(event);
+      at(db, ringPositionOf(key, 0, key.length)).events.push(event);
     }
   }
 

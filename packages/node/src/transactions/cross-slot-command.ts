@@ -9,7 +9,7 @@ export interface CrossSlotResult {
   readonly reply: Uint8Array;
   /** Undefined if the command has failed as a whole. */
   readonly effects: CommandEffects | undefined;
-  /** Whether it was killed or stopped. Its reply then depends on no record, and it must not run again. */
+  /** Whether it was killed or stopped, or has met a busy script. It must then not run again. */
   readonly isInterrupted: boolean;
 }
 
@@ -21,6 +21,8 @@ export interface CrossSlotCommand {
   readonly hasScripts: boolean;
   /** Whether it has turned out to need a long run. */
   readonly isLong: boolean;
+  /** Whether its script has run so long that other commands no longer wait for it. */
+  readonly isBusy: boolean;
   /** Acquires the records that it needs, and changes nothing. Throws `TRANSACTION_ABORTED`. */
   run(records: AcquiredRecords): Promise<CrossSlotResult>;
 }

@@ -17,7 +17,10 @@ import { keyNameOf } from '../store/slot-locks.ts';
 import { KeyReadResultView } from '../store/views.ts';
 
 /** Values are omitted beyond this size each, or in all, because the command may only overwrite them. */
-const MAX_UNREQUESTED_BYTES = { each: 64 * 1024, all: 2 * 1024 * 1024 };
+export const MAX_UNREQUESTED_BYTES: { readonly each: number; readonly all: number } = {
+  each: 64 * 1024,
+  all: 2 * 1024 * 1024,
+};
 
 /** The approximate size of a page's address in a message. */
 const PAGE_ADDRESS_BYTES = 32;

@@ -17,6 +17,12 @@ export const MAX_FETCHES_PER_COMMAND = 2048;
 /** Further commands wait until one of these has ended. */
 export const MAX_RUNNING_COMMANDS = 1024;
 
+/** The share of `--memory` for the records and changes of a node's running commands. */
+export const MEMORY_SHARE: number = 1 / 4;
+
+/** A command with more data than this gets the long deadline. Only the excess counts as its memory. */
+export const LARGE_BYTES: number = 256 * 1024;
+
 /** A command that has not committed by then is aborted. `long` applies to long runs and large values. */
 export const DEADLINE_MS = { short: 3000, long: 60_000 } as const;
 
@@ -24,6 +30,6 @@ export const DEADLINE_MS = { short: 3000, long: 60_000 } as const;
 export const CHECK_INTERVAL_MS = 50;
 
 export function limitExceeded(db: number, what: string): Refusal {
-  const advice = `give its keys the same hash tag, or run torc db unshard ${db}`;
+  const advice = `keep its keys in one database, and give them the same hash tag or run torc db unshard ${db}`;
   return new Refusal('value-too-long', `a command across slots may ${what}: ${advice}; nothing was written`);
 }

@@ -30,6 +30,7 @@ import type { StoredRecord, StoredRecords } from './stored-records.ts';
 
 const OK = { type: 'ok' } as const;
 const LOCK_ENDED = { type: 'lock-ended' } as const;
+const BUSY = { type: 'busy' } as const;
 const IN_DOUBT = refused('unavailable', 'a key is locked by a command whose outcome is in doubt; nothing was written');
 
 /** A larger intent does not fit into one entry together with the largest hint, so hints wait for it. */
@@ -63,13 +64,15 @@ export class Participant {
     if (held?.written !== undefined || (hasEnded && !node.ports.probe.planted('lock-without-token'))) return LOCK_ENDED;
     const db = databaseOfSlot(slot);
     const keys = request.keys.map((name) => engineKeyOf(db, name));
-    const longRun = node.keyLocks.all.find((keyLock) => keys.some((key) => keyLock.covers(key)));
+    const longRun =
+      node.keyLocks.barrierOf(db) ?? node.keyLocks.all.find((keyLock) => keys.some((key) => keyLock.covers(key)));
     if (longRun !== undefined) {
       longRun.isAwaited = true;
-      return longRun.isBusy ? refused('unavailable', 'a long script holds a key; nothing was written') : longRun.waited;
+      return longRun.isBusy ? BUSY : longRun.waited;
     }
     const lock = held ?? table.open({ transaction, slot, partition, token: this.#deps.uniqueId() });
     const obstacle = table.extend(lock, request.keys)?.queue;
+    if (obstacle?.isBusy === true) return BUSY;
     if (obstacle !== undefined) return obstacle.isInDoubt ? IN_DOUBT : obstacle.wait(transaction.stamp);
     const acquired = readAcquiredKeys(node, keys, request);
     const pages = readAcquiredPages(node, db, request);
@@ -98,6 +101,7 @@ export class Participant {
     admitChanges(node, db, changes, needsRoom);
     records.put({ slot, partition: lock.partition, content }, records.reserveStamp());
     lock.written = writtenKeysOf(content);
+    if (lock.queue.isBusy) lock.queue.update('pending');
     // Restart long-running commands on these keys. They checked for intents earlier, and would miss this one.
     if (node.keyLocks.any && !node.ports.probe.planted('long-run-survives')) {
       for (const name of lock.keys) for (const run of node.keyLocks.on(engineKeyOf(db, name))) run.close('outdated');

@@ -9,16 +9,17 @@
  * 4. Once that entry is logged, the sender is never told that the command has not run.
  */
 import { ByteRange } from '@torc/base/byte-range';
-import { SLOT_COUNT } from '@torc/base/position';
 import {
+  databaseOfSlot,
   type Refused,
   type SlotId,
-  slotIdAt,
   type TransactionRequest,
   type TransactionResponse,
 } from '@torc/cluster/transactions/messages';
 import { Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
+import type { TransactionSupportUpgrade } from '../membership/transaction-support-upgrade.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { Partitions } from '../replication/partitions.ts';
 import type { RoutedRequest } from '../request.ts';
 import type { ResultKind } from '../routing/command-codec.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
@@ -28,18 +29,16 @@ import { AcquiredRecords } from './acquired-records.ts';
 import { OUTCOME_ENCODING } from './codec.ts';
 import type { CommandEffects } from './command-effects.ts';
 import type { CrossSlotCommand } from './cross-slot-command.ts';
-import { DEADLINE_MS } from './limits.ts';
+import { CHECK_INTERVAL_MS, DEADLINE_MS, LARGE_BYTES } from './limits.ts';
 import { type Participant, requireIntentFits } from './participant.ts';
 import { refusalOf, refused } from './refusal.ts';
 import type { Resolver } from './resolver.ts';
+import type { RunQueue } from './run-queue.ts';
 import { admitChanges, applyChanges } from './slot-changes.ts';
 import type { SlotMessenger } from './slot-messenger.ts';
 import type { StoredRecord, StoredRecords } from './stored-records.ts';
 
 const TIMED_OUT = refused('unavailable', 'the keys could not all be locked before the deadline; nothing was written');
-
-/** A command with more data than this gets the long deadline. */
-const LARGE_BYTES: number = 256 * 1024;
 
 /** Counters since the node started, for the commands whose primary it was. */
 export interface TransactionCounts {
@@ -60,6 +59,10 @@ export interface PrimaryRunDeps {
   readonly counts: TransactionCounts;
   /** The ids of the transactions that have been started here, and have not ended. */
   readonly open: Map<string, Transaction>;
+  readonly queue: RunQueue<PrimaryRun>;
+  readonly upgrade: Pick<TransactionSupportUpgrade, 'attempt' | 'isDone' | 'obstacle'>;
+  partitions(): Partitions;
+  pauseOf(db: number): Promise<undefined> | undefined;
   uniqueId(): string;
   onEnd(run: PrimaryRun): void;
 }
@@ -69,10 +72,13 @@ export class PrimaryRun {
   request: ForwardedRequest;
   readonly #deps: PrimaryRunDeps;
   readonly #command: CrossSlotCommand;
-  readonly #beganMs: number;
   readonly #stamp: number;
   readonly #pending = new Set<RoutedRequest>();
   #records: AcquiredRecords | undefined;
+  #beganMs: number;
+  /** The memory for which it must queue before its next transaction, if any. */
+  #awaitedBytes: number | undefined = 0;
+  #isPaused = false;
   #isLarge: boolean;
   #isLogged = false;
   #hasEnded = false;
@@ -87,8 +93,16 @@ export class PrimaryRun {
   }
 
   async run(): Promise<void> {
-    const { counts, node, open } = this.#deps;
+    const { counts, node, open, queue, upgrade } = this.#deps;
+    if (!upgrade.isDone) await this.#awaitUpgrade();
     while (!this.#hasEnded) {
+      if (this.#awaitedBytes !== undefined) {
+        queue.leave(this);
+        const turn = queue.enter(this, this.#awaitedBytes);
+        this.#awaitedBytes = undefined;
+        if (turn !== undefined) await turn;
+        continue;
+      }
       const records = this.#begin();
       const { transaction } = records;
       open.set(transaction.info.id, transaction);
@@ -102,24 +116,68 @@ export class PrimaryRun {
         transaction.abort();
         open.delete(transaction.info.id);
       }
+      this.#records = undefined;
       counts.conflicts += 1;
       node.ports.probe.reached('transaction: restarted');
       // If this node leads all the slots, an attempt may need no I/O, and would otherwise never yield the turn.
       await sleep(node.ports.clock, 1);
+      await this.#awaitLayoutChange(transaction.participants);
     }
   }
 
   /** Enforces the deadline, and tells the sender that the command is in progress. Call it regularly. */
   check(nowMs: number): void {
-    if (nowMs >= this.#deadlineMs()) return this.#isLogged ? this.#end('unknown') : this.#refuse(TIMED_OUT);
+    if (this.#isPaused) this.#beganMs = nowMs;
+    if (nowMs >= this.#deadlineMs()) return this.#isLogged ? this.#end('unknown') : this.#refuse(this.#timeout());
     this.request.reportRunning();
+    if (this.#records === undefined) return;
+    const { transaction } = this.#records;
+    transaction.isBusy = this.#command.isBusy;
     // Keep no locks while a slot has no leader.
-    if ([...this.#pending].some(({ at }) => at === undefined)) this.#records?.transaction.abort();
+    if ([...this.#pending].some(({ at }) => at === undefined)) transaction.abort();
   }
 
   /** Returns the command to its sender, because this node's term has ended. */
   abandon(): void {
     this.#end('left');
+  }
+
+  async #awaitUpgrade(): Promise<void> {
+    const { node, upgrade } = this.#deps;
+    while (!this.#hasEnded && !upgrade.isDone) {
+      await upgrade.attempt();
+      if (!upgrade.isDone) await sleep(node.ports.clock, CHECK_INTERVAL_MS);
+    }
+  }
+
+  /**
+   * Waits while another database of the command is about to switch its layout, as that database's own clients do. A
+   * switch of the primary's partitions waits for the command instead.
+   */
+  async #awaitLayoutChange(slots: readonly SlotId[]): Promise<void> {
+    if (this.#deps.partitions().isSwitching(this.request.partition)) return;
+    const pause = slots.map((slot) => this.#deps.pauseOf(databaseOfSlot(slot))).find((one) => one !== undefined);
+    if (pause === undefined) return;
+    this.#deps.node.ports.probe.reached('transaction: waits for a layout change');
+    this.#isPaused = true;
+    await pause;
+    this.#isPaused = false;
+  }
+
+  #timeout(): Refused {
+    const { upgrade } = this.#deps;
+    if (upgrade.isDone) return TIMED_OUT;
+    return refused('unavailable', `this ring does not allow commands across slots yet, because ${upgrade.obstacle}`);
+  }
+
+  #reserve(transaction: Transaction, bytes: number): void {
+    const excessBytes = Math.max(0, bytes - LARGE_BYTES);
+    if (this.#deps.queue.resize(this, excessBytes)) return;
+    this.#deps.node.ports.probe.reached('transaction: waits for memory');
+    this.#awaitedBytes = excessBytes;
+    this.#isLarge = true;
+    transaction.abort();
+    throw TRANSACTION_ABORTED;
   }
 
   #deadlineMs(): number {
@@ -130,10 +188,12 @@ export class PrimaryRun {
   #begin(): AcquiredRecords {
     const { db, hasScripts, position } = this.#command;
     const { node, boot, count } = this.request;
-    const [id, primary] = [this.#deps.uniqueId(), slotIdAt(db, position)];
+    const partitions = this.#deps.partitions();
+    const [id, primary] = [this.#deps.uniqueId(), partitions.slotAt(db, position)];
     const info = { id, primary, stamp: this.#stamp, request: { node, boot, count } };
     const transaction = new Transaction(info, (slot, step) => this.#send(slot, step), this.#deps.node.ports.probe);
-    return (this.#records = new AcquiredRecords(this.#deps.node, transaction, db, hasScripts));
+    const deps = { node: this.#deps.node, partitions, reserve: (bytes: number) => this.#reserve(transaction, bytes) };
+    return (this.#records = new AcquiredRecords(deps, transaction, hasScripts));
   }
 
   #send(slot: SlotId, step: TransactionRequest): Promise<TransactionResponse> {
@@ -143,9 +203,7 @@ export class PrimaryRun {
       return messenger.send(slot, step, { deadlineMs: node.ports.clock.monotonicMs() + DEADLINE_MS.short });
     }
     // The sender's earlier writes to this slot have not reached its leader yet.
-    if (hintedSlots?.some(([first, last]) => slot % SLOT_COUNT >= first && slot % SLOT_COUNT <= last) === true) {
-      this.#end('behind');
-    }
+    if (hintedSlots?.some(([first, last]) => slot >= first && slot <= last) === true) this.#end('behind');
     if (this.#hasEnded) return Promise.resolve({ type: 'lock-ended' });
     return messenger.send(slot, step, { deadlineMs: this.#deadlineMs(), level, pending: this.#pending });
   }
@@ -156,6 +214,8 @@ export class PrimaryRun {
     const { reply: result, effects, isInterrupted } = await this.#command.run(records);
     const writtenSlots = effects?.writtenSlots ?? [];
     const reply = OUTCOME_ENCODING.encode({ type: 'ran', writtenSlots, result });
+    // This reply is not confirmed by a majority, so it cannot deny that an earlier leader has committed the command.
+    if (isInterrupted && this.request.isRetry && this.request.writes) return this.#end('unknown');
     if (isInterrupted) return this.#end('answered', reply);
     if (effects === undefined || writtenSlots.length === 0) {
       await transaction.validate();
@@ -165,8 +225,10 @@ export class PrimaryRun {
     }
     this.#requireOwnLock(transaction);
     for (const slot of writtenSlots) {
+      // A collection's pages are outside its key's slot if the database was unsharded after the transaction began.
+      if (!transaction.hasLocked(slot)) throw TRANSACTION_ABORTED;
       const changes = effects.changesIn(slot);
-      requireIntentFits(records.db, { type: 'intent', transaction: transaction.info, keys: [], changes });
+      requireIntentFits(databaseOfSlot(slot), { type: 'intent', transaction: transaction.info, keys: [], changes });
     }
     await transaction.prepare((slot) => effects.changesIn(slot), records.needsRoom);
     const record = this.#commit(records, effects, reply);
@@ -217,6 +279,7 @@ export class PrimaryRun {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#records?.transaction.abort();
+    this.#deps.queue.leave(this);
     this.#deps.onEnd(this);
     if (reply === undefined) this.request.end(kind);
     else this.request.answer(ByteRange.of(reply));

@@ -89,10 +89,11 @@ export class Resolver {
     const { id, primary } = (locks[0] as SlotLock).transaction;
     this.#asked.add(id);
     const response = await this.#send(primary, { type: 'status', id });
-    if (response.type === 'status' && response.state === 'running') {
+    if (response.type === 'status' && (response.state === 'running' || response.state === 'busy')) {
       for (const lock of locks) {
         this.#silentMs.set(lock, 0);
-        if (lock.queue.isInDoubt) lock.queue.update('pending');
+        if (response.state === 'busy' && lock.written === undefined) lock.queue.update('busy');
+        else if (lock.queue.isInDoubt) lock.queue.update('pending');
       }
     } else if (response.type === 'status') {
       this.#deps.node.ports.probe.reached(`transaction: ${response.state} by status`);

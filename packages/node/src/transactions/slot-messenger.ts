@@ -39,7 +39,7 @@ export class SlotMessenger {
   async send(slot: SlotId, request: TransactionRequest, options: SendOptions): Promise<TransactionResponse> {
     const { deadlineMs, level = 'quorum', pending } = options;
     await Promise.resolve();
-    const rangeId = this.#deps.partitions().storedRangeIdAt(databaseOfSlot(slot), firstPositionOfSlot(slot));
+    const rangeId = this.#rangeIdOf(slot);
     if (rangeId === undefined) return NO_ANSWER;
     const writes = request.type === 'prepare' || request.type === 'replicate';
     const body = REQUEST_ENCODING.encode({ slot, request });
@@ -47,11 +47,17 @@ export class SlotMessenger {
       const head = { rangeId, body, writes, level, role: 'transaction-step' } as const;
       const routed: RoutedRequest = new RoutedRequestWithCallback(head, deadlineMs, (outcome) => {
         pending?.delete(routed);
-        resolve(responseOf(outcome));
+        const hasMoved = outcome.outcome !== 'answered' && this.#rangeIdOf(slot) !== rangeId;
+        resolve(hasMoved ? this.send(slot, request, options) : responseOf(outcome));
       });
       pending?.add(routed);
       this.#deps.run(routed);
     });
+  }
+
+  /** It changes with the database's layout. */
+  #rangeIdOf(slot: SlotId): number | undefined {
+    return this.#deps.partitions().storedRangeIdAt(databaseOfSlot(slot), firstPositionOfSlot(slot));
   }
 }
 

@@ -5,8 +5,9 @@
  * either mistake would lose a write for good. So such answers wait for a majority, and never rely on a lease.
  */
 import { ByteRange } from '@torc/base/byte-range';
+import { latin1Bytes } from '@torc/base/bytes';
+import { ringPositionOf } from '@torc/base/position';
 import { readNeedsLeadershipConfirmation } from '@torc/cluster/quorum/requirements';
-import { isUnsharded } from '@torc/cluster/ring/partition-number';
 import {
   type Acquire,
   databaseOfSlot,
@@ -57,7 +58,11 @@ export class StepHandler {
     const decoded = tryDecode(() => REQUEST_ENCODING.decode(forwarded.body));
     if (decoded === undefined) return this.#answer(forwarded, MALFORMED, 'now');
     const { slot, request } = decoded;
-    if (!this.#isRoutedCorrectly(slot, request, forwarded)) return this.#answer(forwarded, LAYOUT_CHANGED, 'now');
+    if (!this.#fitsLayout(slot, request, forwarded)) {
+      // The primary then starts another transaction, by the new layout.
+      const needsLock = request.type === 'acquire' || request.type === 'prepare' || request.type === 'validate';
+      return this.#answer(forwarded, needsLock ? { type: 'lock-ended' } : LAYOUT_CHANGED, 'now');
+    }
     this.#deps.node.recordStore.warnOfStall(forwarded.body.length);
     try {
       return this.#dispatch(forwarded, slot, request);
@@ -69,10 +74,17 @@ export class StepHandler {
   }
 
   /** A database that is closed for a layout change grants no locks, but its intents must still be resolved. */
-  #isRoutedCorrectly(slot: SlotId, { type }: TransactionRequest, { partition }: ForwardedRequest): boolean {
+  #fitsLayout(slot: SlotId, request: TransactionRequest, { partition }: ForwardedRequest): boolean {
     const [partitions, db] = [this.#deps.partitions(), databaseOfSlot(slot)];
     if (partitions.at(db, firstPositionOfSlot(slot)) !== partition) return false;
-    return (type !== 'acquire' && type !== 'prepare') || (partitions.admits(partition, db) && !isUnsharded(partition));
+    if (request.type !== 'acquire') return request.type !== 'prepare' || partitions.admits(partition, db);
+    const { keys, page, transaction } = request;
+    // A switch waits for the commands whose primary is in its partitions. Those from other databases must wait for it.
+    const primaryPartition = partitions.at(databaseOfSlot(transaction.primary), 0) ?? partition;
+    if (partitions.isSwitching(partition) && !partitions.isSwitching(primaryPartition)) return false;
+    const positions = keys.map((name) => ringPositionOf(latin1Bytes(name), 0, name.length));
+    if (page !== undefined) positions.push(page.collection.position);
+    return partitions.admits(partition, db) && positions.every((position) => partitions.slotAt(db, position) === slot);
   }
 
   #dispatch(forwarded: ForwardedRequest, slot: SlotId, request: TransactionRequest): Promise<unknown> | undefined {
@@ -93,9 +105,12 @@ export class StepHandler {
         return this.#answer(forwarded, participant.validate(slot, request.id, request.token), condition);
       }
       case 'status': {
-        const outcome = records.find(slot, request.id)?.content.type === 'commit' ? 'committed' : 'aborted';
-        const state = open.get(request.id)?.isOpen === true ? 'running' : outcome;
-        const isEarly = state === 'running' || (state === 'aborted' && probe.planted('deposed-leader-answers'));
+        const running = open.get(request.id);
+        if (running?.isOpen === true) {
+          return this.#answer(forwarded, { type: 'status', state: running.isBusy ? 'busy' : 'running' }, 'now');
+        }
+        const state = records.find(slot, request.id)?.content.type === 'commit' ? 'committed' : 'aborted';
+        const isEarly = state === 'aborted' && probe.planted('deposed-leader-answers');
         return this.#answer(forwarded, { type: 'status', state }, isEarly ? 'now' : 'confirmed');
       }
       case 'replicate':

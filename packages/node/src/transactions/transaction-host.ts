@@ -5,10 +5,10 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { requestIdText } from '@torc/cluster/replication/request-log';
-import { isUnsharded } from '@torc/cluster/ring/partition-number';
 import { databaseOfSlot } from '@torc/cluster/transactions/messages';
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import { runInBackground } from '@torc/storage/background-errors';
+import { transactionBucketOf } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { RequestOutcome, RoutedRequest } from '../request.ts';
@@ -16,15 +16,19 @@ import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { OutcomeListener, TransactionHandler, TransactionHandlerDeps } from '../routing/transaction-handler.ts';
 import { sleep } from '../time/sleep.ts';
 import { finishCrossSlotRequest } from './command-outcome.ts';
-import { CHECK_INTERVAL_MS, DEADLINE_MS, MAX_RUNNING_COMMANDS } from './limits.ts';
+import { CHECK_INTERVAL_MS, DEADLINE_MS, MEMORY_SHARE } from './limits.ts';
 import { Participant } from './participant.ts';
 import { PrimaryRun, type PrimaryRunDeps, type TransactionCounts } from './primary-run.ts';
 import { Resolver } from './resolver.ts';
+import { RunQueue } from './run-queue.ts';
 import { SlotMessenger } from './slot-messenger.ts';
 import { StepHandler, type StepHandlerDeps } from './step-handler.ts';
 import { StoredRecords } from './stored-records.ts';
 
-export interface TransactionHostDeps extends TransactionHandlerDeps, Pick<StepHandlerDeps, 'load'> {
+export interface TransactionHostDeps
+  extends TransactionHandlerDeps,
+    Pick<StepHandlerDeps, 'load'>,
+    Pick<PrimaryRunDeps, 'upgrade'> {
   readonly node: NodeParts;
   readonly bootId: number;
   partitions(): Partitions;
@@ -36,8 +40,6 @@ export class TransactionHost implements TransactionHandler {
   readonly #steps: StepHandler;
   /** The commands whose primary is here, by request id. */
   readonly #runs = new Map<string, PrimaryRun>();
-  /** The commands among `#runs` that have not started, because too many others are running. */
-  readonly #queued = new Set<PrimaryRun>();
   /** The time until which each retry waits for the commit record of its earlier attempt to be resolved. */
   readonly #retryDeadlines = new WeakMap<ForwardedRequest, number>();
   #idCount = 0;
@@ -51,13 +53,16 @@ export class TransactionHost implements TransactionHandler {
       records: new StoredRecords(node),
       messenger: new SlotMessenger(given),
       open: new Map<string, Transaction>(),
+      queue: new RunQueue<PrimaryRun>(node.engine.parts.memoryBytes * MEMORY_SHARE),
       counts: this.counts,
       uniqueId: () => requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) }),
-      onEnd: (run: PrimaryRun) => this.#onEnd(run),
+      onEnd: (run: PrimaryRun) => void this.#runs.delete(requestIdText(run.request)),
     };
     this.#deps = { ...parts, participant: new Participant(parts), resolver: new Resolver(parts) };
     this.#steps = new StepHandler(this.#deps);
-    node.recordStore.slotLocks.partitionOf = ({ bucket, position }) => given.partitions().at(bucket, position);
+    const { slotLocks } = node.recordStore;
+    slotLocks.partitionOf = ({ bucket, position }) => given.partitions().at(bucket, position);
+    slotLocks.slotOf = ({ bucket, position }) => given.partitions().slotAt(bucket, position);
   }
 
   get isIdle(): boolean {
@@ -104,8 +109,7 @@ export class TransactionHost implements TransactionHandler {
     if (command === undefined) return false;
     const run = new PrimaryRun(this.#deps, request, command);
     this.#runs.set(requestIdText(request), run);
-    this.#queued.add(run);
-    this.#startQueued();
+    void runInBackground(this.#deps.node.ports.clock, run.run());
     this.#scheduleCheck();
     return true;
   }
@@ -117,13 +121,14 @@ export class TransactionHost implements TransactionHandler {
   }
 
   onElected(partition: number): void {
-    if (this.#mayHaveRecords(partition)) this.#deps.node.recordStore.slotLocks.setUnloaded(partition, true);
+    if (this.#mayHaveRecords()) this.#deps.node.recordStore.slotLocks.setUnloaded(partition, true);
   }
 
   onTermStart(partition: number): void {
-    if (!this.#mayHaveRecords(partition)) return;
+    const { slotLocks } = this.#deps.node.recordStore;
+    if (!slotLocks.unloaded.has(partition) && !this.#mayHaveRecords()) return;
     this.onTermEnd((other) => other === partition);
-    this.onElected(partition);
+    slotLocks.setUnloaded(partition, true);
     this.#load(partition);
     this.#scheduleCheck();
   }
@@ -152,8 +157,11 @@ export class TransactionHost implements TransactionHandler {
     for (const queue of slotLocks.unloaded.values()) queue.update('in-doubt');
   }
 
-  #mayHaveRecords(partition: number): boolean {
-    return this.#deps.partitions().allowsTransactions && !isUnsharded(partition);
+  /** A replica can receive an intent before the topology that allows it. Counts are exact except after a salvage. */
+  #mayHaveRecords(): boolean {
+    const { allowsTransactions, databases } = this.#deps.partitions();
+    const { engine } = this.#deps.node;
+    return allowsTransactions || databases.some((db) => engine.valueCount(transactionBucketOf(db)) !== 0);
   }
 
   #returnsIfUnloaded(request: ForwardedRequest): boolean {
@@ -179,20 +187,6 @@ export class TransactionHost implements TransactionHandler {
       if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
       slotLocks.unloaded.get(partition)?.update('in-doubt');
     }
-  }
-
-  #startQueued(): void {
-    for (const run of this.#queued) {
-      if (this.#runs.size - this.#queued.size >= MAX_RUNNING_COMMANDS) return;
-      this.#queued.delete(run);
-      void runInBackground(this.#deps.node.ports.clock, run.run());
-    }
-  }
-
-  #onEnd(run: PrimaryRun): void {
-    this.#runs.delete(requestIdText(run.request));
-    this.#queued.delete(run);
-    this.#startQueued();
   }
 
   #scheduleCheck(): void {

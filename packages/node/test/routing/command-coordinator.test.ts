@@ -74,6 +74,7 @@ function world(): World {
       send: (to, { body, count, isRetry }) => void (to === 1 ? here : sent).push({ body, count, isRetry }),
       gapAfter: () => 0,
       keepsOrder: () => true,
+      allRunTransactions: () => true,
       allKeepOrder: () => true,
       wake: () => {},
       prepareLeaderless: () => 'never',

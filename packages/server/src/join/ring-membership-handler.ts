@@ -6,7 +6,11 @@
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURE_REPLICATION_CHANGES, FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import {
+  FEATURE_REPLICATION_CHANGES,
+  FEATURE_SHARDING_LAYOUT_CHANGES,
+  FEATURE_TRANSACTIONS,
+} from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
   MembershipChangeOptions,
@@ -17,6 +21,7 @@ import type {
 import {
   MIN_FORMAT_FOR_REPLICATION_CHANGES,
   MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
+  MIN_FORMAT_FOR_TRANSACTIONS,
 } from '@torc/node/status/database-status';
 import type { RingApi } from '@torc/node/ring-api';
 import { mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
@@ -191,7 +196,8 @@ export class RingMembershipHandler implements MembershipChangeHandler {
       formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology, dc);
     if (
       (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
-      (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES))
+      (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES)) ||
+      (formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS && lacks(FEATURE_TRANSACTIONS))
     )
       return outdatedJoinerRefusal(node);
     return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;

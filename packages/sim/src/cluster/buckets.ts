@@ -10,6 +10,8 @@ export const LWW_DB = 0;
 export const SIBLING_VALUES_DB = 1;
 /** The database number of an optional third database, which uses last-write-wins and has its own replica count. */
 export const CUSTOM_REPLICA_COUNT_DB = 2;
+/** The second database of commands across slots. */
+export const SECOND_TRANSACTION_DB = 9;
 
 /** Returns the number of the eviction workload's cache database. The next number is its database without a policy. */
 export function cacheDatabaseOf({ otherCopies }: { readonly otherCopies?: number }): number {

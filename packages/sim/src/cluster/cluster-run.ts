@@ -15,7 +15,7 @@ import { SimRandom } from '../random.ts';
 import { formatDbAndKey } from './buckets.ts';
 import { CallLog, FINAL_READ_CLIENT_NAME, type CompletedCall, type OperationCounts } from './call-log.ts';
 import { ClusterClient } from './cluster-client.ts';
-import { ClusterWorld, withTransactions } from './cluster-world.ts';
+import { ClusterWorld } from './cluster-world.ts';
 import { EvictionWorkload } from './eviction/eviction-workload.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FaultInjector } from './fault-injector.ts';
@@ -90,7 +90,6 @@ export class ClusterRun {
     const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
     const { collections, tracking, transactions } = plan.workload;
-    const topology = topologyOfPlan(plan, plan.workload.eviction);
     this.#plan = plan;
     this.#random = random;
     this.#probe = new SimCoverageAndFaultProbe({
@@ -101,7 +100,7 @@ export class ClusterRun {
     this.#world = new ClusterWorld({
       random,
       probe: this.#probe,
-      topology: transactions === undefined ? topology : withTransactions(topology),
+      topology: topologyOfPlan(plan, plan.workload),
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,

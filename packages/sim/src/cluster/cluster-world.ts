@@ -8,7 +8,6 @@ import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/un
 import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
-import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import {
   addMember,
@@ -25,8 +24,8 @@ import {
   memberOf,
   type PlacementClass,
   type Topology,
-  MIN_FORMAT_FOR_TRANSACTIONS,
 } from '@torc/cluster/topology/topology';
+import { withTransactions } from '@torc/cluster/transactions/topology-format';
 import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
@@ -291,7 +290,7 @@ export interface ClusterShape {
   readonly hasFixedAuthority?: boolean | undefined;
   /** Start like a ring of an older release, whose topology does not allow collections yet. */
   readonly predatesCollections?: boolean | undefined;
-  /** Whether commands may use several slots. */
+  /** Start like a ring that has already run a command across slots. */
   readonly allowsTransactions?: boolean | undefined;
   /** The numbers of the unsharded databases. Default: none. */
   readonly unsharded?: readonly number[] | undefined;
@@ -318,8 +317,4 @@ export function buildInitialTopology(shape: ClusterShape): Topology {
   if (unsharded.length === 0) return topology;
   const labelled = shape.shardsOnGrowth === true && { labels: [SHARD_ON_GROWTH_LABEL] };
   return withShardingLayout({ ...withUnshardedPlacementClass(topology), ...labelled }, unsharded, 'unsharded');
-}
-
-export function withTransactions(topology: Topology): Topology {
-  return { ...withTargetPlacement(topology), formatNumber: MIN_FORMAT_FOR_TRANSACTIONS };
 }

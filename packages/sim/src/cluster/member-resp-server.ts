@@ -19,7 +19,7 @@ export const COMMAND_TIMEOUT_MS = 2500;
 
 export interface SimServerSettings
   extends Pick<RespServerOptions, 'sentinelMinority'>,
-    Partial<Pick<ServerRingAccess, 'keyScope' | 'placeOf'>> {
+    Partial<Pick<ServerRingAccess, 'keyScope' | 'multiOverSlots' | 'placeOf'>> {
   /** Default: `COMMAND_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
 }
@@ -40,7 +40,15 @@ export class SimMemberRespServer {
     this.resp = new RespServer(member.node, clock, {
       ...simulatedServerOptions(clock, random),
       sentinelMinority,
-      ringHost: { ring, leaders, listed: [], placeOf, keyScope, scanScope },
+      ringHost: {
+        ring,
+        leaders,
+        listed: [],
+        placeOf,
+        keyScope,
+        multiOverSlots: settings.multiOverSlots ?? 'each',
+        scanScope,
+      },
     });
     member.begin(this.resp.runner);
     scanScope?.begin();

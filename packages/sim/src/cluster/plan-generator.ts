@@ -57,7 +57,7 @@ export interface GeneratePlanOptions {
   readonly hasCollections?: boolean;
   /** Whether further clients use client-side caching. Default: false. */
   readonly hasTracking?: boolean;
-  /** Whether the ring allows commands across slots, and further clients use them. Default: false. */
+  /** Whether further clients use commands across slots. Default: false. */
   readonly hasTransactions?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
@@ -95,6 +95,11 @@ export function shouldSeedChangeShardingLayout(seed: number): boolean {
 /** Whether the simulator's tools add tracking clients to this seed even without `--tracking`. */
 export function shouldSeedTrack(seed: number): boolean {
   return seed % 3 === 1;
+}
+
+/** Whether the simulator's tools add commands across slots to this seed even without `--transactions`. */
+export function shouldSeedCrossSlots(seed: number): boolean {
+  return seed % 3 === 0;
 }
 
 /** Whether the simulator's tools change the replication factor in this seed even without `--replicas`. */
@@ -157,7 +162,9 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
 }
 
 function generateTransactions(random: SimRandom, each: number): TransactionWorkloadPlan {
-  return { clients: 4, operations: Math.ceil(each / 2), keys: random.pick([4, 8, 16]) };
+  const secondDatabase = random.pick([undefined, 'sharded', 'unsharded'] as const);
+  const keys = random.pick([4, 8, 16, 64, 256]);
+  return { clients: 4, operations: Math.ceil(each / 2), keys, ...(secondDatabase && { secondDatabase }) };
 }
 
 function generateLayoutChanges(

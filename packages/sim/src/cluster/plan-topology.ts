@@ -6,25 +6,39 @@ import type { ReplicationFactor } from '@torc/cluster/topology/replication-facto
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Bucket } from '@torc/node/bucket';
 import { firstTopology } from '@torc/node/membership/first-topology';
-import { cacheDatabaseOf, LWW_DB, CUSTOM_REPLICA_COUNT_DB, SIBLING_VALUES_DB } from './buckets.ts';
+import {
+  cacheDatabaseOf,
+  LWW_DB,
+  CUSTOM_REPLICA_COUNT_DB,
+  SECOND_TRANSACTION_DB,
+  SIBLING_VALUES_DB,
+} from './buckets.ts';
 import { buildInitialTopology } from './cluster-world.ts';
-import type { ClusterPlan, ClusterShapePlan, EvictionWorkloadPlan } from './plan.ts';
+import type { ClusterPlan, ClusterShapePlan, WorkloadPlan } from './plan.ts';
 
 export function topologyOfPlan(
   { format, shape }: Pick<ClusterPlan, 'format' | 'shape'>,
-  eviction?: EvictionWorkloadPlan,
+  { eviction, transactions }: Pick<WorkloadPlan, 'eviction' | 'transactions'> = {},
 ): Topology {
   const { partitionBits, otherCopies, isUnsharded } = shape;
   const members = shape.members.map((member) => ({ ...member, weight: 100 }));
   const replicas = replicationFactorOfShape(shape);
   const cacheDb = cacheDatabaseOf(shape);
-  const ofEviction = eviction === undefined ? [] : [cacheDb, cacheDb + 1];
+  const second = transactions?.secondDatabase;
+  const further = [
+    ...(eviction === undefined ? [] : [cacheDb, cacheDb + 1]),
+    ...(second === undefined ? [] : [SECOND_TRANSACTION_DB]),
+  ];
   const buckets: Bucket[] = [
     { name: 'default', db: LWW_DB, conflict: 'latest' },
     { name: 'all', db: SIBLING_VALUES_DB, conflict: 'siblings' },
-    ...ofEviction.map((db) => ({ name: `db${db}`, db, conflict: 'latest' as const })),
+    ...further.map((db) => ({ name: `db${db}`, db, conflict: 'latest' as const })),
   ];
-  const unsharded = [...(isUnsharded === true ? [LWW_DB] : []), ...(eviction?.isUnsharded === true ? [cacheDb] : [])];
+  const unsharded = [
+    ...(isUnsharded === true ? [LWW_DB] : []),
+    ...(eviction?.isUnsharded === true ? [cacheDb] : []),
+    ...(second === 'unsharded' ? [SECOND_TRANSACTION_DB] : []),
+  ];
   if (format !== 1)
     return firstTopology('sim', members, { buckets, partitionBits, replicas, unsharded, isOneRelease: true });
   const others = otherCopies === undefined ? [] : [Math.min(otherCopies, members.length)];

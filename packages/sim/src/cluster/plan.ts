@@ -90,6 +90,8 @@ export interface TransactionWorkloadPlan {
   /** The number of operations of each client. */
   readonly operations: number;
   readonly keys: number;
+  /** The layout of a second database, which then has a third of the keys. */
+  readonly secondDatabase?: 'sharded' | 'unsharded';
   /**
    * Whether clients also read in a MULTI that is split among the leaders. That is not atomic, and tests the checker.
    */

@@ -21,6 +21,8 @@ export interface PendingReply {
 
 /** Long enough for a command's messages and commits, and too short for any timeout. */
 export const MOMENT_MS = 40;
+/** Database 0 is sharded. */
+export const UNSHARDED_DB = 1;
 const STARTUP_MS = 2000;
 const REPLY_WITHIN_MS = 10_000;
 
@@ -33,7 +35,17 @@ export class TransactionRing {
 
   constructor(seed: number, planted: readonly PlantedBug[], always: readonly string[] = []) {
     const racks = ['r', 'r', 'r', 'r', 'r'];
-    const options = { planted, always, racks, cruelty: 0, partitionBits: 3, engineScale: 8, allowsTransactions: true };
+    const options = {
+      planted,
+      always,
+      racks,
+      cruelty: 0,
+      partitionBits: 3,
+      engineScale: 8,
+      allowsTransactions: true,
+      buckets: ['default', 'other'],
+      unsharded: [UNSHARDED_DB],
+    };
     ({ world: this.world, violations: this.violations } = createSmallRingFixture(seed, 'transactions', options));
     const names = Array.from({ length: 40 }, (_, n) => `{k${n}}`);
     const isApart = (a: string, b: string): boolean => !this.replicasOf(b).includes(this.leaderOf(a));
@@ -79,13 +91,17 @@ export class TransactionRing {
     return this.world.members.find((member) => !leaders.has(member)) as SimMember;
   }
 
-  /** Makes the leader of a key's slot delay one kind of request, until the next call or `release`. */
+  /**
+   * Makes the leader of a key's slot, or of an unsharded database, delay one kind of request, until the next call or
+   * `release`.
+   */
   hold(
     type: TransactionRequest['type'],
-    key: string,
+    key: string | typeof UNSHARDED_DB,
     when: (request: TransactionRequest) => boolean = () => true,
   ): void {
-    const heldSlot = slotIdAt(0, ringPositionOf(asciiBytes(key), 0, key.length));
+    const heldSlot =
+      key === UNSHARDED_DB ? slotIdAt(key, 0) : slotIdAt(0, ringPositionOf(asciiBytes(key), 0, key.length));
     const applies = (body: Uint8Array): boolean => {
       const { slot, request } = REQUEST_ENCODING.decode(body);
       return slot === heldSlot && request.type === type && when(request);

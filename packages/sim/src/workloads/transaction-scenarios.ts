@@ -6,7 +6,7 @@ import { InvariantError } from '@torc/base/assert';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { KeyConflict } from '@torc/node/store/slot-locks';
 import { generateListElements } from './list-client.ts';
-import { MOMENT_MS, TransactionRing } from './transaction-ring.ts';
+import { MOMENT_MS, TransactionRing, UNSHARDED_DB } from './transaction-ring.ts';
 
 type Scenario = (ring: TransactionRing, keys: TransactionRing['keys']) => Promise<void>;
 
@@ -35,7 +35,8 @@ export type TransactionScenarioName =
   | 'an earlier hint meets an intent'
   | 'a prepared key expires'
   | 'a prepared key is due for eviction'
-  | 'a hint replaces a head that an intent renames';
+  | 'a hint replaces a head that an intent renames'
+  | 'a database with an intent is flushed';
 
 const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
   async 'a commit record is rolled back'(ring, { x, y }) {
@@ -225,6 +226,18 @@ const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
     await ring.release();
     const list = await ring.ask(ring.bystander, `LRANGE ${y}2 0 -1`);
     ring.expect('the renamed list', list.replace(elements, 'whole'), 'whole');
+  },
+
+  async 'a database with an intent is flushed'(ring, { x }) {
+    const select = `SELECT ${UNSHARDED_DB}`;
+    await ring.ask(ring.bystander, `SET ${x} moved`);
+    ring.hold('resolve', UNSHARDED_DB);
+    await ring.begin(ring.bystander, `MOVE ${x} ${UNSHARDED_DB}`);
+    ring.expect('the source', await ring.read(x), 'null');
+    const flush = await ring.begin(ring.bystander, select, 'FLUSHDB');
+    await ring.release();
+    ring.expect('the reply to FLUSHDB', await ring.replyOf(flush), 'OK');
+    ring.expect('the destination', await ring.ask(ring.bystander, select, `GET ${x}`), 'null');
   },
 };
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PLANTED_BUGS } from '@torc/base/ports/probe';
-import { detectPlantedBugs } from '../../src/bugs/detectors.ts';
+import { detectPlantedBugs } from '../../src/bugs/detection.ts';
 
 const BUGS = 5;
 const MAX_RUNS = 100;

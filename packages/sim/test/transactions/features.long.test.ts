@@ -1,7 +1,6 @@
 /** Commands across slots together with the other features. The planted bugs cover the protocol's own rules. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimRing } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { checkStoredCollections } from '../../src/cluster/collections/stored-trees.ts';
 import { generateListElements, replyText } from '../../src/workloads/list-client.ts';
@@ -160,40 +159,6 @@ test('a command is rejected whole if one of its slots is above the budget, but c
   assert.equal(await ask(`WATCH ${x}`, 'MULTI', `DEL ${y}`, 'EXEC'), '1');
 });
 
-test("a second database and Torc's own key commands still get CROSSSLOT", async () => {
-  const pipeline = (await SimRing.start({ unsharded: [], partitionBits: 2, allowsTransactions: true })).pipeline('n1');
-  const script = `EVAL "redis.call('SET', 'a', 1) redis.call('SELECT', 1) redis.call('SET', 'b', 1)" 2 a b`;
-  for (const commands of [['COPY a b DB 1'], [script], ['MULTI', 'INCR a', 'TORC.PUT b v', 'EXEC']]) {
-    assert.match(String((await pipeline(...commands)).at(-1)), /^-CROSSSLOT/);
-  }
-  const readsB = `EVAL "return redis.call('GET', 'b')" 1 a`;
-  for (const command of ['TORC.GET a', 'TORC.PUT a v', 'TORC.DUMP a 0']) {
-    assert.match(String((await pipeline('MULTI', command, readsB, 'EXEC')).at(-1)), /^-EXECABORT .*CROSSSLOT/);
-  }
-  assert.deepEqual(await pipeline('EXISTS a b'), [0]);
-});
-
-test('a large value crosses slots, and a command past a limit names the cure and changes nothing', async () => {
-  const pipeline = (await SimRing.start({ unsharded: [], partitionBits: 2, allowsTransactions: true })).pipeline('n1');
-  assert.deepEqual(await pipeline('SETRANGE a 999999 x', 'RENAME a b', 'STRLEN b'), [1_000_000, 'OK', 1_000_000]);
-  const large = (key: string) => `SETRANGE ${key} 15000000 x`;
-  const cases = [
-    [['{s}1', '{s}2'], /may change at most \d+ bytes in one slot: .* hash tag, or run torc db unshard 0/],
-    [['1', '2', '3', '4', '5'], /^-EXECABORT .* may change at most 67108864 bytes: /],
-  ] as const;
-  for (const [keys, error] of cases) {
-    assert.match(String((await pipeline('MULTI', 'DEL b', ...keys.map(large), 'EXEC')).at(-1)), error);
-    assert.deepEqual(await pipeline('KEYS *'), [['b']]);
-  }
-});
-
-test('large values that are only watched, counted or deleted do not count towards the limit', async () => {
-  const pipeline = (await SimRing.start({ unsharded: [], partitionBits: 2, allowsTransactions: true })).pipeline('n1');
-  const keys = 'a b c d e';
-  for (const key of keys.split(' ')) await pipeline(`SETRANGE ${key} 14000000 x`);
-  assert.deepEqual((await pipeline(`WATCH ${keys}`, 'MULTI', `EXISTS ${keys}`, `DEL ${keys}`, 'EXEC')).at(-1), [5, 5]);
-});
-
 test('a stopping leader does not release the writes that wait for an intent', async () => {
   const { ring, x, y } = await start();
   ring.hold('resolve', y);
@@ -224,4 +189,30 @@ test('the intents of many neighbouring slots all survive a failover', async () =
   const ones = keys.map(() => '1').join(' ');
   assert.equal(await ring.replyOf(transaction), `1 1 ${ones}`);
   assert.equal(await ring.read(...keys), ones);
+});
+
+test('a long script answers BUSY for the keys that it has locked, and for no others', async () => {
+  const { ring, world, ask, x, y, z } = await start();
+  for (const { running } of world.members) running.node.keyLocks.busyMs = 300;
+  const script = await ring.begin(ring.bystander, ['EVAL', "while true do redis.call('GET', KEYS[2]) end", '2', x, y]);
+  assert.match(await ask(`INCR ${y}`), /^BUSY/);
+  assert.match(await ask(`RENAME ${z} ${y}`), /^BUSY/);
+  assert.equal(await ask(`INCR ${y}other`), '1');
+  assert.equal(await ask('SCRIPT KILL'), 'OK');
+  assert.match(await ring.replyOf(script), /^ERR Script killed/);
+  assert.equal(await ask(`INCR ${y}`), '1');
+});
+
+test('a pipeline does not overtake a script that has left its slot before', async () => {
+  const { ask, x, y } = await start();
+  const script = ['EVAL', `return redis.call('INCR', '${y}')`, '1', x];
+  assert.equal(await ask(script), '1');
+  assert.equal(await ask(script, `GET ${y}`), '2');
+});
+
+test("the statistics count a script's calls once, although it runs again for each undeclared key", async () => {
+  const { ring, ask, x, y, z } = await start();
+  const script = `redis.call('INCR', KEYS[1]) redis.call('INCR', '${z}') return redis.call('INCR', '${z}2')`;
+  assert.equal(await ask(['EVAL', script, '2', x, y]), '1');
+  assert.match(await ring.ask(ring.leaderOf(x), 'INFO commandstats'), /cmdstat_incr:calls=3,/);
 });

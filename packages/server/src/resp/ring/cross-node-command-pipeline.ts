@@ -16,6 +16,7 @@ import {
 } from '@torc/commands/render';
 import { mustRunOnPartitionLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
 import { targetHashRangeIdOf, forward, type ClientRedirectReplyCallback } from '@torc/commands/routing/forward';
+import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
 import type { RoutedRequest } from '@torc/node/request';
@@ -168,7 +169,7 @@ export class CrossNodeCommandPipeline {
     // the invalidation of the stale value.
     if (call.session.tracking?.options.noLoop === true) return true;
     // A script across slots takes long, so later commands on its undeclared keys would nearly always overtake it.
-    return call.ringHost.leaders.allowsTransactions && targetHashRangeIdOf(call, call.ringHost, command) === undefined;
+    return mayScriptCrossSlots(call, call.ringHost, command);
   }
 
   /** Whether following the last conflicting command also puts this command after all others that conflict with it. */

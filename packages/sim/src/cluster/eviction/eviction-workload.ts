@@ -59,7 +59,8 @@ export class EvictionWorkload {
 
   /** Sets the budget. With `maxmemory`, all other databases are first exempted from it. */
   async configure(): Promise<string[]> {
-    const exempt = ['TORC.DB', 'CACHE', `0-${this.#db - 1},${this.#db + 1}`, '0', 'noeviction'];
+    const others = this.#world.topology.buckets.map(({ db }) => db).filter((db) => db !== this.#db);
+    const exempt = ['TORC.DB', 'CACHE', others.join(), '0', 'noeviction'];
     for (const command of [...(this.#plan.usesMaxmemory ? [exempt] : []), this.#budgetCommand(this.#plan.maxBytes)]) {
       let attempts = 0;
       while (!(await this.#administer(command, this.#world.members[0])) && (attempts += 1) < SETUP_ATTEMPTS)

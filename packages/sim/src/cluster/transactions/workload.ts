@@ -1,11 +1,14 @@
 /**
  * Clients that append to a few keys in different slots and read them: alone, in MULTI, under WATCH, and from a script
  * whose keys depend on the data. Half of the keys are strings, and the others are lists.
+ *
+ * Transactions also write *volatile* keys, which expire, are evicted, and are overwritten by hints. Their values are
+ * not checked, but those writers then meet locks and intents, and a write under an intent breaks an invariant.
  */
 import { transactionBucketOf } from '@torc/storage/key';
 import { appendMarkOf, checkListAppends, type ListAppendCall } from '../../checkers/list-append.ts';
 import type { SimRandom } from '../../random.ts';
-import { LWW_DB } from '../buckets.ts';
+import { cacheDatabaseOf, LWW_DB, SECOND_TRANSACTION_DB } from '../buckets.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
 import { type CommandBatch, type CommandBatchResult, sendCommands } from '../collections/send.ts';
 import type { ClusterPlan, TransactionWorkloadPlan } from '../plan.ts';
@@ -18,7 +21,9 @@ export const APPENDED_KEY_PREFIX = 'tx-';
  */
 const FOLLOW_LINKS = `local name, seen = table.remove(ARGV, 1), {}
 local function isList(key) return key:find('list') end
+local function select(key) redis.call('SELECT', key:match('%d+')) end
 local function follow(key)
+  select(key)
   local marks = isList(key) and table.concat(redis.call('LRANGE', key, 0, -1)) or redis.call('GET', key) or ''
   seen[#seen + 1] = {key, marks}
   return ARGV[1 + (#marks + #seen) % #ARGV]
@@ -26,15 +31,23 @@ end
 local last = follow(follow(KEYS[1]))
 local written = name == '' and {} or last == KEYS[1] and {last} or {KEYS[1], last}
 for _, key in ipairs(written) do
+  select(key)
   redis.call(isList(key) and 'RPUSH' or 'APPEND', key, name .. ':' .. table.concat(written, ',') .. ' ')
 end
 return seen`;
 
-const FORMS = ['read', 'append', 'multi', 'multi', 'watch', 'script', 'script', 'reading-script'] as const;
+const FORMS = ['read', 'append', 'multi', 'multi', 'wide', 'watch', 'script', 'script', 'reading-script'] as const;
+const WIDE_KEYS = 24;
+const VOLATILE_KEYS = 3;
 const LAST_READ_MS = 10_000;
 const RESOLVED_WITHIN_MS = 5000;
 
 type Result = Pick<ListAppendCall, 'outcome' | 'reads'>;
+
+interface KeyCommand {
+  readonly key: string;
+  readonly args: readonly string[];
+}
 
 export class TransactionWorkload {
   readonly #plan: TransactionWorkloadPlan;
@@ -42,6 +55,7 @@ export class TransactionWorkload {
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
   readonly #keys: readonly string[];
+  readonly #volatileKeys: readonly string[];
   readonly #calls: ListAppendCall[] = [];
   #events = 0;
 
@@ -52,8 +66,13 @@ export class TransactionWorkload {
     this.#random = random;
     // Some keys share a slot, so that a lock can grow.
     this.#keys = Array.from({ length: plan.keys }, (_, n) => {
-      return `${APPENDED_KEY_PREFIX}{${Math.max(n, 1)}}${n % 2 === 0 ? 'text' : 'list'}`;
+      const db = plan.secondDatabase !== undefined && n % 3 === 2 ? SECOND_TRANSACTION_DB : LWW_DB;
+      return `${APPENDED_KEY_PREFIX}${db}{${Math.max(n, 1)}}${n % 2 === 0 ? 'text' : 'list'}`;
     });
+    const databases = [LWW_DB, ...(cluster.workload.eviction === undefined ? [] : [cacheDatabaseOf(cluster.shape)])];
+    this.#volatileKeys = databases.flatMap((db) =>
+      Array.from({ length: VOLATILE_KEYS }, (_, n) => `${APPENDED_KEY_PREFIX}${db}{${n + 1}}volatile`),
+    );
   }
 
   async run(): Promise<void> {
@@ -66,18 +85,16 @@ export class TransactionWorkload {
     world.slack.wake();
     await world.pass(RESOLVED_WITHIN_MS);
     const busy = world.members.find(({ running: { node, transactions } }) => {
-      return (
-        !transactions.isIdle ||
-        (!node.engine.parts.dropping.any &&
-          node.engine.valueCount(transactionBucketOf(LWW_DB)) > 0 &&
-          !this.#hasLostData)
-      );
+      const hasRecords = node.buckets.some(({ db }) => node.engine.valueCount(transactionBucketOf(db)) > 0);
+      return !transactions.isIdle || (hasRecords && !node.engine.parts.dropping.any && !this.#hasLostData);
     });
     if (busy !== undefined) return [`after healing: ${busy.id} still has a lock, an intent or a commit record`];
     const connection = this.#random.pick(world.members).connect();
     const final = new Map<string, readonly string[]>();
     for (const key of this.#keys) {
-      const { code, outcome, results } = await world.settle(send(connection, 'alone', [readOf(key)], LAST_READ_MS));
+      const { code, outcome, results } = await world.settle(
+        send(connection, [readOf(key)], { timeoutMs: LAST_READ_MS }),
+      );
       if (outcome !== 'applied') return [`after healing: ${key} cannot be read: ${code ?? outcome}`];
       final.set(key, marksOf(results[0]));
     }
@@ -101,8 +118,14 @@ export class TransactionWorkload {
       await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
       const running = world.members.filter(({ server }) => server !== undefined);
       if (running.length === 0) await world.sleep(100);
+      else if (random.chance(0.15)) await this.#writeHint(random.pick(running).connect(), random);
       else await this.#call(random.pick(running).connect(), `${client}.${done}`, random);
     }
+  }
+
+  async #writeHint(connection: SimConnection, random: SimRandom): Promise<void> {
+    await send(connection, [volatileWriteOf(random.pick(this.#volatileKeys), random)], { level: 'one' });
+    connection.close();
   }
 
   async #call(connection: SimConnection, name: string, random: SimRandom): Promise<void> {
@@ -113,27 +136,26 @@ export class TransactionWorkload {
     const appends = form !== 'read' && form !== 'reading-script';
     const sent = (this.#events += 1);
     let result: Result;
-    if (form === 'read')
-      result = await readAndAppend(connection, name, pick(this.#plan.splitsReads === true ? 3 : 1), []);
-    else if (form === 'append') result = await readAndAppend(connection, name, [], pick(1));
-    else if (form === 'multi')
-      result = await readAndAppend(connection, name, pick(random.below(3)), pick(1 + random.below(3)));
-    else if (form === 'watch') result = await appendUnderWatch(connection, name, random.pick(this.#keys), pick(2));
-    else result = await followLinks(connection, [random.pick(this.#keys), appends ? name : '', ...this.#keys]);
+    if (form === 'read') result = await run(connection, pick(this.#plan.splitsReads === true ? 3 : 1), []);
+    else if (form === 'append') result = await run(connection, [], appendsOf(name, pick(1)));
+    else if (form === 'wide') result = await run(connection, pick(WIDE_KEYS), appendsOf(name, pick(WIDE_KEYS)));
+    else if (form === 'multi') {
+      const volatile = random.chance(0.7) ? [volatileWriteOf(random.pick(this.#volatileKeys), random)] : [];
+      const writes = [...appendsOf(name, pick(1 + random.below(3))), ...volatile];
+      result = await run(connection, pick(random.below(3)), writes);
+    } else if (form === 'watch')
+      result = await appendUnderWatch(connection, random.pick(this.#keys), appendsOf(name, pick(2)));
+    else result = await followLinks(connection, appends ? name : '', pick(WIDE_KEYS));
     connection.close();
     this.#calls.push({ name, sent, replied: (this.#events += 1), appends, ...result });
     this.#world.trace.note(() => `${name} ${form}: ${result.outcome}`);
   }
 }
 
-async function readAndAppend(
-  connection: SimConnection,
-  name: string,
-  read: readonly string[],
-  written: readonly string[],
-): Promise<Result> {
-  const commands = [...read.map(readOf), ...appendsOf(name, written)];
-  const { outcome, results } = await send(connection, commands.length === 1 ? 'alone' : 'multi', commands);
+/** Reads keys and then writes, in a transaction if that takes several commands. */
+async function run(connection: SimConnection, read: readonly string[], writes: readonly KeyCommand[]): Promise<Result> {
+  const commands = [...read.map(readOf), ...writes];
+  const { outcome, results } = await send(connection, commands);
   const seen = results.length === commands.length ? read : [];
   return { outcome, reads: new Map(seen.map((key, at) => [key, marksOf(results[at])])) };
 }
@@ -141,39 +163,54 @@ async function readAndAppend(
 /** If EXEC succeeds, the read of the watched key counts as a part of it. */
 async function appendUnderWatch(
   connection: SimConnection,
-  name: string,
   key: string,
-  written: readonly string[],
+  writes: readonly KeyCommand[],
 ): Promise<Result> {
-  const watch = await send(connection, 'alone', [['WATCH', key]]);
-  const read = watch.outcome === 'applied' ? await readAndAppend(connection, name, [key], []) : undefined;
+  const watch = await send(connection, [{ key, args: ['WATCH', key] }]);
+  const read = watch.outcome === 'applied' ? await run(connection, [key], []) : undefined;
   if (read?.outcome !== 'applied') return { outcome: 'rejected', reads: new Map() };
-  const { outcome } = await send(connection, 'multi', appendsOf(name, written));
+  const { outcome } = await send(connection, writes, { form: 'multi' });
   return { outcome, reads: outcome === 'applied' ? read.reads : new Map() };
 }
 
-async function followLinks(connection: SimConnection, args: readonly string[]): Promise<Result> {
-  const { outcome, results } = await send(connection, 'alone', [['EVAL', FOLLOW_LINKS, '1', ...args]]);
+async function followLinks(connection: SimConnection, name: string, keys: readonly string[]): Promise<Result> {
+  const key = keys[0] as string;
+  const { outcome, results } = await send(connection, [{ key, args: ['EVAL', FOLLOW_LINKS, '1', key, name, ...keys] }]);
   const seen = (results[0] ?? []) as readonly (readonly [string, string])[];
-  return { outcome, reads: new Map(seen.map(([key, marks]) => [key, marksOf(marks)])) };
+  return { outcome, reads: new Map(seen.map(([one, marks]) => [one, marksOf(marks)])) };
 }
 
-/** At `strict`, no read is served without a leader. */
-function send(
+/** Runs each command in the database of its key. The default level is `strict`, at which every read needs a leader. */
+async function send(
   connection: SimConnection,
-  form: CommandBatch['form'],
-  commands: CommandBatch['commands'],
-  timeoutMs?: number,
-): Promise<CommandBatchResult> {
-  return sendCommands(connection, { db: LWW_DB, level: 'strict', form, keys: [], commands, timeoutMs });
+  keyCommands: readonly KeyCommand[],
+  options: Partial<Pick<CommandBatch, 'form' | 'level' | 'timeoutMs'>> = {},
+): Promise<Pick<CommandBatchResult, 'code' | 'outcome' | 'results'>> {
+  const db = databaseOf((keyCommands[0] as KeyCommand).key);
+  const commands = keyCommands.flatMap(({ key, args }) =>
+    databaseOf(key) === db ? [args] : [['SELECT', String(databaseOf(key))], args, ['SELECT', String(db)]],
+  );
+  const form = commands.length === 1 ? 'alone' : 'multi';
+  const result = await sendCommands(connection, { db, level: 'strict', form, keys: [], commands, ...options });
+  return { ...result, results: result.results.filter((_, at) => result.commands[at]?.[0] !== 'SELECT') };
 }
 
-function readOf(key: string): string[] {
-  return key.endsWith('list') ? ['LRANGE', key, '0', '-1'] : ['GET', key];
+/** The first number in a key is its database. */
+function databaseOf(key: string): number {
+  return Number.parseInt(key.slice(APPENDED_KEY_PREFIX.length), 10);
 }
 
-function appendsOf(name: string, keys: readonly string[]): string[][] {
-  return keys.map((key) => [key.endsWith('list') ? 'RPUSH' : 'APPEND', key, `${appendMarkOf(name, keys)} `]);
+function readOf(key: string): KeyCommand {
+  return { key, args: key.endsWith('list') ? ['LRANGE', key, '0', '-1'] : ['GET', key] };
+}
+
+function appendsOf(name: string, keys: readonly string[]): KeyCommand[] {
+  const mark = `${appendMarkOf(name, keys)} `;
+  return keys.map((key) => ({ key, args: [key.endsWith('list') ? 'RPUSH' : 'APPEND', key, mark] }));
+}
+
+function volatileWriteOf(key: string, random: SimRandom): KeyCommand {
+  return { key, args: ['SET', key, 'v'.repeat(200), 'PX', String(random.pick([5, 50, 500, 3_600_000]))] };
 }
 
 function marksOf(reply: unknown): string[] {

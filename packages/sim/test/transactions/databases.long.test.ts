@@ -1,0 +1,68 @@
+/** Commands that use two databases, in each combination of layouts. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { DatabaseApi } from '@torc/node/layout/database-api';
+import { SimRing } from '@torc/testkit/sim-ring';
+import { checkStoredCollections } from '../../src/cluster/collections/stored-trees.ts';
+import { callMembershipApi } from '../../src/cluster/operator.ts';
+
+function start(unsharded: readonly number[]) {
+  return SimRing.start({ unsharded, partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 2) });
+}
+
+for (const unsharded of [[0, 1], [1], [0], []]) {
+  test(`MOVE, COPY, MULTI and scripts use two databases, of which [${unsharded.join()}] are unsharded`, async () => {
+    const ring = await start(unsharded);
+    const [first, second] = [ring.pipeline('n1'), ring.pipeline('n2')];
+    const elements = Array.from({ length: 3000 }, (_, n) => `element${n}`).join(' ');
+    await second('SELECT 1');
+    // In an unsharded database, the renamed list keeps its pages in another slot.
+    await first(`RPUSH old ${elements}`, 'RENAME old list', 'SET text v EX 1000');
+    assert.deepEqual(
+      await first('COPY list copy DB 1', 'COPY list copy DB 1', 'MOVE text 1', 'EXISTS text'),
+      [1, 0, 1, 0],
+    );
+    assert.deepEqual(await second('LRANGE copy 0 -1', 'GET text', 'TTL text'), [elements.split(' '), 'v', 1000]);
+    const both = await first('MULTI', 'LSET list 1500 x', 'INCR n', 'SELECT 1', 'INCRBY n 5', 'SELECT 0', 'EXEC');
+    assert.deepEqual(both.at(-1), ['OK', 1, 'OK', 5, 'OK']);
+    const script =
+      "redis.call('SELECT', 1) redis.call('SET', 'm', redis.call('GET', 'n')) return redis.call('KEYS', 'm')";
+    assert.deepEqual(await first(`EVAL "${script}" 1 n`, 'LINDEX list 1500', 'EXISTS m'), [['m'], 'x', 0]);
+
+    await first('WATCH n');
+    await second('MOVE m 0', 'SELECT 0', 'INCR n');
+    assert.equal((await first('MULTI', 'SELECT 1', 'INCR n', 'SELECT 0', 'EXEC')).at(-1), null);
+    assert.deepEqual(await first('MOVE list 1', 'GET m'), [1, '5']);
+    assert.deepEqual(await checkStoredCollections(ring.world), []);
+  });
+}
+
+test('a transaction on two databases cannot use all keys of one', async () => {
+  const pipeline = (await start([0, 1])).pipeline('n1');
+  const script = `EVAL "redis.call('SELECT', 1) redis.call('INCR', 'n')" 0`;
+  for (const commands of [['SELECT 1', 'INCR n', 'SELECT 0'], [script]]) {
+    assert.match(String((await pipeline('MULTI', 'KEYS *', ...commands, 'EXEC')).at(-1)), /CROSSSLOT/);
+  }
+  assert.deepEqual(await pipeline('SELECT 1', 'EXISTS n'), ['OK', 0]);
+});
+
+test('commands from another database continue while their second database changes its layout', async () => {
+  const ring = await start([0, 1]);
+  const pipeline = ring.pipeline('n2');
+  const member = ring.sim('n1');
+  let count = 0;
+  for (const layout of ['sharded', 'unsharded'] as const) {
+    let result: unknown;
+    void callMembershipApi(member, (growth) =>
+      new DatabaseApi(member.running, growth, member.clock).changeLayout([1], layout, 20_000),
+    ).then((answer) => (result = answer));
+    while (result === undefined) {
+      count += 1;
+      const replies = await pipeline('MULTI', 'INCR a', 'SELECT 1', 'INCR b', 'INCR c', 'SELECT 0', 'EXEC');
+      assert.deepEqual(replies.at(-1), [count, 'OK', count, count, 'OK']);
+    }
+    assert.equal(result, 'done');
+  }
+  assert.ok(ring.probe.counts.has('transaction: waits for a layout change'));
+});

@@ -1,0 +1,78 @@
+/** The limits of commands across slots, and the cases that still get CROSSSLOT. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimRing, type SimRingOptions, TINY_SHARDED } from '@torc/testkit/sim-ring';
+
+function start(options: SimRingOptions = {}) {
+  return SimRing.start({ unsharded: [], partitionBits: 2, ...options });
+}
+
+test("Torc's own key commands and databases with siblings get CROSSSLOT", async () => {
+  const pipeline = (await start({ buckets: TINY_SHARDED.buckets })).pipeline('n1');
+  const script = `EVAL "redis.call('SET', 'a', 1) redis.call('SELECT', 1) redis.call('SET', 'b', 1)" 2 a b`;
+  for (const commands of [['COPY a b DB 1'], [script], ['MULTI', 'INCR a', 'TORC.PUT b v', 'EXEC']]) {
+    assert.match(String((await pipeline(...commands)).at(-1)), /^-CROSSSLOT/);
+  }
+  const readsB = `EVAL "return redis.call('GET', 'b')" 1 a`;
+  for (const command of ['TORC.GET a', 'TORC.PUT a v', 'TORC.DUMP a 0']) {
+    assert.match(String((await pipeline('MULTI', command, readsB, 'EXEC')).at(-1)), /^-EXECABORT .*CROSSSLOT/);
+  }
+  assert.deepEqual(await pipeline('EXISTS a b'), [0]);
+  assert.match(String((await pipeline('SELECT 1', 'RENAME a b')).at(-1)), /^-CROSSSLOT/);
+});
+
+for (const [multiOverSlots, expected] of [
+  ['each', { multi: /^OK,OK$/, rename: /^OK$/, transactions: 1 }],
+  ['atomic', { multi: /^OK,OK$/, rename: /^OK$/, transactions: 2 }],
+  ['refuse', { multi: /^-CROSSSLOT/, rename: /^-CROSSSLOT/, transactions: 0 }],
+] as const) {
+  test(`--multi-over-slots ${multiOverSlots} runs ${expected.transactions} of a simple MULTI and a RENAME atomically`, async () => {
+    const ring = await start({ multiOverSlots });
+    const pipeline = ring.pipeline('n1');
+    assert.match(String((await pipeline('MULTI', 'SET a 1', 'SET b 2', 'EXEC')).at(-1)), expected.multi);
+    assert.match(String(await pipeline('RENAME a b')), expected.rename);
+    const committed = ring.world.members.reduce((sum, { running }) => sum + running.transactions.counts.committed, 0);
+    assert.equal(committed, expected.transactions);
+  });
+}
+
+test('only a command across slots raises the format number', async () => {
+  const ring = await start();
+  const pipeline = ring.pipeline('n1');
+  await pipeline('MSET a 1 b 2', 'RENAME {a} {a}2', 'MULTI', 'SET a 1', 'GET b', 'EXEC');
+  assert.ok(ring.world.topology.formatNumber < 8);
+  assert.deepEqual(await pipeline('RENAME a b'), ['OK']);
+  assert.equal(ring.world.topology.formatNumber, 8);
+});
+
+test('a large value crosses slots, and a command past a limit names the cure and changes nothing', async () => {
+  const pipeline = (await start()).pipeline('n1');
+  assert.deepEqual(await pipeline('SETRANGE a 999999 x', 'RENAME a b', 'STRLEN b'), [1_000_000, 'OK', 1_000_000]);
+  const large = (key: string) => `SETRANGE ${key} 15000000 x`;
+  const cases = [
+    [['{s}1', '{s}2'], /may change at most \d+ bytes in one slot: .* hash tag or run torc db unshard 0/],
+    [['1', '2', '3', '4', '5'], /^-EXECABORT .* may change at most 67108864 bytes: /],
+  ] as const;
+  for (const [keys, error] of cases) {
+    assert.match(String((await pipeline('MULTI', 'DEL b', ...keys.map(large), 'EXEC')).at(-1)), error);
+    assert.deepEqual(await pipeline('KEYS *'), [['b']]);
+  }
+});
+
+test('large values that are only watched, counted or deleted do not count towards the limit', async () => {
+  const pipeline = (await start()).pipeline('n1');
+  const keys = 'a b c d e';
+  for (const key of keys.split(' ')) await pipeline(`SETRANGE ${key} 14000000 x`);
+  assert.deepEqual((await pipeline(`WATCH ${keys}`, 'MULTI', `EXISTS ${keys}`, `DEL ${keys}`, 'EXEC')).at(-1), [5, 5]);
+});
+
+test('commands that need more than a quarter of the memory take turns, and all finish', async () => {
+  const ring = await start({ engine: { memoryBytes: 32 * 1024 * 1024 } });
+  const pipeline = ring.pipeline('n1');
+  const numbers = [1, 2, 3, 4, 5, 6];
+  for (const n of numbers) await pipeline(`SETRANGE {from}${n} 499999 x`);
+  const replies = await pipeline(...numbers.map((n) => `RENAME {from}${n} to${n}`));
+  assert.deepEqual(new Set(replies), new Set(['OK']));
+  assert.ok(ring.probe.counts.has('transaction: waits for memory'));
+  assert.deepEqual(new Set(await pipeline(...numbers.map((n) => `STRLEN to${n}`))), new Set([500_000]));
+});
