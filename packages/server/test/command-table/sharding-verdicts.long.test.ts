@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { argsFromValues } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
-import { CROSS_DATABASE_ERROR } from '@torc/commands/routing/shared-hash-range';
+import { CROSS_DATABASE_ERROR } from '@torc/commands/errors';
 import { keyArguments } from '@torc/commands/table/keys';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { SimRing } from '@torc/testkit/sim-ring';
