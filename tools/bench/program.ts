@@ -5,6 +5,8 @@ import { benchCache } from './cache/cache.ts';
 import { CACHE_COMMAND } from './cache/options.ts';
 import { benchCollections } from './collections/collections.ts';
 import { COLLECTIONS_COMMAND } from './collections/options.ts';
+import { benchCrossSlot } from './cross-slot/cross-slot.ts';
+import { CROSS_SLOT_COMMAND } from './cross-slot/options.ts';
 import { benchEngine } from './engine/engine.ts';
 import { ENGINE_COMMAND } from './engine/options.ts';
 import { benchFailover } from './failover/failover.ts';
@@ -38,6 +40,7 @@ export function benchProgram(): Command {
     SCRIPT_COMMAND.create(benchScript),
     COLLECTIONS_COMMAND.create(benchCollections),
     QUEUE_COMMAND.create(benchQueue),
+    CROSS_SLOT_COMMAND.create(benchCrossSlot),
     CACHE_COMMAND.create(benchCache),
     IMPORT_COMMAND.create(benchImport),
     PROFILE_COMMAND.create(benchProfile),

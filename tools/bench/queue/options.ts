@@ -10,10 +10,11 @@ export const QUEUE_COMMAND = defineCommand({
     "Measures BullMQ's completed jobs per second: one producer keeps 200 jobs queued, and one " +
     'worker runs 50 empty jobs at a time. A standalone node is compared with redis-server at appendfsync always. ' +
     'A ring of three with the default layout is compared with redis-server with two replicas and no WAIT, as ' +
-    'under Sentinel. The clients connect to a node that does not lead the database at the start. BullMQ is ' +
+    'under Sentinel. So is a sharded ring, where the queue has no hash tag, and its scripts cross slots. ' +
+    'The clients connect to a node that does not lead the database at the start. BullMQ is ' +
     'installed into ~/.cache/torc.',
   flags: {
-    rows: subsetFlag('--rows <list>', 'deployments', ['standalone', 'ring']),
+    rows: subsetFlag('--rows <list>', 'deployments', ['standalone', 'ring', 'sharded']),
     rounds: roundsFlag(5),
     seconds: secondsFlag(2),
     quick: quickFlag({ rounds: 1, seconds: 0.3 }),

@@ -17,9 +17,6 @@ import { requireRedis } from '../contenders/redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type BullMq, runJobs } from './job-load.ts';
 import type { QueueBenchOptions } from './options.ts';
-import { ringText } from '../ring.ts';
-
-const RING = { sharded: false };
 
 const BULLMQ = `bullmq@${PINNED_VERSIONS.bullmq}`;
 
@@ -28,13 +25,13 @@ export async function benchQueue(options: QueueBenchOptions): Promise<void> {
   const bullMq = requirePackage('bullmq') as BullMq;
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
-  console.log(`Jobs of ${BULLMQ}: one node and ${ringText(RING)}, beside ${redis}`);
+  console.log(`Jobs of ${BULLMQ}, beside ${redis}`);
   for (const name of options.rows) {
     const folder = join(dataRoot, name);
     mkdirSync(folder);
-    const pair = await (name === 'ring'
-      ? startReplicatedPair(folder, options.programs, RING)
-      : startStandalonePair(folder, options.programs));
+    const pair = await (name === 'standalone'
+      ? startStandalonePair(folder, options.programs)
+      : startReplicatedPair(folder, options.programs, { sharded: name === 'sharded' }));
     const torcPort = await followerPort(pair.torc);
     const measure = (cluster: Cluster, seconds = options.seconds): Promise<Measurement> =>
       measureWithCpuTime(cluster, () =>

@@ -1,0 +1,40 @@
+/** Load generator connections whose commands cross slots. An error reply ends the run. */
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { type ConnectionOpener, keyNameOf, valueForKey } from '../load/load-connection.ts';
+
+type Commands = readonly (readonly string[])[];
+
+/** Moves 1 from the given account to a random other one. */
+export function transferConnectionOpener(accounts: number): ConnectionOpener {
+  return connectionOpener((from) => {
+    const to = (from + 1 + Math.floor(Math.random() * (accounts - 1))) % accounts;
+    return [['MULTI'], ['DECRBY', `account:${from}`, '1'], ['INCRBY', `account:${to}`, '1'], ['EXEC']];
+  });
+}
+
+/** Renames one string again and again. Its connections must be used one at a time. */
+export function renameConnectionOpener(valueBytes: number): ConnectionOpener {
+  let name: string | undefined;
+  return connectionOpener((key) => {
+    const from = name;
+    name = `renamed:${keyNameOf(key)}`;
+    return [from === undefined ? ['SET', name, valueForKey(0, valueBytes)] : ['RENAME', from, name]];
+  });
+}
+
+function connectionOpener(commandsFor: (key: number) => Commands): ConnectionOpener {
+  return async (port) => {
+    const client = await RawRespClient.connect(port);
+    return {
+      async exchange(_command, keys) {
+        const commands = keys.flatMap(commandsFor);
+        const replies = await client.sendMany(Buffer.concat(commands.map(encodeCommandAsResp)), commands.length);
+        const error = replies.flat().find((reply) => reply instanceof ErrorReply);
+        if (error !== undefined) throw new Error(`the server answered ${error.message}`);
+        return 0;
+      },
+      close: () => client[Symbol.dispose](),
+    };
+  };
+}

@@ -1,0 +1,78 @@
+/** `npm run bench -- cross-slot`: the rate and the CPU time of commands across slots, as multiples of those of SET. */
+import type { Cluster } from '../contenders/contender.ts';
+import { startRing } from '../contenders/torc.ts';
+import { openLoadConnections, runClusterLoad, VALUE_BYTES } from '../load/closed-loop.ts';
+import type { ConnectionOpener } from '../load/load-connection.ts';
+import { describeMachine } from '../machine.ts';
+import { type Measurement, measureWithCpuTime } from '../pair.ts';
+import { mainFileOf, profileFlags, ringNodeCommands, ringText } from '../ring.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
+import { minMedianMaxOf, ratioMinMedianMax } from '../statistics.ts';
+import { machineText, minMedianMaxText, renderTable } from '../text.ts';
+import { renameConnectionOpener, transferConnectionOpener } from './connections.ts';
+import type { CROSS_SLOT_ROWS, CrossSlotBenchOptions } from './options.ts';
+
+interface Workload {
+  readonly open: ConnectionOpener;
+  readonly keys: number;
+  readonly connections: number;
+}
+
+interface Row {
+  readonly name: string;
+  readonly crossSlot: Measurement[];
+  readonly set: Measurement[];
+}
+
+const RING = { sharded: true };
+const KEYS = 1_000_000;
+const HOT_KEYS = 10;
+
+const HOT = { open: transferConnectionOpener(HOT_KEYS), keys: HOT_KEYS };
+
+const WORKLOADS: Readonly<Record<(typeof CROSS_SLOT_ROWS)[number], Workload>> = {
+  rename: { open: renameConnectionOpener(VALUE_BYTES), keys: KEYS, connections: 1 },
+  transfer: { open: transferConnectionOpener(KEYS), keys: KEYS, connections: 50 },
+  'hot-1': { ...HOT, connections: 1 },
+  'hot-10': { ...HOT, connections: 10 },
+  'hot-50': { ...HOT, connections: 50 },
+};
+
+export async function benchCrossSlot(options: CrossSlotBenchOptions): Promise<void> {
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const machine = describeMachine(dataRoot);
+  const ring = await startRing(
+    await ringNodeCommands(dataRoot, mainFileOf(), RING, profileFlags(options.profileFolder)),
+  );
+  const setOf = ({ connections }: Workload): Workload => ({ open: ring.open, keys: KEYS, connections });
+  await measure(ring, setOf(WORKLOADS.transfer), options.warmSeconds / 4);
+  await measure(ring, WORKLOADS.transfer, options.warmSeconds);
+  const rows: Row[] = [];
+  for (const name of options.rows) {
+    const row: Row = { name, crossSlot: [], set: [] };
+    for (let round = 0; round < options.rounds; round += 1) {
+      row.set.push(await measure(ring, setOf(WORKLOADS[name]), options.seconds));
+      row.crossSlot.push(await measure(ring, WORKLOADS[name], options.seconds));
+    }
+    rows.push(row);
+  }
+  await Promise.all(ring.servers.map((server) => server.stop()));
+  const heading = ['row', 'per second', 'SETs per second', 'SET / this', 'CPU time in µs', 'of SET'];
+  process.stdout.write(machineText(machine, `Node ${process.version}, ${ringText(RING)}`));
+  process.stdout.write(renderTable(heading, rows.map(cellsOf)));
+  writeResult(options.jsonFile, { bench: 'cross-slot', machine, rows });
+}
+
+async function measure(ring: Cluster, workload: Workload, seconds: number): Promise<Measurement> {
+  const clients = workload.connections === 1 ? 'single' : 'any-node';
+  const shares = await openLoadConnections({ ports: ring.ports, open: workload.open }, clients, workload);
+  return measureWithCpuTime(ring, () => runClusterLoad(shares, { command: 'SET', pipeline: 1, seconds }));
+}
+
+function cellsOf({ name, crossSlot, set }: Row): string[] {
+  const rates = (rounds: readonly Measurement[]): number[] => rounds.map(({ opsPerSec }) => opsPerSec);
+  const times = (rounds: readonly Measurement[]): number[] => rounds.map(({ cpuUs }) => cpuUs);
+  const median = (values: readonly number[]): string => minMedianMaxOf(values).median.toFixed(0);
+  const ratio = minMedianMaxText(ratioMinMedianMax(rates(set), rates(crossSlot)), (value) => value.toFixed(1));
+  return [name, median(rates(crossSlot)), median(rates(set)), ratio, median(times(crossSlot)), median(times(set))];
+}
