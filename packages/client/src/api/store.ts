@@ -41,7 +41,7 @@ export interface ScanOptions extends Omit<CallOptions, 'timeoutMs'> {
 }
 
 export interface EvalOptions extends CallOptions {
-  /** The script's `KEYS`. On a ring they must share a hash tag, unless the database is unsharded. */
+  /** The script's `KEYS`. In a sharded database, the script is faster if they share a hash tag. */
   readonly keys?: readonly Bytes[];
   /** The script's `ARGV`. */
   readonly args?: readonly (Bytes | number)[];

@@ -4,13 +4,13 @@
  * 1. If all keys, including the watched ones, are in one slot or in one unsharded database, the transaction runs
  *    atomically on their leader.
  * 2. Otherwise, if no key is watched and every command can run independently (`isSeparable`), each partition runs its
- *    own commands in order. Client libraries send bulk calls this way. It is not atomic, and the ring can be configured
- *    to reject it. If some partitions only delete or expire keys, those that add data go first. Unless they all
+ *    own commands in order. Client libraries send bulk calls this way. It is not atomic, and `--multi-over-slots` can
+ *    prevent it. If some partitions only delete or expire keys, those that add data go first. Unless they all
  *    commit, the others are skipped, so that a value that moves between two keys is not lost.
  * 3. Commands without keys run on this node, after the leaders have replied. PUBLISH therefore sends its message
  *    after the commit. It is skipped unless every leader has confirmed its part.
  * 4. The commands of rules 2 and 3 cannot roll back the others, so their limits are checked before anything is sent.
- * 5. Any other transaction runs atomically across its slots, if the ring supports that.
+ * 5. Any other transaction runs atomically across its slots and databases (`../cross-slot`).
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';

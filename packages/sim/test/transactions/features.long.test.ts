@@ -216,3 +216,19 @@ test("the statistics count a script's calls once, although it runs again for eac
   assert.equal(await ask(['EVAL', script, '2', x, y]), '1');
   assert.match(await ring.ask(ring.leaderOf(x), 'INFO commandstats'), /cmdstat_incr:calls=3,/);
 });
+
+test('a committed intent is applied once the full disks of its slot have room again', async () => {
+  const { ring, world, x, y } = await start();
+  const value = 'v'.repeat(30_000);
+  ring.hold('resolve', y);
+  await ring.begin(ring.leaderOf(x), 'MULTI', `INCR ${x}`, `SET ${y} ${value}`, 'EXEC');
+  const disks = ring.replicasOf(y).map(({ disk }) => disk);
+  for (const disk of disks) disk.capacityBytes = disk.usedBytes();
+  await ring.release();
+  await world.pass(5000);
+  assert.ok(ring.replicasOf(y).some(({ running }) => running.node.engine.refusedBatches > 0));
+  for (const disk of disks) disk.capacityBytes = Infinity;
+  await world.pass(10_000);
+  assert.equal(await ring.read(x, y), `1 ${value}`);
+  assert.ok(world.members.every(({ running }) => running.transactions.isIdle));
+});

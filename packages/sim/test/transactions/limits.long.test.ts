@@ -76,3 +76,25 @@ test('commands that need more than a quarter of the memory take turns, and all f
   assert.ok(ring.probe.counts.has('transaction: waits for memory'));
   assert.deepEqual(new Set(await pipeline(...numbers.map((n) => `STRLEN to${n}`))), new Set([500_000]));
 });
+
+test('commands within a slot take no longer beside a lock in their slot', async () => {
+  const ring = await start({ hasFixedLatency: true, startupMs: 10_000 });
+  const [pipeline, other] = [ring.pipeline('n1'), ring.pipeline('n1')];
+  const measure = async () => {
+    const durationsMs = [];
+    for (const command of ['SET {a}other v', 'GET {a}other', 'SET {b}other v', 'GET {b}other']) {
+      const beganMs = ring.world.scheduler.nowMs();
+      await pipeline(command);
+      durationsMs.push(Math.round(ring.world.scheduler.nowMs() - beganMs));
+    }
+    return durationsMs;
+  };
+  await measure();
+  const alone = await measure();
+  const script = `EVAL "while true do redis.call('MGET', KEYS[1], KEYS[2]) end" 2 {a} {b}\r\n`;
+  ring.openSocket('n2', () => {}).receive(Buffer.from(script));
+  await ring.world.until(() => ring.world.members.some(({ running }) => !running.transactions.isIdle));
+  await ring.world.pass(10);
+  assert.deepEqual(await measure(), alone);
+  await other('SCRIPT KILL');
+});

@@ -49,7 +49,7 @@ export interface ClusterOptions {
    * are more nodes than replicas. A cluster that is reopened from a directory keeps its layouts.
    */
   readonly sharded?: readonly number[];
-  /** The numbers of the unsharded databases, in which a script may use any key. If set, all others are sharded. */
+  /** The numbers of the unsharded databases, each of which has one leader. If set, all others are sharded. */
   readonly unsharded?: readonly number[];
   /** Data centre names, assigned to the nodes round-robin. Default: a single data centre. */
   readonly dcs?: readonly string[];
