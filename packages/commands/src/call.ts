@@ -134,7 +134,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   scriptCall: Call | undefined;
   /**
    * Values that were fetched from the keys' leaders before the command ran, by argument index. Commands declared with
-   * `acrossSlots: 'values'` read these instead of local storage.
+   * `acrossSlots: 'values'` read these instead of local storage. A key of another type has no entry.
    */
   reads: ReadonlyMap<number, Uint8Array | undefined> | undefined;
   /**

@@ -7,13 +7,14 @@ import { ringPositionOf } from '@torc/base/position';
 import { argsFromValues, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
+import { WRONG_TYPE } from '../errors.ts';
 import { withReplyMemoryAccounting, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { runCommand } from '../run-command.ts';
 import { keyArguments } from '../table/keys.ts';
 import { encodeForwardedCommand } from './wire-format.ts';
 import { replyFromLeaderResult } from './reply-from-leader-result.ts';
-import { bulkStringOf, isError } from './reply-parsing.ts';
+import { bulkStringOf, firstLineOf, isError } from './reply-parsing.ts';
 import { type HashRangeRequest, sendCallToLeaders } from './send.ts';
 
 export function fetchKeysAndRunLocally(
@@ -32,9 +33,11 @@ export function fetchKeysAndRunLocally(
   });
   sendCallToLeaders(call, ringHost, requests, { writes: false }, (outcomes) => {
     const replies = outcomes.map(replyFromLeaderResult);
-    const failed = replies.find(isError);
+    const failed = replies.find((reply) => isError(reply) && firstLineOf(reply) !== WRONG_TYPE);
     if (failed !== undefined) return settle((reply) => reply.raw(failed));
-    call.reads = new Map(replies.map((value, i) => [keys[i] as number, bulkStringOf(value)]));
+    call.reads = new Map(
+      replies.flatMap((value, i) => (isError(value) ? [] : [[keys[i] as number, bulkStringOf(value)]])),
+    );
     const run: ReplyRenderer = () => {
       call.begin();
       runCommand(call, command);

@@ -26,9 +26,9 @@ export const lcs: CommandTableRow = {
   acrossSlots: 'values',
   run(call): void {
     const { reply } = call;
-    if (call.reads === undefined && [1, 2].some((arg) => readKey(call, arg) && call.view.type !== STRING)) {
-      return reply.error('ERR The specified keys must contain string values');
-    }
+    const hasOtherType = (arg: number): boolean =>
+      call.reads === undefined ? readKey(call, arg) && call.view.type !== STRING : !call.reads.has(arg);
+    if (hasOtherType(1) || hasOtherType(2)) return reply.error('ERR The specified keys must contain string values');
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
     const a = lookUpValue(call, 1) ?? new Uint8Array(0);
