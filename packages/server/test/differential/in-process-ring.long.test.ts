@@ -1,8 +1,7 @@
 /**
  * Compares an in-process ring with the local redis-server, using the same scenarios as for a standalone
- * node. All commands take the ring's code path. In the sharded layout, keys are put into one slot, except in commands
- * that Redis's own clients would split across nodes. Each layout gets one protocol version here, and the other in
- * `ring.long.test.ts`.
+ * node. All commands take the ring's code path, and their keys are in any slots and databases. Each layout gets one
+ * protocol version here, and the other in `ring.long.test.ts`.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -31,7 +30,7 @@ import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
 import { ACL_SCENARIO } from './scenarios/users.ts';
 import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
 
-const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
+const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 3000);
 
 const SCRIPTS = [
   CONNECTION_SCENARIO,
@@ -42,14 +41,10 @@ const SCRIPTS = [
   ACL_SCENARIO,
   PUBSUB_SCENARIO,
   LUA_COMMANDS_SCENARIO,
+  TRANSACTIONS_SCENARIO,
+  ERROR_PRECEDENCE_SCENARIO,
+  WATCHED_CHANGES_SCENARIO,
 ];
-/** In the sharded layout, these need all their keys in one slot. */
-const TAGGED = [TRANSACTIONS_SCENARIO, ERROR_PRECEDENCE_SCENARIO, WATCHED_CHANGES_SCENARIO];
-
-/** Transaction commands and multi-key commands that need a single slot. They are compared with all keys in one slot. */
-const TOGETHER: ReadonlySet<string> = new Set(
-  'multi exec discard watch copy rename renamenx msetnx bitop lcs'.split(' '),
-);
 
 describe('an in-process ring and redis-server give the same replies', {
   skip: skipUnlessTorc || redisServerMissing,
@@ -74,40 +69,35 @@ describe('an in-process ring and redis-server give the same replies', {
     const isSharded = layout === 'sharded';
     const protocol = isSharded ? 3 : 2;
 
-    for (const script of [...SCRIPTS, ...TAGGED]) {
+    for (const script of SCRIPTS) {
       // `ring.long.test.ts` runs this long scenario in the default layout.
       if (script === WATCHED_CHANGES_SCENARIO && !isSharded) continue;
       test(`${layout} layout, RESP${protocol}, ${script.name}`, async () => {
         await flushAll(nodes[layout].port, redis.port);
-        const ring = { layout, isTagged: isSharded && TAGGED.includes(script) };
-        await script.run({ torcPort: nodes[layout].port, redisPort: redis.port, protocol, coverage, ...ring });
+        await script.run({ torcPort: nodes[layout].port, redisPort: redis.port, protocol, coverage, layout });
       });
     }
 
-    for (const isTagged of [true, false]) {
-      const where = isTagged ? 'in one slot' : 'across slots';
-      test(`${layout} layout, RESP${protocol}, ${commands} random commands ${where}, seed ${SEED}`, async () => {
-        await flushAll(nodes[layout].port, redis.port);
-        const rows = RANDOM_RUN_COMMANDS.filter(({ name }) => isTagged || !isSharded || !TOGETHER.has(name));
-        const between = { torcPorts: [nodes[layout].port], redisPort: redis.port, rows, layout, isTagged };
-        const problems = await compareRandomCommands({
-          ...between,
-          seed: SEED,
-          commands,
-          protocol,
-          coverage,
-          goesOn: false,
-        });
-        assert.deepEqual(problems, [], `TORC_SEED=${SEED} repeats it\n${problems.join('\n')}`);
+    test(`${layout} layout, RESP${protocol}, ${commands} random commands, seed ${SEED}`, async () => {
+      await flushAll(nodes[layout].port, redis.port);
+      const between = { torcPorts: [nodes[layout].port], redisPort: redis.port, rows: RANDOM_RUN_COMMANDS, layout };
+      const problems = await compareRandomCommands({
+        ...between,
+        seed: SEED,
+        commands,
+        protocol,
+        coverage,
+        goesOn: false,
       });
-    }
+      assert.deepEqual(problems, [], `TORC_SEED=${SEED} repeats it\n${problems.join('\n')}`);
+    });
   }
 
   test(`every command that has keys was compared, seed ${SEED}`, async () => {
     const keyed = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ keys }) => keys[0] > 0);
     const uncovered = (): string[] =>
       coverage.missing(new Set()).filter((name) => keyed.some((row) => row.name === name) && !isTorcOnly(name));
-    const between = { torcPorts: [nodes.sharded.port], redisPort: redis.port, seed: SEED, coverage, isTagged: true };
+    const between = { torcPorts: [nodes.sharded.port], redisPort: redis.port, seed: SEED, coverage };
     assert.deepEqual(await compareUntilCovered(between, uncovered), []);
     assert.deepEqual(uncovered(), []);
   });

@@ -1,9 +1,6 @@
 /** A pair of connections, one to Torc and one to Redis. It sends each command to both, and returns both replies. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { keyArguments } from '@torc/commands/table/keys';
-import { argsFromValues } from '@torc/commands/args';
-import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
 import { ReplyTreeReader, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
@@ -19,28 +16,20 @@ const LIMIT_MS = 60_000;
 export class ConnectionPair implements Disposable {
   readonly torc: RespConnection;
   readonly redis: RespConnection;
-  readonly #isTagged: boolean;
 
-  private constructor(torc: RespConnection, redis: RespConnection, isTagged: boolean) {
+  private constructor(torc: RespConnection, redis: RespConnection) {
     this.torc = torc;
     this.redis = redis;
-    this.#isTagged = isTagged;
   }
 
-  /** Connects to both servers. With `isTagged`, every key gets a hash tag that puts it into one slot. */
-  static async open(torcPort: number, redisPort: number, protocol: 2 | 3, isTagged = false): Promise<ConnectionPair> {
-    const pair = new ConnectionPair(
-      await RespConnection.open(torcPort),
-      await RespConnection.open(redisPort),
-      isTagged,
-    );
+  static async open(torcPort: number, redisPort: number, protocol: 2 | 3): Promise<ConnectionPair> {
+    const pair = new ConnectionPair(await RespConnection.open(torcPort), await RespConnection.open(redisPort));
     if (protocol === 3) await pair.send([['HELLO', '3']]);
     return pair;
   }
 
   /** Sends the commands to both in one write each. */
-  async send(asked: readonly CommandToSend[]): Promise<PairOfReplies[]> {
-    const commands = this.#isTagged ? asked.map(tagged) : asked;
+  async send(commands: readonly CommandToSend[]): Promise<PairOfReplies[]> {
     const [torc, redis] = await Promise.all([this.torc.send(commands), this.redis.send(commands)]);
     return torc.map((reply, i) => ({ torc: reply, redis: redis[i] as ReplyTree }));
   }
@@ -59,22 +48,6 @@ export class ConnectionPair implements Disposable {
 export async function flushAll(torcPort: number, redisPort: number): Promise<void> {
   using pair = await ConnectionPair.open(torcPort, redisPort, 2);
   await pair.one('FLUSHALL');
-}
-
-/** Whether a command uses a second database. A ring in the default layout rejects such commands. */
-export function spansDatabases(command: CommandToSend): boolean {
-  const [name, ...args] = command.map((word) => Buffer.from(word).toString().toLowerCase());
-  return name === 'move' || (name === 'copy' && args.includes('db'));
-}
-
-/** Rewrites a command so that all its keys are in one slot. */
-function tagged(command: CommandToSend): CommandToSend {
-  const [name = '', sub = ''] = command.map(String);
-  const row = COMMANDS.findByFullName(`${name}|${sub}`) ?? COMMANDS.findByName(name);
-  const keys = new Set(
-    row === undefined ? [] : keyArguments(row, argsFromValues(command.map((arg) => Buffer.from(arg)))),
-  );
-  return command.map((arg, at) => (keys.has(at) ? Buffer.concat([Buffer.from('{t}'), Buffer.from(arg)]) : arg));
 }
 
 export class RespConnection {

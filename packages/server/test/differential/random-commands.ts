@@ -4,7 +4,7 @@ import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { KEYS, randomCommand } from './arguments.ts';
 import { suiteOf } from './collections/suites.ts';
 import type { Coverage } from './coverage.ts';
-import { spansDatabases, ConnectionPair } from './pair.ts';
+import { ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import type { RingLayout } from '@torc/testkit/processes/torc-ring';
@@ -53,9 +53,7 @@ export interface RandomRunOptions {
   readonly commands: number;
   readonly protocol: 2 | 3;
   readonly coverage: Coverage;
-  /** Keys are put into one slot. */
-  readonly isTagged?: boolean;
-  /** In the default layout of a ring, nothing atomic can use two databases, so the commands stay in database 0. */
+  /** Set if the ports belong to a ring. */
   readonly layout?: RingLayout;
   /** Whether to continue after a difference is found. Useful for exploration. */
   readonly goesOn: boolean;
@@ -74,16 +72,11 @@ export async function compareRandomCommands(options: RandomRunOptions): Promise<
   for (let n = 0; n < CONNECTIONS; n += 1) {
     const torcPort = options.torcPorts[n % options.torcPorts.length] as number;
     talks.push({
-      pair: await ConnectionPair.open(torcPort, options.redisPort, protocol, options.isTagged),
+      pair: await ConnectionPair.open(torcPort, options.redisPort, protocol),
       queue: undefined,
     });
   }
-  using checker = await ConnectionPair.open(
-    options.torcPorts.at(-1) as number,
-    options.redisPort,
-    protocol,
-    options.isTagged,
-  );
+  using checker = await ConnectionPair.open(options.torcPorts.at(-1) as number, options.redisPort, protocol);
   const problems: string[] = [];
   try {
     for (let sentSoFar = 0; sentSoFar < options.commands; sentSoFar += BATCH) {
@@ -157,7 +150,7 @@ interface Made {
  * Generates a batch of commands, mostly string, key and bitmap commands. Inside a transaction, EXEC is chosen more
  * often.
  */
-function makeBatch(talk: Talk, { rows, isTagged, layout }: RandomRunOptions, random: SeededRandom): Made[] {
+function makeBatch(talk: Talk, { rows, layout }: RandomRunOptions, random: SeededRandom): Made[] {
   const batch: Made[] = [];
   const data = rows.filter(({ group }) => ['string', 'generic', 'bitmap'].includes(group));
   // Whether a transaction may be open. Once a batch contains MULTI, this stays true for the rest of the batch.
@@ -169,9 +162,8 @@ function makeBatch(talk: Talk, { rows, isTagged, layout }: RandomRunOptions, ran
         : random.pick(random.chance(75) ? data : rows);
     if (inside && NOT_IN_MULTI.has(row.name)) continue;
     // In a sharded database, a queued DBSIZE also counts the later writes of its transaction.
-    if (inside && isTagged === true && row.name === 'dbsize') continue;
+    if (inside && layout === 'sharded' && row.name === 'dbsize') continue;
     const command = randomCommand(row, random);
-    if (layout === 'default' && (row.name === 'select' || spansDatabases(command))) continue;
     if (row.name === 'multi') inside = true;
     batch.push({ row, command });
   }

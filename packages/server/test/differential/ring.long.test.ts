@@ -35,9 +35,14 @@ const CARRIED = COMMANDS.rows
 /** ROLE depends on which node is the Sentinel master; `sentinel/ring.test.ts` checks it. */
 const RANDOM_COMMANDS = RANDOM_RUN_COMMANDS.filter(({ name }) => name !== 'role');
 
-/** In the sharded layout, these need all their keys in one slot. */
-const ONE_SLOT_SCENARIOS = [TRANSACTIONS_SCENARIO, ERROR_PRECEDENCE_SCENARIO, WATCHED_CHANGES_SCENARIO];
-const CROSS_SLOT_SCENARIOS = [SCAN_SCENARIO, CROSS_SLOT_SCENARIO, RING_SCRIPTS_SCENARIO];
+const SCENARIOS = [
+  TRANSACTIONS_SCENARIO,
+  ERROR_PRECEDENCE_SCENARIO,
+  WATCHED_CHANGES_SCENARIO,
+  SCAN_SCENARIO,
+  CROSS_SLOT_SCENARIO,
+  RING_SCRIPTS_SCENARIO,
+];
 
 describe('a ring of three and redis-server give the same replies', {
   skip: skipUnlessTorc || redisServerMissing || redisCliMissing,
@@ -48,8 +53,7 @@ describe('a ring of three and redis-server give the same replies', {
   after(() => redis[Symbol.asyncDispose]());
 
   for (const layout of RING_LAYOUTS) {
-    const isTagged = layout === 'sharded';
-    const protocol = isTagged ? 2 : 3;
+    const protocol = layout === 'sharded' ? 2 : 3;
 
     describe(`${layout} layout, RESP${protocol}`, () => {
       let ring: TorcRing;
@@ -57,7 +61,7 @@ describe('a ring of three and redis-server give the same replies', {
       after(() => ring[Symbol.asyncDispose]());
       beforeEach(() => flushAll(ring.node(1).port, redis.port));
 
-      for (const [at, script] of [...ONE_SLOT_SCENARIOS, ...CROSS_SLOT_SCENARIOS].entries()) {
+      for (const [at, script] of SCENARIOS.entries()) {
         // `in-process-ring.long.test.ts` runs this long scenario in the sharded layout.
         if (script === WATCHED_CHANGES_SCENARIO && layout === 'sharded') continue;
         test(script.name, async () => {
@@ -67,12 +71,12 @@ describe('a ring of three and redis-server give the same replies', {
             protocol,
             coverage,
           } as const;
-          await script.run({ ...between, layout, isTagged: isTagged && ONE_SLOT_SCENARIOS.includes(script) });
+          await script.run({ ...between, layout });
         });
       }
 
       test(`${commands} random commands spread over the nodes, seed ${SEED}`, async () => {
-        const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_COMMANDS, layout, isTagged };
+        const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_COMMANDS, layout };
         const problems = await compareRandomCommands({
           ...between,
           seed: SEED,
@@ -92,7 +96,7 @@ describe('a ring of three and redis-server give the same replies', {
           coverage
             .missing(new Set(['script|kill', 'function|kill']))
             .filter((name) => CARRIED.some((row) => row.name === name));
-        const between = { torcPorts: ring.ports, redisPort: redis.port, seed: SEED, coverage, isTagged: true };
+        const between = { torcPorts: ring.ports, redisPort: redis.port, seed: SEED, coverage, layout };
         assert.deepEqual(await compareUntilCovered(between, uncovered), []);
         assert.deepEqual(uncovered(), []);
         context.diagnostic(`${CARRIED.length} carried, ${coverage.total} replies compared`);

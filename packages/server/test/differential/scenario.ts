@@ -17,8 +17,6 @@ export interface ScenarioContext {
   readonly coverage: Coverage;
   /** Set if Torc runs as a ring. Scenarios then skip the checks that do not apply to it. */
   readonly layout?: RingLayout;
-  /** Keys are put into one slot. */
-  readonly isTagged?: boolean;
 }
 
 export interface Scenario {
@@ -39,8 +37,8 @@ export class ReplyComparer implements Disposable {
     this.#coverage = coverage;
   }
 
-  static async open({ torcPort, redisPort, protocol, coverage, isTagged }: ScenarioContext): Promise<ReplyComparer> {
-    return new ReplyComparer(await ConnectionPair.open(torcPort, redisPort, protocol, isTagged), coverage);
+  static async open({ torcPort, redisPort, protocol, coverage }: ScenarioContext): Promise<ReplyComparer> {
+    return new ReplyComparer(await ConnectionPair.open(torcPort, redisPort, protocol), coverage);
   }
 
   async same(...command: CommandToSend): Promise<PairOfReplies> {

@@ -14,7 +14,9 @@ export interface InterceptedLeaders extends RouterApi {
 export function interceptLeaders(real: RouterApi, actor: number): InterceptedLeaders {
   const leaders: InterceptedLeaders = {
     interceptor: (_command, _ended, carry) => carry(),
-    allowsTransactions: false,
+    get allowsTransactions() {
+      return real.allowsTransactions;
+    },
     enableFastPath: () => void Object.assign(leaders, { local: real.local }),
     leads: (partition) => real.leaderOf(partition) === actor,
     run: (request) =>

@@ -1,7 +1,7 @@
-/** Draws keys and arguments for the commands on collections. All keys are in one slot. */
+/** Draws keys and arguments for the commands on collections. */
 import type { SeededRandom } from '../random.ts';
 
-export const STRING_KEY = '{t}string';
+export const STRING_KEY = 'string';
 
 const ODD_ELEMENTS = ['', ' ', '\0', '\xff', '\xff\xff', '\0\xff\r\n', 'a', 'a\0', 'ab', 'B', '-0', '01', '1.5', '1e3'];
 const EXTREMES = ['9223372036854775807', '-9223372036854775808', '9007199254740993', '4294967296', '-2147483649'];
@@ -11,9 +11,9 @@ const INVALID_DOUBLES = ['', 'x', 'nan', ' 1', '1x', '1e5000'];
 /** Lengths around the limits for inline entries, leaves and heads, with both tiny and default pages. */
 const LONG_LENGTHS = [30, 41, 70, 200, 520, 1100, 2500];
 
-/** The keys that mostly hold the type of a group. */
+/** The keys that mostly hold the type of a group. Two share a slot, so commands run both within and across slots. */
 export function keysOf(group: string): string[] {
-  return [`{t}${group}`, `{t}${group}:2`, `{t}${group}\0\xff`];
+  return [`{${group}}`, `{${group}}:2`, `${group}\0\xff`];
 }
 
 export class ArgumentGenerator {

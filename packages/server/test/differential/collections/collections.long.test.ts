@@ -19,7 +19,7 @@ import { runSuite, type SuiteRunOptions } from './suite-run.ts';
 import type { Suite } from './suite.ts';
 import { rowsOf, SUITES } from './suites.ts';
 
-type Servers = AsyncDisposable & Pick<SuiteRunOptions, 'torcPorts' | 'beforeBatch' | 'layout'>;
+type Servers = AsyncDisposable & Pick<SuiteRunOptions, 'torcPorts' | 'beforeBatch'>;
 
 interface Setup {
   readonly name: string;
@@ -53,7 +53,6 @@ async function standalone(settings: Partial<typeof TINY>, isCold: boolean): Prom
 async function ring(layout: RingLayout): Promise<Servers> {
   const led = await InProcessRing.start({ ...TINY, layout });
   return {
-    layout,
     torcPorts: led.nodes.map(({ port }) => port),
     [Symbol.asyncDispose]: () => led[Symbol.asyncDispose](),
   };

@@ -17,8 +17,7 @@ export function argumentGeneratorFor(suite: Suite, random: SeededRandom): Argume
 export function randomSuiteCommand(row: Command, suite: Suite, random: SeededRandom): string[] {
   const draw = argumentGeneratorFor(suite, random);
   const args = [...(suite.calls?.[row.name]?.(draw) ?? new Generator(row, suite, draw).all(parseSyntax(row.syntax)))];
-  // A mistake could move another number into the place of a timeout. An extra argument may be taken as a key, so it
-  // must be in the same slot.
+  // A mistake could move another number into the place of a timeout.
   const mistake = row.flags.includes('blocking') ? -1 : random.int(40);
   if (mistake === 0) args.pop();
   else if (mistake === 1 && !ARITY_CHANGED_SINCE_7_0.has(row.name)) args.push(STRING_KEY);

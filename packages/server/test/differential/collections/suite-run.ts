@@ -1,10 +1,9 @@
 /** Sends a suite's batches to both servers, and compares the replies, the keyspace events and the stored data. */
 import assert from 'node:assert/strict';
 import type { Coverage } from '../coverage.ts';
-import { spansDatabases, type RespConnection, ConnectionPair, type PairOfReplies } from '../pair.ts';
+import { type RespConnection, ConnectionPair, type PairOfReplies } from '../pair.ts';
 import { SeededRandom } from '../random.ts';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
-import type { RingLayout } from '@torc/testkit/processes/torc-ring';
 import { RULES } from '../rules.ts';
 import { directStep, BatchGenerator, commandsOf, type BatchStep } from './batch.ts';
 import type { Suite, CommandWords } from './suite.ts';
@@ -14,8 +13,6 @@ export interface SuiteRunOptions {
   readonly suite: Suite;
   /** Each batch goes to one of these. */
   readonly torcPorts: readonly number[];
-  /** Set if the ports belong to a ring. */
-  readonly layout?: RingLayout;
   readonly redisPort: number;
   readonly protocol: 2 | 3;
   readonly seed: number;
@@ -44,7 +41,6 @@ export async function runSuite(options: SuiteRunOptions): Promise<void> {
   let steps = batches.first();
   for (let sent = 0; sent < options.commands; ) {
     const run = random.pick(runs);
-    if (options.layout === 'default') steps = steps.filter(({ calls }) => !calls.some(spansDatabases));
     const words = steps.flatMap(({ calls }) => calls);
     sent += words.length;
     try {

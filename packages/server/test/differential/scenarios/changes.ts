@@ -3,7 +3,6 @@
  * at all.
  */
 import { ReplyComparer, type Scenario } from '../scenario.ts';
-import { spansDatabases } from '../pair.ts';
 
 /** Commands that set the key's initial state: absent, with a value, with an expiring value, or with an empty value. */
 const STATES: readonly (readonly (readonly string[])[])[] = [
@@ -85,7 +84,6 @@ export const WATCHED_CHANGES_SCENARIO: Scenario = {
     using writer = await ReplyComparer.open(context);
     for (const state of STATES) {
       for (const command of COMMANDS) {
-        if (context.layout === 'default' && spansDatabases(command)) continue;
         await writer.same('DEL', 'other');
         for (const made of state) await writer.same(...made);
         for (let round = 0; round < 2; round += 1) {

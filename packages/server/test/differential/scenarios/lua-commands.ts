@@ -120,9 +120,8 @@ export const LUA_COMMANDS_SCENARIO: Scenario = {
   async run(context) {
     using judge = await ReplyComparer.open(context);
     await judge.same('FLUSHALL');
-    // In the default layout, a script cannot use two databases.
-    for (const source of SOURCES.filter((one) => context.layout !== 'default' || !one.includes("'SELECT', 1")))
-      await judge.same('EVAL', source, '2', '{s}1', '{s}2', 'one', Uint8Array.of(0, 200, 13));
+    for (const source of SOURCES)
+      await judge.same('EVAL', source, '2', 'key:1', 'key:2', 'one', Uint8Array.of(0, 200, 13));
     await compareScriptCommands(judge);
     await compareFunctions(judge);
     await compareDumps(judge);
@@ -224,7 +223,7 @@ async function compareDumps(judge: ReplyComparer): Promise<void> {
 function comparePermissions(judge: ReplyComparer): Promise<void> {
   const calls = [
     "call('GET', KEYS[1])",
-    "call('GET', '{s}theirs')",
+    "call('GET', 'key:theirs')",
     "call('DEL', KEYS[1])",
     "call('PUBLISH', 'c', 'm')",
   ];
@@ -232,7 +231,7 @@ function comparePermissions(judge: ReplyComparer): Promise<void> {
   return sameAll(judge, [
     ['ACL', 'SETUSER', 'scripter', 'on', 'nopass', '~*mine', '+@scripting', '+get', '+publish', '-@write'],
     ['AUTH', 'scripter', 'any'],
-    ...[...calls, ...checks].map((call) => ['EVAL', `return redis.${call}`, '1', '{s}mine']),
+    ...[...calls, ...checks].map((call) => ['EVAL', `return redis.${call}`, '1', 'key:mine']),
     ['EVAL', 'return 1', '1', 'theirs'],
     ['AUTH', 'default', 'any'],
     ['ACL', 'DELUSER', 'scripter'],

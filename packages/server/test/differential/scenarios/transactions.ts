@@ -7,8 +7,6 @@ export const TRANSACTIONS_SCENARIO: Scenario = {
   async run(context) {
     using judge = await ReplyComparer.open(context);
     using other = await ReplyComparer.open(context);
-    // In the default layout, nothing atomic can use two databases.
-    const isSingleDatabase = context.layout === 'default';
     const changes: CommandToSend[] = [
       ['SET', 'w', '1'],
       ['DEL', 'w'],
@@ -22,7 +20,7 @@ export const TRANSACTIONS_SCENARIO: Scenario = {
       ['GET', 'w'],
       ['GETEX', 'w', 'PERSIST'],
       ['COPY', 'w', 'w3'],
-      ...(isSingleDatabase ? [] : [['MOVE', 'w', '5']]),
+      ['MOVE', 'w', '5'],
     ];
     for (const setup of [
       ['SET', 'w', '1', 'EX', '5000'],
@@ -49,7 +47,7 @@ export const TRANSACTIONS_SCENARIO: Scenario = {
       ['APPEND', 'a', 'x'],
       ['INCR', 'a'],
       ['GET', 'a'],
-      ['SELECT', isSingleDatabase ? '0' : '1'],
+      ['SELECT', '1'],
       ['SET', 'a', 'in one'],
       ['GET', 'a'],
       ['EXEC'],

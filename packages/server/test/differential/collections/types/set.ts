@@ -17,7 +17,7 @@ export const SET: Suite = {
   // `sort.long.test.ts`.
   calls: {
     sort: (draw) => [sortedKey(draw), 'ALPHA', ...sortRange(draw), 'STORE', draw.key()],
-    sort_ro: (draw) => [sortedKey(draw), 'BY', '{t}none:*', ...sortRange(draw), ...draw.maybe('GET', '#')],
+    sort_ro: (draw) => [sortedKey(draw), 'BY', 'none:*', ...sortRange(draw), ...draw.maybe('GET', '#')],
   },
   rules: {
     smembers: UNORDERED,

@@ -7,7 +7,7 @@ import type { Suite, CommandWords } from '../suite.ts';
 const ODD_SCORES = ['', '(', ' 2', '0x10', '1e400', '1e-400', '4.9e-324', '1e17', '9007199254740993', '-infinity'];
 
 /** All scores of this key are equal. Otherwise Redis's answer to a range of names depends on chance. */
-export const LEX_KEY = '{t}names';
+export const LEX_KEY = 'names';
 
 const ZERO_SIGN: DifferenceRule = {
   why: 'a score of -0 is stored as 0, which Redis does only while a sorted set is small',
