@@ -169,14 +169,19 @@ describe('on a ring', () => {
   });
   after(() => talk[Symbol.asyncDispose]());
 
-  test('keys or SORT patterns that span several slots get CROSSSLOT', async () => {
-    await talk.ask('SADD a 1 2', 'MSET {a}1 9 {a}2 8');
-    const patterns = ['BY w*', 'GET {b}*', 'GET *{a}', 'GET {a*}', 'GET {}{a}*', 'STORE b'];
-    const commands = ['SUNION a b', 'SINTERCARD 2 a b', 'SDIFFSTORE b a', 'SMOVE a b 1'];
-    for (const reply of await talk.ask(...commands, ...patterns.map((option) => `SORT a ${option}`))) {
-      assert.match(reply, /^-"CROSSSLOT/);
-    }
-    assert.deepEqual(await talk.ask('SORT a BY {a}* GET # GET none'), ['*[$"2" $null $"1" $null]']);
+  test('the patterns of SORT may name keys of any slot', async () => {
+    await talk.ask('SADD a 1 2', 'MSET w1 9 w2 8 {b}1 b1 2{a} a2 {a1} t1 {}{a}2 e2');
+    const patterns = {
+      'BY w*': '*[$"2" $"1"]',
+      'GET {b}*': '*[$"b1" $null]',
+      'GET *{a}': '*[$null $"a2"]',
+      'GET {a*}': '*[$"t1" $null]',
+      'GET {}{a}*': '*[$null $"e2"]',
+      'BY w* GET # GET none': '*[$"2" $null $"1" $null]',
+    };
+    const replies = await talk.ask(...Object.keys(patterns).map((options) => `SORT a ${options}`));
+    assert.deepEqual(replies, Object.values(patterns));
+    assert.deepEqual(await talk.ask('SORT a BY w* STORE b', 'LRANGE b 0 -1'), [':"2"', '*[$"2" $"1"]']);
   });
 
   test('a pop whose reply is too long to be forwarded removes nothing', async () => {

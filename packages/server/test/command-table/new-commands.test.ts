@@ -78,11 +78,12 @@ describe('on a ring', () => {
 
   test('only the arguments that numkeys counts are treated as keys for routing', async () => {
     await talk.ask('MCLEAR {t}a {t}b');
-    const replies = await talk.ask('COUNT 2 {t}a {t}b other', 'COUNT 3 {t}a {t}b other', 'COUNT 0 x', 'COUNT 9 x');
-    assert.deepEqual(
-      replies.map((reply) => reply.replaceAll('"', '').split(' ')[0]),
-      [':2', '-CROSSSLOT', ':0', '-ERR'],
-    );
+    const roles = talk.recordRoles();
+    assert.deepEqual(await talk.ask('COUNT 2 {t}a {t}b other'), [':"2"']);
+    assert.deepEqual([...roles], ['command']);
+    const replies = await talk.ask('COUNT 3 {t}a {t}b other', 'COUNT 0 x', 'COUNT 9 x');
+    assert.deepEqual(replies, [':"2"', ':"0"', '-"ERR invalid numkeys"']);
+    assert.ok(roles.has('cross-slot'));
   });
 
   test('COMMAND GETKEYS and COMMAND INFO describe a command with a numkeys argument as Redis does', async () => {

@@ -16,9 +16,6 @@ import { until } from '@torc/testkit/until';
 const ELECTED_MS = 60_000;
 const KEYS = 200;
 
-/** Commands whose examples use keys in several slots. A ring rejects those, as Redis Cluster does. */
-const OVER_SLOTS: ReadonlySet<string> = new Set(['bitop', 'copy', 'msetnx', 'rename', 'renamenx']);
-
 /** Commands whose replies depend on the number of nodes or on the receiving node. They are only checked for errors. */
 const ABOUT_NODES =
   /^(cluster\|(info|nodes|shards|slots)|role|sentinel\|(ckquorum|replicas|sentinels|slaves)|torc\.(explain|put|resolve|siblings|slots)|wait)$/;
@@ -51,14 +48,6 @@ function keyPositionsOf(words: readonly string[]): readonly number[] {
   return command === undefined ? [] : keyArguments(command, argsFromValues(words));
 }
 
-function inOneSlot(input: string): string {
-  return input.replaceAll(/^\w.*/gm, (line) => {
-    const words = line.split(' ');
-    const keys = keyPositionsOf(words);
-    return words.map((word, at) => (keys.includes(at) ? `{slot}${word}` : word)).join(' ');
-  });
-}
-
 function clientOf(port: number): Redis {
   return new Redis({ host: '127.0.0.1', port });
 }
@@ -86,10 +75,7 @@ describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissin
         // redis-cli never exits after it has subscribed. `command-examples.long.test.ts` checks these examples.
         if (/^[ps]?subscribe$/.test(example.command)) continue;
         const input = example.exchanges.map(({ request }) => `${request}\n`).join('');
-        const isOverSlots = OVER_SLOTS.has(example.command);
-        const { port } = ring.node(number);
-        if (isOverSlots) assert.match(await answersTo(port, input), /CROSSSLOT/);
-        const answers = await answersTo(port, isOverSlots ? inOneSlot(input) : input);
+        const answers = await answersTo(ring.node(number).port, input);
         const expected = ABOUT_NODES.test(example.command) ? NO_ERROR : expectedOutput(example);
         if (!expected.test(answers)) problems.push(`${example.command}\n${answers}`);
       }

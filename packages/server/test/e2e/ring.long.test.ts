@@ -21,7 +21,7 @@ const BAD_INPUT: readonly (readonly [string, RegExp])[] = [
   ['setrange bad -1 v', /offset is out of range/],
   ['move bad 99', /DB index is out of range/],
   ['copy bad {bad}2 db -1', /out of range/],
-  ['rename bad elsewhere', /CROSSSLOT/],
+  ['rename elsewhere bad', /no such key/],
   ['scan first', /invalid cursor/],
   ['flushdb now', /syntax error/],
   ['torc.level read most', /unknown consistency level "most"/],
@@ -118,7 +118,10 @@ describe('a ring of three processes', { skip: skipUnlessTorc || redisCliMissing 
         await assert.rejects(redis.call(name, args), error, line);
       }
       await assert.rejects(redis.multi().set('bad', 'v').call('incr').exec(), /EXECABORT/);
-      await assert.rejects(redis.multi().set('bad', 'v').incr('elsewhere').exec(), /CROSSSLOT/);
+      await assert.rejects(
+        redis.multi().set('bad', 'v').call('torc.put', 'elsewhere', 'v').incr('n').exec(),
+        /CROSSSLOT/,
+      );
       assert.deepEqual([await redis.get('bad'), await redis.ttl('bad')], ['text', -1]);
     }
   });

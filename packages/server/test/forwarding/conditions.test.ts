@@ -35,17 +35,21 @@ describe('conditional commands on a ring', () => {
     assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
   });
 
-  test('a MULTI over several slots accepts unconditional writes, and gets CROSSSLOT for conditional ones', async () => {
+  test('a MULTI over several slots is split if its writes are unconditional, and atomic otherwise', async () => {
     for (const command of [...CONDITIONAL_WRITES, ...UNCONDITIONAL]) {
+      const roles = talk.recordRoles();
       const replies = await talk.ask('MULTI', command, 'SET other 1', 'EXEC');
-      assert.match(replies.at(-1) ?? '', UNCONDITIONAL.includes(command) ? /^\*\[[^-]/ : /^-"CROSSSLOT /, command);
+      assert.match(replies.at(-1) ?? '', /^\*\[[^-]/, command);
+      assert.equal(roles.has('cross-slot'), CONDITIONAL_WRITES.includes(command), command);
     }
   });
 
-  test('the keys of MSETEX must be in one slot, and its values are not treated as keys', async () => {
-    const [apart, ...rest] = await talk.ask('MSETEX 2 a 1 b 2', 'EXISTS a b', 'MSETEX 2 {t}a x {t}b y', 'GET {t}b');
-    assert.match(apart ?? '', /^-"CROSSSLOT /);
-    assert.deepEqual(rest, [':"0"', ':"1"', '$"y"']);
+  test('MSETEX is atomic across slots, and its values are not treated as keys', async () => {
+    const roles = talk.recordRoles();
+    assert.deepEqual(await talk.ask('MSETEX 2 {t}a x {t}b y', 'GET {t}b'), [':"1"', '$"y"']);
+    assert.equal(roles.has('cross-slot'), false);
+    assert.deepEqual(await talk.ask('MSETEX 2 a 1 b 2', 'EXISTS a b'), [':"1"', ':"2"']);
+    assert.equal(roles.has('cross-slot'), true);
   });
 
   test('a reply lost in a failover is reconstructed if the commit implies it, and is UNKNOWN otherwise', async () => {

@@ -17,10 +17,9 @@ describe('forwarded commands', () => {
     assert.deepEqual(replies, ['+"OK"', '$null', ':"2"', ':"1"', '$"2"', ':"0"']);
   });
 
-  test('an atomic multi-key command needs all its keys in one slot', async () => {
-    const replies = await ask('MSETNX {t}a 1 {t}b 2', 'RENAME {t}a {t}c', 'RENAME {t}c elsewhere');
-    assert.deepEqual(replies.slice(0, 2), [':"1"', '+"OK"']);
-    assert.match(replies[2] ?? '', /^-"CROSSSLOT /);
+  test('an atomic multi-key command works within a slot and across slots', async () => {
+    const replies = await ask('MSETNX {t}a 1 {t}b 2', 'RENAME {t}a {t}c', 'RENAME {t}c moved', 'MGET {t}c moved');
+    assert.deepEqual(replies, [':"1"', '+"OK"', '+"OK"', '*[$null $"1"]']);
   });
 
   test('LCS works on keys in two slots', async () => {

@@ -38,15 +38,18 @@ describe('forwarded transactions', () => {
     assert.equal(await exec(), '*[]');
   });
 
-  test('a cross-slot transaction of SET and MGET succeeds, and one with INCR gets CROSSSLOT', async () => {
+  test('a transaction over several slots is split if it has only SET and MGET, and atomic with INCR', async () => {
     const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
     const sets = keys.map((key) => `SET ${key} ${key} EX 100`);
+    const roles = talk.recordRoles();
     assert.equal(
       await exec(...sets, `MGET ${keys.join(' ')}`),
       `*[${'+"OK" '.repeat(30)}*[${keys.map((key) => `$"${key}"`).join(' ')}]]`,
     );
-    assert.match(await exec('SET k1 changed', 'INCR k2'), /^-"CROSSSLOT /);
-    assert.deepEqual(await talk.ask('GET k1'), ['$"k1"']);
+    assert.equal(roles.has('cross-slot'), false);
+    assert.equal(await exec('SET k1 changed', 'INCR count'), '*[+"OK" :"1"]');
+    assert.equal(roles.has('cross-slot'), true);
+    assert.deepEqual(await talk.ask('GET k1'), ['$"changed"']);
   });
 
   test('EXEC does nothing when a watched key has changed', async () => {
@@ -57,7 +60,9 @@ describe('forwarded transactions', () => {
     await talk.ask('WATCH {a}none', 'SET {a}none 1');
     assert.equal(await exec(), '*null');
     await talk.ask('WATCH {a}none other');
-    assert.match(await exec('SET {a}n 1'), /^-"CROSSSLOT /);
+    assert.equal(await exec('SET {a}n 1'), '*[+"OK"]');
+    await talk.ask('WATCH {a}none other', 'SET other 1');
+    assert.equal(await exec('SET {a}n 1'), '*null');
     await talk.ask('WATCH {a}n', 'SET {a}n 5', 'UNWATCH');
     assert.equal(await exec('GET {a}n'), '*[$"5"]');
   });

@@ -220,15 +220,9 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
       ['SET', 'half'],
     ]);
     assert.match(aborted.text, /wrong number of arguments/);
-    assert.equal(
-      (
-        await first.post('/multi-exec', [
-          ['INCR', 'x'],
-          ['INCR', 'y'],
-        ])
-      ).outcome,
-      '400 CROSSSLOT',
-    );
+    // Database 2 keeps siblings, so its commands cannot cross slots.
+    const increments = ['x', 'y'].map((key) => ['INCR', key]);
+    assert.equal((await first.post('/db/2/multi-exec', increments)).outcome, '400 CROSSSLOT');
     assert.equal((await first.get('/v1/keys/half?db=1')).status, 404);
   });
 

@@ -21,18 +21,16 @@ describe('scripts on a ring', () => {
     return replies.map((reply) => formatReplyAsOneLine(reply));
   }
 
-  test('a script may use undeclared keys in its slot, but gets CROSSSLOT and writes nothing outside it', async () => {
-    const source = "redis.call('SET', KEYS[1], ARGV[2]) return redis.pcall('SET', ARGV[1], ARGV[2])";
-    const [inside, outside, value] = await ask(
+  test('a script may use undeclared keys in any slot, and each of its writes happens once', async () => {
+    const source = "redis.call('INCR', KEYS[1]) return redis.pcall('INCR', ARGV[1])";
+    const replies = await ask(
       0,
-      ['EVAL', source, '1', '{a}1', '{a}2', 'kept'],
-      ['EVAL', source, '1', '{a}1', '{b}2', 'dropped'],
-      ['MGET', '{a}1', '{a}2', '{b}2'],
+      ['EVAL', source, '1', '{a}1', '{a}2'],
+      ['EVAL', source, '1', '{a}1', '{b}2'],
+      ['EVAL', source, '2', '{a}1', '{b}2', '{b}2'],
     );
-    assert.equal(inside, '+"OK"');
-    assert.match(outside ?? '', /^-"CROSSSLOT .*hash tag.*unsharded database/);
-    assert.match(value ?? '', /^\*\[\$"kept" \$"kept" [^"]*\]$/);
-    assert.match((await ask(0, ['EVAL', source, '2', 'a', 'b'])).join(), /^-"CROSSSLOT/);
+    assert.deepEqual(replies, [':"1"', ':"1"', ':"2"']);
+    assert.deepEqual(await ask(1, ['MGET', '{a}1', '{a}2', '{b}2']), ['*[$"3" $"1" $"2"]']);
   });
 
   test('a script that declares no keys runs exactly once, in the slot of the key that it accesses', async () => {

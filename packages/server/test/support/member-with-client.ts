@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CommandTable } from '@torc/commands/table/command-table';
-import type { RequestOutcome } from '@torc/node/request';
+import type { RequestOutcome, RoutedRequest } from '@torc/node/request';
 import { RespConnection } from '../differential/pair.ts';
 import { formatReplyAsOneLine as textOf } from '@torc/testkit/clients/reply-tree';
 import { InProcessMember } from './in-process-member.ts';
@@ -34,6 +34,16 @@ export class MemberWithClient implements AsyncDisposable {
   /** Stops intercepting commands, so that they run normally. */
   stopIntercepting(): void {
     this.node.leaders.interceptor = (_command, _ended, carry) => carry();
+  }
+
+  /** Returns a set that collects the roles of all later requests, which run normally. */
+  recordRoles(): ReadonlySet<RoutedRequest['role']> {
+    const roles = new Set<RoutedRequest['role']>();
+    this.node.leaders.interceptor = ({ role }, _ended, carry) => {
+      roles.add(role);
+      carry();
+    };
+    return roles;
   }
 
   /** Makes every later command end with `outcome` without being run. */

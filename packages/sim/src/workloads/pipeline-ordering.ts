@@ -173,26 +173,21 @@ class PipelineOrderWorkload {
     const sloppyBefore = router?.sloppyCommands;
     const connection = member.connectRaw();
     const pauseChance = random.pick([0, 0.2]);
-    // The EVAL fails with CROSSSLOT, and leaves the script in the cache of this node only.
-    const setup = [
-      ['EVAL', script, '2', 'a', 'b'],
-      ['SELECT', String(db)],
-    ];
-    for (const words of setup) connection.send(encodeRespCommand(words));
+    // Only this node knows the script, so the first EVALSHA must be sent to its leader twice.
+    member.server?.resp.info.scripts.add(script, 'eval');
+    connection.send(encodeRespCommand(['SELECT', String(db)]));
     for (const { words } of commands) {
       connection.send(encodeRespCommand(words));
       if (random.chance(pauseChance)) await world.sleep(1);
     }
     const isPending = (): boolean =>
-      router !== undefined &&
-      member.member?.router === router &&
-      connection.received.length < setup.length + commands.length;
+      router !== undefined && member.member?.router === router && connection.received.length < 1 + commands.length;
     for (let waitedMs = 0; isPending() && waitedMs < REPLY_WITHIN_MS; waitedMs += 1 + (waitedMs >> 2)) {
       await world.sleep(1 + (waitedMs >> 2));
     }
     if (isPending()) violations.push(`${member.id} did not answer a pipeline`);
     connection.close();
-    const replies = connection.received.slice(setup.length).map(replyText);
+    const replies = connection.received.slice(1).map(replyText);
     return { commands, replies, hadLeader: router?.sloppyCommands === sloppyBefore };
   }
 

@@ -203,11 +203,7 @@ test('pipelined commands do not overtake an EVALSHA whose script the leader lack
   const ring = await Ring.start(UNSHARDED_DB);
   const source = "return redis.call('INCR', 'count')";
   const sha = sha1Hex(source);
-  // A rejected EVAL leaves its script in the cache of the follower only.
-  assert.match(
-    (await ring.ask('SELECT 0', ['EVAL', source, '2', 'a', 'b'], `SELECT ${UNSHARDED_DB}`)).join(),
-    /CROSSSLOT/,
-  );
+  ring.follower.server?.resp.info.scripts.add(source, 'eval');
   assert.deepEqual(await ring.ask(`EVALSHA ${sha} 1 other`, 'INCR count', 'GET count'), ['1', '2', '2']);
 });
 

@@ -60,13 +60,13 @@ test('a transaction that selects a sharded database cannot list its keys', async
   assert.equal(await lastOf(SHARDED, UNSHARDED), '[OK []]');
 });
 
-test('a script in an unsharded database may use keys of any slot, but none of another database', async () => {
+test('a script in an unsharded database may use keys of any slot, also in another database', async () => {
   const { world } = await SimRing.start(BOTH_LAYOUTS);
   const [n1] = world.members as [SimMember];
   const setIn = (db: number): string => `EVAL redis.call('SELECT',${db})return(redis.call('MSET','c',1,'d',1)) 2 a b`;
   const replies = await runPipeline(world, n1, UNSHARDED, setIn(UNSHARDED), setIn(SHARDED));
-  assert.equal(replies[0], 'OK');
-  assert.match(replies[1] ?? '', /^CROSSSLOT an unsharded database/);
+  assert.deepEqual(replies, ['OK', 'OK']);
+  for (const db of [UNSHARDED, SHARDED]) assert.deepEqual(await runPipeline(world, n1, db, 'EXISTS c d'), ['2']);
 });
 
 test("KEYS in a forwarded transaction returns only the keys that the user's ACL allows", async () => {

@@ -86,10 +86,10 @@ test('NOLOOP recognizes forwarded writes, transactions and scripts', async () =>
 });
 
 test('with NOLOOP, a read does not overtake a script that writes an undeclared key', async () => {
-  const { client } = await setUp('NOLOOP');
+  const { client, follower } = await setUp('NOLOOP');
   const source = "return(redis.call('INCR','{a}count'))";
-  // A rejected EVAL leaves its script only in the follower's cache, so the EVALSHA must be sent to the leader twice.
-  assert.match((await client.send([`EVAL ${source} 2 a b`])).join(), /CROSSSLOT/);
+  // Only the follower knows the script, so the EVALSHA must be sent to the leader twice.
+  follower.server?.resp.info.scripts.add(source, 'eval');
   assert.deepEqual(await client.send([`EVALSHA ${sha1Hex(source)} 1 a`, 'GET {a}count']), ['1', '1']);
 });
 

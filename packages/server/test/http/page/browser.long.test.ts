@@ -226,8 +226,8 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     for (const text of ['n3 went down', 'n2 went down', 'n3 restarted']) await marks.getByText(text).first().waitFor();
 
     // This comes last, because the warning stays for a minute.
-    await client.command('RENAME', 'a', 'b');
-    await visit.says('Clients got CROSSSLOT errors in the last minute, from RENAME.');
+    for (const line of ['MULTI', 'INCR a', 'TORC.PUT b v', 'EXEC']) await client.command(...line.split(' '));
+    await visit.says('Clients got CROSSSLOT errors in the last minute, from EXEC.');
     assert.deepEqual(visit.faults, []);
   });
 
