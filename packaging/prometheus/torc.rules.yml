@@ -36,6 +36,13 @@ groups:
         annotations:
           summary: '{{ $value }} partitions of {{ $labels.instance }} have no leader: commands on their keys fail'
 
+      - alert: TorcKeysInDoubt
+        expr: max by (instance) (torc_cross_slot_keys_in_doubt + torc_cross_slot_partitions_in_doubt) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} has keys in doubt: unfinished commands across slots keep them locked'
+
       - alert: TorcDiskFull
         # Rejected writes count too, because on a nearly full disk the gauge can flip between scrapes. A node that has
         # just started is judged by its totals, because increase() misses errors from before the first scrape.

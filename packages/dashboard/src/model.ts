@@ -46,11 +46,27 @@ export interface ClusterOverview {
   /** The leaders of equal parts of the sharded hash space, as indexes into `nodes`, or -1 where there is none. */
   readonly leaders: readonly number[];
   readonly tasks: readonly BackgroundTask[];
+  /** Null if no member has run a command across slots since it started. */
+  readonly crossSlot: CrossSlotActivity | null;
   readonly budgets: readonly BudgetUse[];
   /** The most recent first. */
   readonly errors: readonly ErrorSummary[];
   /** Oldest first. */
   readonly marks: readonly ChartMark[];
+}
+
+/** The commands across slots of all members. */
+export interface CrossSlotActivity {
+  readonly perSecond: Readonly<Record<'committed' | 'readOnly' | 'failed' | 'conflicts', number>>;
+  readonly running: number;
+  readonly waiting: number;
+  readonly locks: number;
+  readonly intents: number;
+  readonly commitRecords: number;
+  readonly keysInDoubt: number;
+  readonly partitionsInDoubt: number;
+  /** A sentence that gives its member, its age and its primary. */
+  readonly oldestIntent: string | null;
 }
 
 export interface ClusterStatusHeadline {

@@ -15,6 +15,7 @@ import { DatabaseApi } from './layout/database-api.ts';
 import { DcApi } from './moves/dc-api.ts';
 import { MembershipApi } from './moves/membership-api.ts';
 import type { MembershipChangeStatus } from './membership/change-results.ts';
+import { type CrossSlotStatus, crossSlotStatus } from './status/cross-slot-status.ts';
 import { type WaitingHints, waitingHints } from './status/hint-status.ts';
 import { type MoveStatus, moveStatus } from './status/move-status.ts';
 import { QuiesceApi } from './balancing/quiesce-api.ts';
@@ -73,6 +74,7 @@ export interface RingStats {
   readonly comparisons: ReplicaComparisonStats;
   readonly moves: MoveStatus;
   readonly changes: readonly MembershipChangeStatus[];
+  readonly crossSlot: CrossSlotStatus;
 }
 
 export class RingApi {
@@ -297,6 +299,7 @@ export class RingApi {
       comparisons: leaders.antiEntropy.figures,
       moves: moveStatus(this.#member),
       changes: this.growth.list(),
+      crossSlot: crossSlotStatus(this.#member),
     };
   }
 

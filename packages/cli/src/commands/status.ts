@@ -3,6 +3,7 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
+import { crossSlotSummaryOf } from '@torc/server/health/cross-slot-summary';
 import { crossSlotWarnings, unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { fetchNodeStatus } from '../ask-node.ts';
@@ -48,6 +49,7 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
             nodes,
             changes,
             pending: replicationBacklogOf(view),
+            crossSlot: crossSlotSummaryOf(view),
             limits: unshardedDatabaseWarnings(view),
             warnings: crossSlotWarnings(view),
             problems,
@@ -64,5 +66,12 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
 function nodeJson(node: string, answer: Awaited<ReturnType<typeof fetchNodeStatus>> | AskError): object {
   if (answer instanceof AskError) return { node, error: answer.message };
   const { ring, places: _, changes: __, ...own } = answer;
-  return { node, standing: ring?.standing, epoch: ring?.epoch, exchanges: ring?.exchanges, ...own };
+  return {
+    node,
+    standing: ring?.standing,
+    epoch: ring?.epoch,
+    exchanges: ring?.exchanges,
+    crossSlot: ring?.crossSlot,
+    ...own,
+  };
 }

@@ -3,6 +3,7 @@ import { endpointText } from '@torc/base/address';
 import { AskError } from '@torc/server/net/ask-server';
 import type { NodeStatus } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
+import { crossSlotSummaryOf, intentText } from '@torc/server/health/cross-slot-summary';
 import { crossSlotWarnings, unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { durationText, partitionsText } from '@torc/base/quantity-text';
 import {
@@ -46,7 +47,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = ringProblems(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${partitionsText(partitionCountsOf(ring))}, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, crossSlotWarnings(view))}`;
+  return `${head}${renderTable(rows)}\n${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, crossSlotWarnings(view))}`;
 }
 
 export function standaloneStatusText(status: NodeStatus): string {
@@ -62,6 +63,24 @@ export function standaloneStatusText(status: NodeStatus): string {
 function lagText(node: string, view: ClusterView): string | undefined {
   const { replicas, writes } = replicationLagOf(node, view);
   return replicas === 0 ? undefined : `${countWithNounText(replicas, 'replica')}, ${writes}+ writes`;
+}
+
+function crossSlotLines(view: ClusterView): string {
+  const summary = crossSlotSummaryOf(view);
+  if (summary === undefined) return '';
+  const { perSecond, running, waiting, locks, intents, commitRecords, oldestIntent } = summary;
+  const { committed, readOnly, failed, conflicts } = perSecond;
+  const held = [
+    countWithNounText(locks, 'lock'),
+    countWithNounText(intents, 'intent'),
+    countWithNounText(commitRecords, 'commit record'),
+  ];
+  const lines = [
+    `commands across slots, per second: ${committed} committed, ${readOnly} read-only, ${failed} failed, ${conflicts} conflicts`,
+    `  now: ${running} running, ${waiting} waiting, ${held.join(', ')}`,
+    ...(oldestIntent === null ? [] : [`  the oldest intent, on ${oldestIntent.node}, is ${intentText(oldestIntent)}`]),
+  ];
+  return `${lines.join('\n')}\n`;
 }
 
 function changeNotes(view: ClusterView): string {

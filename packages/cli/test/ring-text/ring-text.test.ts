@@ -171,9 +171,33 @@ describe('torc status', () => {
       const status = { ...statusOf(view.ring), crossSlotError: { command: 'EVALSHA', ageMs } };
       return { ...view, answers: new Map(view.answers).set('n2', status) };
     };
-    assert.match(statusText(after(59_000)), /\n\nwarning: clients got CROSSSLOT .* from EVALSHA: .* unshard\n$/);
+    assert.match(statusText(after(59_000)), /\n\nwarning: clients got CROSSSLOT .* from EVALSHA: .* refuse, .*\n$/);
     assert.deepEqual(ringProblems(after(59_000)), []);
     assert.match(statusText(after(60_000)), /\n\nall is well\n$/);
+  });
+
+  test('sums up the commands across slots of the members that report them, and lists keys in doubt', () => {
+    const view = viewOf(ringOf());
+    const answers = new Map(view.answers);
+    for (const [node, committed, ageMs, keysInDoubt] of [
+      ['n1', 0.1, 7, 0],
+      ['n3', 0.2, 4200, 2],
+    ] as const) {
+      const counts = { committed, readOnly: 4, conflicts: 1, failed: 0 };
+      const held = { running: 1, waiting: 0, locks: 0, intents: 3, commitRecords: 1, partitionsInDoubt: 0 };
+      const oldestIntent = { ageMs, primary: { db: 0, slot: 77, leader: null } };
+      const crossSlot = { totals: counts, perSecond: counts, ...held, keysInDoubt, oldestIntent };
+      answers.set(node, statusOf({ ...view.ring, crossSlot }));
+    }
+    const lines = statusText({ ...view, answers })
+      .split('\n')
+      .slice(-5, -1);
+    assert.deepEqual(lines.slice(0, 3), [
+      'commands across slots, per second: 0.3 committed, 8 read-only, 0 failed, 2 conflicts',
+      '  now: 2 running, 0 waiting, no locks, 6 intents, 2 commit records',
+      '  the oldest intent, on n3, is 4 s old and depends on slot 77 of database 0, with no known leader',
+    ]);
+    assert.match(lines[3] ?? '', /^problem: n3 has 2 keys in doubt, /);
   });
 
   test('lists each problem of a degraded ring, with its remedy', () => {

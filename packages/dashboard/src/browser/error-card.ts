@@ -6,7 +6,7 @@ import { timeOfDayText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 /** Short forms of the entries in `docs/reference/errors.md`. */
 const MEANINGS: Readonly<Record<string, string>> = {
   BUSY: 'A long script has locked the key.',
-  CROSSSLOT: 'The keys are in different slots. Give them one hash tag, or use an unsharded database.',
+  CROSSSLOT: 'The ring refuses this command across slots or databases. Give its keys one hash tag and one database.',
   DAMAGED: 'A block on the disk has a wrong checksum.',
   DISKFULL: 'The disk is full.',
   ERR: 'The command is invalid, unsupported or over a limit.',

@@ -5,6 +5,7 @@ import type { DatabaseAndKey } from '../model.ts';
 import { clusterActivityCards } from './activity-cards.ts';
 import { Banner } from './banner.ts';
 import { historyChartsCard } from './charts.ts';
+import { crossSlotCard } from './cross-slot-card.ts';
 import { htmlElement, type View } from './elements.ts';
 import { errorCard } from './error-card.ts';
 import { KeyBrowser } from './key-browser.ts';
@@ -46,6 +47,7 @@ export function LiveDashboardPage({ client, action, onDenied }: LiveDashboardPag
         snapshot && h(RingCard, { client, snapshot, databases, lookup, onLookup: setLookup }),
         snapshot && historyChartsCard(samples, snapshot.marks),
         snapshot && storageCards(snapshot),
+        snapshot?.crossSlot && crossSlotCard(snapshot.crossSlot),
         snapshot && errorCard(snapshot),
         snapshot && clusterActivityCards(snapshot, locate),
         update && h(KeyBrowser, { client, databases, onLocate: snapshot && locate }),

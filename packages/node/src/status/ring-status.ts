@@ -8,6 +8,7 @@ import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
+import { type CrossSlotStatus, crossSlotStatus, hasCrossSlotActivity } from './cross-slot-status.ts';
 import { type ShardingLayoutStatus, shardingLayoutStatus } from './database-status.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
@@ -106,6 +107,8 @@ export interface RingStatus {
   readonly moves?: MoveStatus;
   /** Absent in replies from releases without unsharded databases. */
   readonly databases?: ShardingLayoutStatus;
+  /** Absent if the node has nothing to report, and before release 0.4. */
+  readonly crossSlot?: CrossSlotStatus;
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -116,6 +119,7 @@ export function ringStatus(member: RingMember): RingStatus {
     if (first === undefined) return undefined;
     return Array.from({ length: partitions }, (_, partition) => router.leaderOf(first + partition) ?? 0);
   };
+  const crossSlot = crossSlotStatus(member);
   return {
     clusterId,
     epoch,
@@ -135,6 +139,7 @@ export function ringStatus(member: RingMember): RingStatus {
     horizonMs: member.horizon.purgesBeforeMs,
     moves: moveStatus(member),
     databases: shardingLayoutStatus(member),
+    ...(hasCrossSlotActivity(crossSlot) && { crossSlot }),
   };
 }
 

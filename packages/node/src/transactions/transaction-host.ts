@@ -19,6 +19,7 @@ import { finishCrossSlotRequest } from './command-outcome.ts';
 import { CHECK_INTERVAL_MS, DEADLINE_MS, MEMORY_SHARE } from './limits.ts';
 import { Participant } from './participant.ts';
 import { PrimaryRun, type PrimaryRunDeps, type TransactionCounts } from './primary-run.ts';
+import { TransactionRateMeter } from './rate-meter.ts';
 import { Resolver } from './resolver.ts';
 import { RunQueue } from './run-queue.ts';
 import { SlotMessenger } from './slot-messenger.ts';
@@ -36,6 +37,7 @@ export interface TransactionHostDeps
 
 export class TransactionHost implements TransactionHandler {
   readonly counts: TransactionCounts = { committed: 0, readOnly: 0, conflicts: 0, failed: 0 };
+  readonly rates: TransactionRateMeter = new TransactionRateMeter(this.counts);
   readonly #deps: TransactionHostDeps & PrimaryRunDeps;
   readonly #steps: StepHandler;
   /** The commands whose primary is here, by request id. */
@@ -67,6 +69,12 @@ export class TransactionHost implements TransactionHandler {
 
   get isIdle(): boolean {
     return this.#runs.size === 0 && this.#deps.records.isEmpty && !this.#deps.node.recordStore.slotLocks.any;
+  }
+
+  /** For status reports. `commandCount` includes the commands that wait in the queue. */
+  get state(): Pick<PrimaryRunDeps, 'node' | 'queue' | 'records'> & { readonly commandCount: number } {
+    const { node, queue, records } = this.#deps;
+    return { node, queue, records, commandCount: this.#runs.size };
   }
 
   hasRecordsOf(db: number): boolean {
@@ -199,6 +207,7 @@ export class TransactionHost implements TransactionHandler {
         if (isInDoubt) this.#load(partition);
       for (const run of this.#runs.values()) run.check(clock.monotonicMs());
       resolver.check();
+      this.rates.sample(clock.monotonicMs());
       if (!this.isIdle) this.#scheduleCheck();
     });
   }

@@ -15,7 +15,7 @@ const MIN_ACCESSES_PER_SECOND = 100;
 const RECENT_ERROR_MS = 60_000;
 
 /**
- * Reports the commands that a layout has made fail. They are not among the ring's problems, because scripts wait for
+ * Reports commands that were refused across slots. They are not among the ring's problems, because scripts wait for
  * those to end, for example between the restarts of an upgrade.
  */
 export function crossSlotWarnings({ answers }: ClusterView): string[] {
@@ -23,7 +23,7 @@ export function crossSlotWarnings({ answers }: ClusterView): string[] {
   const commands = new Set(errors.filter(({ ageMs }) => ageMs < RECENT_ERROR_MS).map(({ command }) => command));
   if (commands.size === 0) return [];
   return [
-    `clients got CROSSSLOT errors in the last minute, from ${[...commands].sort().join(', ')}: keep the keys of each command in one database, and if that is sharded, give them the same hash tag or run torc db unshard`,
+    `clients got CROSSSLOT errors in the last minute, from ${[...commands].sort().join(', ')}: give the keys of each command one hash tag and one database, or look for --multi-over-slots refuse, a member older than 0.4, a database with siblings, or a TORC key command among them`,
   ];
 }
 

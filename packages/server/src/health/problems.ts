@@ -5,6 +5,7 @@ import type { NodeStatus } from '../status.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
+import { inDoubtProblems } from './cross-slot-summary.ts';
 import { shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
 
 /** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
@@ -42,7 +43,7 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
         `${node} is at topology epoch ${answer.ring.epoch}, but ${ring.node} is at ${ring.epoch}: wait for the change to propagate`,
       );
     problems.push(...leaderProblems(node, answer.ring?.leaders, ring), ...certificateProblems(node, answer));
-    problems.push(...databaseSizeProblems(node, answer));
+    problems.push(...databaseSizeProblems(node, answer), ...inDoubtProblems(node, answer));
     problems.push(
       ...clockSetBackProblem(node, answer),
       ...clockSkewProblem(node, answer, ring.node, answers.get(ring.node)),

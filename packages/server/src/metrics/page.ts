@@ -4,6 +4,7 @@
  */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { CROSS_SLOT_METRICS } from './cross-slot-metrics.ts';
 import { ENGINE_METRICS } from './engine-metrics.ts';
 import { EVENT_LOOP_METRICS } from './event-loop-metrics.ts';
 import type { Labels, Metric, Sample } from './metric.ts';
@@ -39,7 +40,10 @@ export async function renderMetricsPage(observed: MetricSources): Promise<string
   };
   add([...PROCESS_METRICS, ...EVENT_LOOP_METRICS, ...RESP_METRICS, ...PUBSUB_METRICS, ...TRACKING_METRICS], now);
   add([...ENGINE_METRICS, ...BACKGROUND_PACING_METRICS], now);
-  if (now.ring !== undefined) add(RING_METRICS, now.ring);
+  if (now.ring !== undefined) {
+    add(RING_METRICS, now.ring);
+    add(CROSS_SLOT_METRICS, now.ring.crossSlot);
+  }
   return registry.metrics();
 }
 

@@ -1,5 +1,6 @@
 /** Generates `docs/reference/metrics.md` from the metric table and the alerting rules file. */
 import { readFileSync } from 'node:fs';
+import { CROSS_SLOT_METRICS } from '../../src/metrics/cross-slot-metrics.ts';
 import { ENGINE_METRICS } from '../../src/metrics/engine-metrics.ts';
 import { EVENT_LOOP_METRICS } from '../../src/metrics/event-loop-metrics.ts';
 import { BACKGROUND_PACING_METRICS } from '../../src/metrics/background-pacing-metrics.ts';
@@ -19,6 +20,7 @@ export const METRICS: readonly (readonly [title: string, metrics: readonly Metri
   ['Client-side caching', TRACKING_METRICS],
   ['Background work', BACKGROUND_PACING_METRICS],
   ['The ring', RING_METRICS],
+  ['Commands across slots', CROSS_SLOT_METRICS],
 ];
 
 export const rulesFile: URL = new URL('../../../../packaging/prometheus/torc.rules.yml', import.meta.url);

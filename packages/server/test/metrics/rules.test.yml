@@ -141,3 +141,21 @@ tests:
         exp_alerts:
           - exp_labels: { job: stale, severity: ticket }
             exp_annotations: { summary: 'the last backup of stale is more than 26 hours old' }
+
+  - name: keys or partitions that stay in doubt raise an alert, and a failover does not
+    interval: 1m
+    input_series:
+      - { series: 'torc_cross_slot_keys_in_doubt{instance="a"}', values: '0 4 0 0 2 2 2 0 0 0 0' }
+      - { series: 'torc_cross_slot_partitions_in_doubt{instance="a"}', values: '0x7 1 1 1' }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: TorcKeysInDoubt
+      - eval_time: 6m
+        alertname: TorcKeysInDoubt
+        exp_alerts: &in-doubt
+          - exp_labels: { severity: page, instance: a }
+            exp_annotations:
+              summary: 'a has keys in doubt: unfinished commands across slots keep them locked'
+      - eval_time: 10m
+        alertname: TorcKeysInDoubt
+        exp_alerts: *in-doubt

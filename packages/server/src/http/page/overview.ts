@@ -12,6 +12,7 @@ import {
 import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
 import { standaloneProblems, ringProblems } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
+import { crossSlotSummaryOf, intentText } from '../../health/cross-slot-summary.ts';
 import { crossSlotWarnings } from '../../health/database-text.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { healthHeadlineOf } from './headline.ts';
@@ -71,7 +72,8 @@ export class ClusterOverviewBuilder {
     const leaders = sampled(classes[0]?.leaders ?? []).map((leader) =>
       down.has(leader) ? -1 : ring.members.findIndex(({ actor }) => actor === leader),
     );
-    return { timeMs, self, version, headline, nodes, ...partitionCountsOf(ring), leaders, tasks };
+    const crossSlot = crossSlotActivityOf(view);
+    return { timeMs, self, version, headline, nodes, ...partitionCountsOf(ring), leaders, tasks, crossSlot };
   }
 }
 
@@ -92,7 +94,15 @@ function standalone(
     unshardedPartitions: 0,
     leaders: [0],
     tasks: [],
+    crossSlot: null,
   };
+}
+
+function crossSlotActivityOf(view: ClusterView): ClusterOverview['crossSlot'] {
+  const summary = crossSlotSummaryOf(view);
+  if (summary === undefined) return null;
+  const { totals: _, oldestIntent: oldest, ...figures } = summary;
+  return { ...figures, oldestIntent: oldest && `The oldest intent, on ${oldest.node}, is ${intentText(oldest)}.` };
 }
 
 /** `led` has the id of the leader of each partition that has one. */
