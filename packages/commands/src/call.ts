@@ -20,6 +20,7 @@ import type { Command } from './command.ts';
 import type { ScanCursors } from './keys/scan-cursors.ts';
 import type { RingAccess } from './ring-access.ts';
 import type { ForwardedScriptContext } from './routing/script-context.ts';
+import type { UseSize } from './routing/use-size.ts';
 import type { ScriptingState } from './scripting/scripts.ts';
 import { Session } from './session.ts';
 import type { Int64 } from './values/int64.ts';
@@ -75,6 +76,8 @@ class CallOrigin {
   crossSlot: AcquiredRecords | undefined;
   /** Present with `crossSlot`. Counts a script's call, and returns false if an abandoned run has reported it. */
   scriptCalls: { isNew(): boolean } | undefined;
+  /** Present in a measured transaction or script, which would cross slots if its database were sharded. */
+  useSize: UseSize | undefined;
   /** Whether a blocking command runs again after its client has waited. */
   isWoken = false;
   /**
@@ -99,6 +102,8 @@ interface TransactionMode {
   scriptSteps: number;
   /** The slot to which a sharded database confines its scripts. Undefined if it has none. */
   readonly scriptSlot: number | undefined;
+  /** Whether a sharded database could run it across slots. */
+  readonly canCrossSlots: boolean;
 }
 
 /** Maximum number of characters in a safe integer, including its sign. */
@@ -130,6 +135,8 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   readonly slicing: SlicingMode = { mayRunLong: true, deferSteps: undefined };
   /** Present if this call runs the queued commands of a transaction. */
   transaction: TransactionMode | undefined;
+  /** Present while a measured command reads whole values. Each value that it opens is added. */
+  inputSize: UseSize | undefined;
   /** The context in which a script's commands run. It is kept for the next script. */
   scriptCall: Call | undefined;
   /**
@@ -162,6 +169,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
     this.db = this.session.db;
     this.replyBegin = this.reply.end;
     this.waitBatch = 0;
+    this.inputSize = undefined;
   }
 
   /** Makes this call work on behalf of `outer`. The values are copied, because `outer` is reused for other commands. */

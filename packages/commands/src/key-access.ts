@@ -34,6 +34,7 @@ export function readKey(call: Call, arg: number, db: number = call.db): boolean 
   const { args, view } = call;
   const found = call.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
   holdReplyUntilReadValueCommits(call);
+  if (call.inputSize !== undefined && found) call.inputSize.addInput(view.valueEnd - view.valueStart);
   return found;
 }
 

@@ -203,7 +203,7 @@ export interface SlowCommand {
 export interface ReasonNotToShardDatabase {
   /** Several only with `unknown`, which means that the record of their use is incomplete. */
   readonly databases: readonly number[];
-  readonly effect: 'fails' | 'loses-atomicity' | 'unknown';
+  readonly effect: 'fails' | 'slower' | 'loses-atomicity' | 'unknown';
   readonly timeMs: number;
   /** Empty with `unknown`, and if the user may not read all keys of the database. */
   readonly example: string;

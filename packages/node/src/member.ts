@@ -19,7 +19,7 @@ import { LeaderToClientAffinity } from './balancing/leader-to-client-affinity.ts
 import { DatabaseSurvey } from './databases/database-survey.ts';
 import { CollectionPageRelocator } from './layout/collection-page-relocator.ts';
 import { MultiSlotUsageExchange } from './databases/multi-slot-usage-exchange.ts';
-import { shardingMayBreakClients } from './databases/multi-slot-usage-record.ts';
+import { obstacleToSharding } from './databases/multi-slot-usage-record.ts';
 import { ShardingLayoutChangeDriver } from './layout/change-driver.ts';
 import { ShardingLayoutSwitchParticipant } from './layout/switch-participant.ts';
 import { EvictionPeers } from './eviction/eviction-peers.ts';
@@ -125,6 +125,7 @@ export interface RingMember {
   readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly transactions: TransactionHost;
+  readonly transactionSupport: TransactionSupportUpgrade;
   readonly scans: RingScan;
   readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
@@ -182,7 +183,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const exchanges = exchangesOf(shared, membership);
   const [scripts, reports] = [new ScriptBroadcast(shared), new PeerDashboardReports(shared)];
   const mover = moverOf(opened, { ...core, gossip }, membership);
-  const transactions = transactionsOf(opened, { ...core, gossip, mover });
+  const { transactions, transactionSupport } = transactionsOf(opened, { ...core, gossip, mover });
   const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
@@ -209,13 +210,13 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   };
   const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
   const state = { peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
-  return { ...core, ...services, ...state, transactions, sentinelMaster, node, begin, leave };
+  return { ...core, ...services, ...state, transactions, transactionSupport, sentinelMaster, node, begin, leave };
 }
 
 function transactionsOf(
   { node, parts, start }: Opened,
   member: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders' | 'mover' | 'router'>,
-): TransactionHost {
+): Pick<RingMember, 'transactions' | 'transactionSupport'> {
   const { leaders, mover, router } = member;
   const upgrade = new TransactionSupportUpgrade({
     ...member,
@@ -223,9 +224,10 @@ function transactionsOf(
     mayMoveReplicas: () => mover.mayAllowMoves(),
   });
   const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions, upgrade };
-  return router.handleTransactions(
+  const transactions = router.handleTransactions(
     (routing) => new TransactionHost({ ...deps, ...routing, load: (keys) => node.load(keys) }),
   );
+  return { transactions, transactionSupport: upgrade };
 }
 
 function warnPeersOfStalls({ engine, recordStore }: NodeParts, { stallWarnings }: Peers): void {
@@ -255,8 +257,8 @@ function layoutPartsOf(
   const relocation = new CollectionPageRelocator({ node, parts, leaders: core.leaders, isPending });
   // An operator's request pins the layout, so an unpinned one was requested automatically, perhaps long ago.
   const shardingObstacle = (db: number): string | undefined =>
-    !isShardingLayoutChangeManualOnly(core.ring.topology, db) && shardingMayBreakClients(node.uses.of(db))
-      ? `has recorded uses that sharding may break: run torc db cancel ${db}, or torc db shard ${db} --force`
+    !isShardingLayoutChangeManualOnly(core.ring.topology, db) && obstacleToSharding(node.uses.of(db)) !== undefined
+      ? `has recorded uses that sharding may break or slow down: run torc db cancel ${db}, or torc db shard ${db} --force`
       : relocation.advance(db);
   const participant = new ShardingLayoutSwitchParticipant({ ...shared, shardingObstacle });
   const databases = new DatabaseSurvey({ ...shared, collector: parts.collector, disk });

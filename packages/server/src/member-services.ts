@@ -41,6 +41,7 @@ export class RingMemberServices {
     const ring = new RingApi(member, clock);
     const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;
     const { addressExchange, changes } = peers.serve(member, ring, { mayJoin, settings: { node, users } });
+    node.uses.refusesCrossSlot = multiOverSlots === 'refuse';
     node.engine.log.pace.limits = CLUSTER_INLINE_SYNC_LIMITS;
     member.ring.onChange(({ members }) => {
       runtime.peers = members.length - 1;

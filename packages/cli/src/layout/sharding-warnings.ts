@@ -10,6 +10,7 @@ import { numericCell, renderTable } from '../table.ts';
 const VERDICTS = {
   safe: 'safe',
   'loses-atomicity': 'loses atomicity',
+  slower: 'slower',
   unknown: 'unknown',
   fails: 'commands fail',
 } as const;

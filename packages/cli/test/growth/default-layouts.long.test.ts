@@ -105,14 +105,6 @@ test(
   },
 );
 
-test('adding a fourth node does not shard database 0 if clients have used cross-slot RENAME in it', LIMIT, async () => {
-  await using ring = await TorcRing.start({ flags: FLAGS });
-  await ask(ring.node('n3'), 'SET', 'session:old', 'v');
-  assert.equal(await ask(ring.node('n3'), 'RENAME', 'session:old', 'session:new'), 'OK');
-  assert.match(await addFourthNode(ring), /database 0 stays unsharded[^]*RENAME/i);
-  assert.equal(await ask(ring.node('n4'), 'RENAME', 'session:new', 'session:newer'), 'OK');
-});
-
 test('after torc db unshard 0, adding a fourth node does not shard database 0 automatically', LIMIT, async () => {
   await using ring = await TorcRing.start({ flags: FLAGS });
   await ring.run('torc db unshard 0');

@@ -31,7 +31,7 @@ test('a standalone node that becomes a ring keeps its data, connections and cros
   assert.match((await ring.run(`${add} --dry-run`)).text, /272 replicas[^]*Every database stays unsharded/);
   assert.match(
     (await ring.run(`${add} --sharded 3 --dry-run`)).text,
-    /database 3 has run commands that would fail[^]* do not shard 3\b/,
+    /database 3 has run commands that would be slower/,
   );
   assert.match((await ring.run('torc remove n2 --yes', 1)).err, /this is a standalone node/);
   assert.match(
@@ -40,9 +40,9 @@ test('a standalone node that becomes a ring keeps its data, connections and cros
   );
   assert.equal((await fetchTorcProcessStatus(standalone)).ring, undefined);
 
-  assert.doesNotMatch((await ring.run(`${add} --yes`)).text, /would fail/);
+  assert.doesNotMatch((await ring.run(`${add} --yes`)).text, /would be slower/);
   await n2.ready();
-  assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'fails');
+  assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'slower');
   assert.deepEqual(await incrementBoth(n2.port, 3), [2, 2]);
   const n3 = await ring.join('n3');
   await ring.run('torc moves --wait');

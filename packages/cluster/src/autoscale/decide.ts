@@ -52,6 +52,7 @@ export interface UnshardedDatabaseLoad {
 const OBSTACLES = {
   pinned: 'an operator has chosen its layout',
   fails: 'it has run commands that would then fail',
+  slower: 'its commands across slots are too frequent or too large',
   unknown: 'its uses are not fully recorded',
 } as const;
 

@@ -122,6 +122,7 @@ export class ScriptCommandRunner {
     const { changeBytes } = call.node.limits;
     const writtenBytes = command.writes ? call.keyspace.pendingBytes - this.#earlierBytes : 0;
     if (writtenBytes > changeBytes) throw scriptLimitExceededError(`the script wrote more than ${changeBytes} bytes`);
+    this.#use?.addResult(call.reply.end, writtenBytes);
     // The difference is negative if the script shrinks a collection that its transaction has already changed.
     if (writtenBytes !== 0) call.session.allowsOom = true;
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;

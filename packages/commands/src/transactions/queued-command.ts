@@ -3,7 +3,7 @@ import { requireBudget } from '../budget-admission.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
-import { slotOfTransaction } from '../routing/multi-slot-use.ts';
+import { canCrossSlots, slotOfTransaction } from '../routing/multi-slot-use.ts';
 import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
 import type { QueuedCommand, Transaction } from '../transaction.ts';
 
@@ -15,7 +15,9 @@ export function markCallAsInTransaction(call: Call, transaction: Transaction<Com
     isRepeatable: queue.every(({ command }) => isCommandSafeToRerun(call, command)),
     scriptSteps: 0,
     scriptSlot: hasScripts ? slotOfTransaction(transaction) : undefined,
+    canCrossSlots: canCrossSlots(transaction),
   };
+  call.origin.useSize = transaction.useSize;
 }
 
 /** Throws a `Refusal` if the transaction would add data to a full disk, or to a database that is above its budget. */
@@ -45,6 +47,8 @@ export function endQueuedCommand(call: Call, transaction: Transaction<Command>, 
     call.server.stats.ran(command, call);
     transaction.countedCommands += 1;
   }
+  transaction.useSize?.addInput(call.reply.end - call.replyBegin);
+  transaction.useSize?.reach(call.keyspace.pendingBytes);
   // Integers and errors are written without a check of the limit.
   call.reply.reserveValues(0);
   requireForwardedReplySizeLimit(call);

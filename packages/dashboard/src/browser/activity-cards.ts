@@ -22,6 +22,7 @@ import { timeOfDayText, latencyText, rateText } from './formatting.ts';
 
 const EFFECTS: Readonly<Record<ReasonNotToShardDatabase['effect'], string>> = {
   fails: 'commands would fail',
+  slower: 'commands would be slower',
   'loses-atomicity': 'commands would lose atomicity',
   unknown: 'unknown, because earlier uses were not recorded',
 };
@@ -129,7 +130,7 @@ function findingList(findings: readonly ReasonNotToShardDatabase[], nowMs: numbe
         htmlElement('span', { class: 'example clipped muted', title: example }, bidiIsolatedText(example)),
     ),
   );
-  return list(rows, 'No recorded command would fail or lose atomicity.');
+  return list(rows, 'No recorded command would fail, be slower or lose atomicity.');
 }
 
 function list(rows: View[], emptyText: string): View {

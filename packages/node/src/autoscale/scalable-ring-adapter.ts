@@ -7,6 +7,7 @@ import type { Member, Topology } from '@torc/cluster/topology/topology';
 import { isShardingLayoutChangeManualOnly } from '@torc/cluster/layout/shard-on-growth';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import type { MemberDatabaseStatsReport, MissingMemberReportReason } from '../databases/database-survey.ts';
+import { obstacleToSharding } from '../databases/multi-slot-usage-record.ts';
 import { assessShardingSafety } from '../layout/sharding-safety.ts';
 import type { RingMember } from '../member.ts';
 import type { DatabaseApi } from '../layout/database-api.ts';
@@ -126,14 +127,14 @@ function unshardedLoads(
       const bytes = typeof report === 'object' ? report.stored.find((one) => one.db === db)?.bytes : undefined;
       return (bytes ?? 0) / Math.max(1, dataBytes + freeBytes);
     });
-    const { verdict } = node.uses.of(db);
-    const isUnsafe = verdict === 'fails' || verdict === 'unknown';
     return {
       db,
       copies: topology.classes[0]?.replicaCount ?? 0,
       accesses: thousandths((heat.get(router.partitionAt(db, 0) ?? -1) ?? 0) / allHeat),
       disk: thousandths(Math.max(0, ...disks)),
-      obstacle: isShardingLayoutChangeManualOnly(topology, db) ? 'pinned' : isUnsafe ? verdict : null,
+      obstacle: isShardingLayoutChangeManualOnly(topology, db)
+        ? 'pinned'
+        : (obstacleToSharding(node.uses.of(db)) ?? null),
     };
   });
   return all.filter(({ accesses, disk }) => accesses > 0 || disk > 0);

@@ -1,5 +1,9 @@
 /** Keeps a member's record of database uses (`multi-slot-usage-record.ts`) in sync with those of the other members. */
-import { FEATURE_MULTI_SLOT_USAGE_TRACKING, FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
+import {
+  FEATURE_MULTI_SLOT_USAGE_TRACKING,
+  FEATURE_TRANSACTIONS,
+  FEATURE_USAGE_COUNTS,
+} from '@torc/base/ports/transport';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { runInBackground } from '@torc/storage/background-errors';
 import { SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
@@ -22,6 +26,7 @@ export class MultiSlotUsageExchange {
     this.#exchange = new SharedDocumentExchange({ clock, peers, others: () => ring.others, replica: record.document });
     record.onChange = () => this.#spreadSoon();
     record.maySaveCounts = () => peers.knownFeatures.lacking(FEATURE_USAGE_COUNTS).length === 0;
+    record.allRunTransactions = () => peers.knownFeatures.lacking(FEATURE_TRANSACTIONS).length === 0;
     peers.handlers.on('reached', () => this.#checkReleases());
     peers.handlers.onRound(() => this.#checkReleases());
   }

@@ -5,7 +5,9 @@
  * 1. The first use of each group (`usage-tally.ts`) is saved at once, but no reply waits for that.
  * 2. Later uses are counted in memory, and added to the saved counts within `COUNT_SAVE_INTERVAL_MS`. If two members
  *    add to a count at the same moment, one addition is lost. That is rare, because the database has one leader.
- * 3. If uses may have been missed, the database counts as unknown until an operator clears its record.
+ * 3. A use that makes the `slower` ones too frequent or too large (`usage-peaks.ts`) is saved at once too.
+ * 4. Where commands cannot cross slots, `slower` uses are saved and reported as `fails`.
+ * 5. If uses may have been missed, the database counts as unknown until an operator clears its record.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
@@ -20,9 +22,10 @@ import {
   entryIdOf,
   usageDocumentOf,
 } from './usage-document.ts';
+import { exceededPeaks, savedPeaks, type UsagePeaks, UsagePeakTally } from './usage-peaks.ts';
 import { type MultiSlotUse, type TalliedGroup, UsageTally } from './usage-tally.ts';
 
-const USAGE_KINDS = ['fails', 'loses-atomicity'] as const;
+const USAGE_KINDS = ['fails', 'slower', 'loses-atomicity'] as const;
 export type MultiSlotUsageKind = (typeof USAGE_KINDS)[number];
 
 export interface MultiSlotCommandExample {
@@ -30,6 +33,11 @@ export interface MultiSlotCommandExample {
   readonly atMs: number;
   /** The command's name and some of its keys, as printable ASCII. It contains no values. */
   readonly example: string;
+}
+
+export interface SlowerUses extends MultiSlotCommandExample, UsagePeaks {
+  /** The peaks that are too high for automatic sharding. */
+  readonly exceeded: readonly (keyof UsagePeaks)[];
 }
 
 export interface AffectedCommand extends UsageGroup {
@@ -40,13 +48,15 @@ export interface AffectedCommand extends UsageGroup {
 
 /** The effect that sharding would have on the programs that have used a database. The field names are public. */
 export interface DatabaseMultiSlotUsage {
-  /** The most serious finding, in the order `fails`, `unknown`, `loses-atomicity` and `safe`. */
+  /** The most serious finding, in the order `fails`, `unknown`, `slower`, `loses-atomicity` and `safe`. */
   readonly verdict: MultiSlotUsageKind | 'unknown' | 'safe';
   readonly fails: MultiSlotCommandExample | null;
+  /** Absent before release 0.4. */
+  readonly slower?: SlowerUses | null;
   readonly losesAtomicity: MultiSlotCommandExample | null;
   /** Uses before this time may be missing from the record. */
   readonly unrecordedBeforeMs: number | null;
-  /** Those that fail come first, and then the most frequent. Absent before release 0.4. */
+  /** Ordered like the verdicts, and then from the most frequent. Absent before release 0.4. */
   readonly commands?: readonly AffectedCommand[];
 }
 
@@ -57,14 +67,25 @@ export class MultiSlotUsageRecord {
   onChange: () => void = () => {};
   /** False while a member's release cannot read counts, so that this node could still return to that release. */
   maySaveCounts: () => boolean = () => true;
+  /** False while a member's release cannot run commands across slots. */
+  allRunTransactions: () => boolean = () => true;
+  /** Whether this node runs with `--multi-over-slots refuse`. */
+  refusesCrossSlot = false;
   readonly document: SharedDocument<readonly MultiSlotUsageEntry[]>;
   readonly #clock: Clock;
+  readonly #buckets: readonly Bucket[];
   /** Indexed by database. */
-  readonly #tallies: Record<MultiSlotUsageKind, (UsageTally | undefined)[]> = { fails: [], 'loses-atomicity': [] };
+  readonly #tallies: Record<MultiSlotUsageKind, (UsageTally | undefined)[]> = {
+    fails: [],
+    slower: [],
+    'loses-atomicity': [],
+  };
+  readonly #peaks: (UsagePeakTally | undefined)[] = [];
   #saveTimer: Timer | undefined;
 
   constructor({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }, buckets: readonly Bucket[]) {
     this.#clock = clock;
+    this.#buckets = buckets;
     this.document = new SharedDocument(usageDocumentOf(buckets.map(({ db }) => db)), { disk });
     this.document.onChange = (previous, source) => {
       this.#resetTalliesOfCleared(previous);
@@ -73,13 +94,21 @@ export class MultiSlotUsageRecord {
   }
 
   of(db: number): DatabaseMultiSlotUsage {
-    const [fails, losesAtomicity, unrecorded] = (['fails', 'loses-atomicity', 'unrecorded'] as const).map((kind) =>
-      this.#find(db, kind),
-    );
+    const saved = (kind: MultiSlotUsageEntryKind): MultiSlotUsageEntry | undefined => this.#find(db, kind);
+    const canCrossSlots = this.#effectOf(db, 'slower') === 'slower';
+    const fails = useOf(saved('fails') ?? (canCrossSlots ? undefined : saved('slower')));
+    const slower = canCrossSlots ? useOf(saved('slower')) : null;
+    const [losesAtomicity, unrecorded, peaks] = [
+      useOf(saved('loses-atomicity')),
+      saved('unrecorded'),
+      savedPeaks(saved),
+    ];
+    const mildest = slower ? 'slower' : losesAtomicity ? 'loses-atomicity' : 'safe';
     return {
-      verdict: fails ? 'fails' : unrecorded ? 'unknown' : losesAtomicity ? 'loses-atomicity' : 'safe',
-      fails: useOf(fails),
-      losesAtomicity: useOf(losesAtomicity),
+      verdict: fails ? 'fails' : unrecorded ? 'unknown' : mildest,
+      fails,
+      slower: slower && { ...slower, ...peaks, exceeded: exceededPeaks(peaks) },
+      losesAtomicity,
       unrecordedBeforeMs: unrecorded?.atMs ?? null,
       commands: USAGE_KINDS.flatMap((kind) => this.#commandsOf(db, kind)),
     };
@@ -87,8 +116,18 @@ export class MultiSlotUsageRecord {
 
   note(db: number, kind: MultiSlotUsageKind, use: MultiSlotUse): void {
     const tally = (this.#tallies[kind][db] ??= new UsageTally(() => this.#clock.wallMs()));
-    if (tally.add(use)) this.#saveInBackground();
-    else this.#saveTimer ??= this.#clock.setTimer(COUNT_SAVE_INTERVAL_MS, () => this.#saveInBackground());
+    const isTooFrequent = kind === 'slower' && (this.#peaks[db] ??= new UsagePeakTally()).addUse();
+    this.#saveSoon(tally.add(use) || isTooFrequent);
+  }
+
+  /** Whether the size of the database's `slower` uses can still decide about its automatic sharding. */
+  needsSizes(db: number): boolean {
+    return this.#peaks[db]?.isWithinMaximum ?? true;
+  }
+
+  /** Reports the size that a `slower` use has reached. */
+  noteSize(db: number, keys: number, bytes: number): void {
+    this.#saveSoon((this.#peaks[db] ??= new UsagePeakTally()).addSize(keys, bytes));
   }
 
   /** Records that the database receives data from another store, where programs may have used it in any way. */
@@ -117,9 +156,25 @@ export class MultiSlotUsageRecord {
     this.#saveTimer?.cancel();
     this.#saveTimer = undefined;
     const entries = USAGE_KINDS.flatMap((kind) =>
-      this.#tallies[kind].flatMap((tally, db) => this.#entriesOf(db, kind, tally?.take() ?? [])),
+      this.#tallies[kind].flatMap((tally, db) => this.#entriesOf(db, this.#effectOf(db, kind), tally?.take() ?? [])),
     );
-    return this.document.add(entries);
+    const peaks = this.#peaks.flatMap((tally, db) => {
+      const wallMs = this.#clock.wallMs();
+      const taken = tally?.take((kind) => this.#find(db, kind), this.#newEntry(db, 'slower', wallMs), wallMs) ?? [];
+      return this.#effectOf(db, 'slower') === 'slower' ? taken : [];
+    });
+    return this.document.add([...entries, ...peaks]);
+  }
+
+  #effectOf(db: number, kind: MultiSlotUsageKind): MultiSlotUsageKind {
+    if (kind !== 'slower') return kind;
+    const hasSiblings = this.#buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings');
+    return hasSiblings || this.refusesCrossSlot || !this.allRunTransactions() || !this.maySaveCounts() ? 'fails' : kind;
+  }
+
+  #saveSoon(isUrgent: boolean): void {
+    if (isUrgent) this.#saveInBackground();
+    else this.#saveTimer ??= this.#clock.setTimer(COUNT_SAVE_INTERVAL_MS, () => this.#saveInBackground());
   }
 
   #saveInBackground(): void {
@@ -137,9 +192,10 @@ export class MultiSlotUsageRecord {
     });
   }
 
-  #commandsOf(db: number, effect: MultiSlotUsageKind): AffectedCommand[] {
+  #commandsOf(db: number, kind: MultiSlotUsageKind): AffectedCommand[] {
+    const effect = this.#effectOf(db, kind);
     return this.document.value
-      .filter((entry) => entry.db === db && entry.kind === effect)
+      .filter((entry) => entry.db === db && entry.kind === kind)
       .flatMap(({ atMs, group }) => (group ? [{ effect, ...group, atMs }] : []))
       .sort((a, b) => b.count - a.count);
   }
@@ -163,7 +219,7 @@ export class MultiSlotUsageRecord {
     for (const { db, kind, atMs } of this.document.value) {
       if (kind !== 'cleared' || previous.some((old) => old.db === db && old.kind === kind && old.atMs === atMs))
         continue;
-      for (const tallies of Object.values(this.#tallies)) tallies[db] = undefined;
+      for (const tallies of [...Object.values(this.#tallies), this.#peaks]) tallies[db] = undefined;
     }
   }
 }
@@ -172,17 +228,20 @@ function useOf(entry: MultiSlotUsageEntry | undefined): MultiSlotCommandExample 
   return entry === undefined ? null : { atMs: entry.atMs, example: entry.example };
 }
 
-/** Whether a recorded command would fail if the database were sharded, or the record may be incomplete. */
-export function shardingMayBreakClients({ verdict }: DatabaseMultiSlotUsage): boolean {
-  return verdict === 'fails' || verdict === 'unknown';
+/** Returns the verdict if it rules out automatic sharding. `slower` does so only for frequent or large uses. */
+export function obstacleToSharding(use: DatabaseMultiSlotUsage): 'fails' | 'unknown' | 'slower' | undefined {
+  const { verdict, slower } = use;
+  if (verdict === 'fails' || verdict === 'unknown') return verdict;
+  return slower && slower.exceeded.length > 0 ? 'slower' : undefined;
 }
 
 /** Removes keys and their prefixes, for a user who may not read all keys of the database. */
 export function usageWithoutKeys(use: DatabaseMultiSlotUsage): DatabaseMultiSlotUsage {
-  const { fails, losesAtomicity, commands = [] } = use;
+  const { fails, slower = null, losesAtomicity, commands = [] } = use;
   return {
     ...use,
     fails: fails && { ...fails, example: '' },
+    slower: slower && { ...slower, example: '' },
     losesAtomicity: losesAtomicity && { ...losesAtomicity, example: '' },
     commands: commands.map((command) => ({ ...command, keyPrefixes: [] })),
   };

@@ -1,6 +1,7 @@
 /** Describes the recorded uses of databases (`multi-slot-usage-record.ts`) for operators. */
-import { durationText } from '@torc/base/quantity-text';
+import { durationText, sizeText } from '@torc/base/quantity-text';
 import type { DatabaseMultiSlotUsage, MultiSlotCommandExample } from './multi-slot-usage-record.ts';
+import { MAX_PEAKS } from './usage-peaks.ts';
 
 /** Returns one sentence for each finding. `uses` is keyed by database, and `nowMs` is the wall-clock time. */
 export function multiSlotUsageWarnings(uses: ReadonlyMap<number, DatabaseMultiSlotUsage>, nowMs: number): string[] {
@@ -10,9 +11,11 @@ export function multiSlotUsageWarnings(uses: ReadonlyMap<number, DatabaseMultiSl
     const example = use.example && `: ${use.example}`;
     return [`database ${db} has run commands that would ${effect} if it were sharded; ${age} ago${example}`];
   };
-  const warnings = [...uses].flatMap(([db, { fails, losesAtomicity }]) => [
-    ...describe(db, 'fail', fails),
-    ...describe(db, 'not be atomic', losesAtomicity),
+  const warnings = [...uses].flatMap(([db, use]) => [
+    ...describe(db, 'fail', use.fails),
+    ...describe(db, 'be slower', use.slower ?? null),
+    ...excessWarnings(db, use),
+    ...describe(db, 'not be atomic', use.losesAtomicity),
   ]);
   // These databases share one sentence, because after an upgrade there are usually many.
   const unknown = [...uses].filter(([, use]) => use.unrecordedBeforeMs !== null).map(([db]) => db);
@@ -20,5 +23,24 @@ export function multiSlotUsageWarnings(uses: ReadonlyMap<number, DatabaseMultiSl
   return [
     ...warnings,
     `not all uses of database ${unknown.join(', ')} were recorded, usually because its data was restored or imported, or an earlier release served it: if no program needs its keys in one partition, run torc db clear-uses ${unknown.length === 1 ? unknown[0] : 'N'}`,
+  ];
+}
+
+function excessWarnings(db: number, { slower, commands = [] }: DatabaseMultiSlotUsage): string[] {
+  if (!slower || slower.exceeded.length === 0) return [];
+  // The most frequent come first. `*` stands for the groups beyond the limits.
+  const prefixes = commands
+    .filter(({ effect }) => effect === 'slower')
+    .map(({ keyPrefixes }) => keyPrefixes.filter((prefix) => prefix !== '*').join(' and '))
+    .find((text) => text !== '');
+  const mostly = prefixes === undefined ? '' : `, mostly with the keys ${prefixes}`;
+  const count = (value: number): string => value.toLocaleString('en');
+  const causes = {
+    perMinute: `it ran ${count(slower.perMinute)} commands across slots in its busiest minute (more than ${count(MAX_PEAKS.perMinute)})${mostly}`,
+    keys: `a command across slots used more than ${count(MAX_PEAKS.keys)} keys`,
+    bytes: `a command across slots used more than ${sizeText(MAX_PEAKS.bytes)}`,
+  };
+  return [
+    `database ${db} is better left unsharded, because ${slower.exceeded.map((peak) => causes[peak]).join(', and ')}: give the keys of these commands a hash tag, or give their program a database of its own, and then run torc db clear-uses ${db}`,
   ];
 }

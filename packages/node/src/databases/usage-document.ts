@@ -12,14 +12,19 @@ import { FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
 import type { DocumentDefinition } from '../documents/shared-document.ts';
 import { withChecksum } from '../membership/small-file.ts';
 
+const VERSION_1_KINDS = ['cleared', 'fails', 'loses-atomicity', 'unrecorded'] as const;
+const FIGURE_KINDS = ['most-uses', 'most-keys', 'most-bytes', 'last-minute'] as const;
+
 /**
  * - `fails`: a command that a sharded database would reject.
+ * - `slower`: a command that a sharded database would run across slots.
+ * - `most-uses`, `most-keys`, `most-bytes`, `last-minute`: the figures of those commands (`usage-peaks.ts`).
  * - `loses-atomicity`: a command that a sharded database would run in several independent parts.
  * - `unrecorded`: the database has data from elsewhere, or a release that keeps no record may have served it.
  * - `cleared`: an operator has declared the earlier entries obsolete.
  */
-const ENTRY_KINDS = ['cleared', 'fails', 'loses-atomicity', 'unrecorded'] as const;
-export type MultiSlotUsageEntryKind = (typeof ENTRY_KINDS)[number];
+export type MultiSlotUsageEntryKind = (typeof VERSION_1_KINDS | typeof FIGURE_KINDS)[number] | 'slower';
+const ENTRY_KINDS: readonly MultiSlotUsageEntryKind[] = [...VERSION_1_KINDS, ...FIGURE_KINDS, 'slower'];
 
 /** The uses with one command and the same key prefixes. The texts are printable ASCII. */
 export interface UsageGroup {
@@ -38,6 +43,8 @@ export interface MultiSlotUsageEntry {
   readonly example: string;
   /** Absent in a main entry. */
   readonly group?: UsageGroup;
+  /** Present for the kinds with figures: a peak, or the number of a minute since 1970 and its uses. */
+  readonly figures?: readonly number[];
 }
 
 export const MAX_EXAMPLE_COMMAND_CHARS = 400;
@@ -47,6 +54,7 @@ export const MAX_GROUPS = 32;
 
 const HEADER = /^torc uses [12]\n/;
 const GROUP_FIELDS = /\t(\d{1,15})((?:\t[ -~]{0,255}){1,3})$/;
+const FIGURES = /^\d{1,15}( \d{1,15})?$/;
 const ENTRY_LINE = new RegExp(`^(\\d{1,5}) (\\S+) (\\d{1,15})(?: ([ -~]{1,${MAX_EXAMPLE_COMMAND_CHARS}}))?$`);
 
 /** If `databases` is given, the document drops the entries of all others. */
@@ -60,7 +68,7 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
     formatVersion: 2,
     olderWire: {
       feature: FEATURE_USAGE_COUNTS,
-      encode: (entries) => encodeMultiSlotUsageEntries(entries.filter(({ group }) => group === undefined)),
+      encode: (entries) => encodeMultiSlotUsageEntries(kept(entries.map(withSlowerAsFails).filter(isOfVersion1))),
     },
     merge: (own, other) => kept([...own, ...other]),
     // The record only advises. `usage-gaps.ts` marks the databases as unknown, which prevents automatic sharding.
@@ -71,6 +79,15 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
   };
 }
 
+/** A release that reads only version 1 cannot run commands across slots. */
+function withSlowerAsFails(entry: MultiSlotUsageEntry): MultiSlotUsageEntry {
+  return entry.kind === 'slower' ? { ...entry, kind: 'fails' } : entry;
+}
+
+function isOfVersion1({ kind, group }: MultiSlotUsageEntry): boolean {
+  return group === undefined && VERSION_1_KINDS.some((known) => known === kind);
+}
+
 /** Of the entries with the same id, a merge keeps one. */
 export function entryIdOf({ db, kind, group }: Pick<MultiSlotUsageEntry, 'db' | 'kind' | 'group'>): string {
   return [db, kind, ...(group ? [group.command, ...group.keyPrefixes] : [])].join('\t');
@@ -79,7 +96,12 @@ export function entryIdOf({ db, kind, group }: Pick<MultiSlotUsageEntry, 'db' | 
 /** Returns the entries that remain after a merge, ordered by database and kind, and then from the latest. */
 export function mergeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry[]): MultiSlotUsageEntry[] {
   const sorted = entries.toSorted(
-    (a, b) => a.db - b.db || compare(a.kind, b.kind) || b.atMs - a.atMs || compare(encodeEntry(a), encodeEntry(b)),
+    (a, b) =>
+      a.db - b.db ||
+      compare(a.kind, b.kind) ||
+      b.atMs - a.atMs ||
+      (b.figures?.[0] ?? 0) - (a.figures?.[0] ?? 0) ||
+      compare(encodeEntry(a), encodeEntry(b)),
   );
   const distinct = [...groupBy(sorted, entryIdOf).values()].flatMap((same) => same.slice(0, 1));
   const latest = [...groupBy(distinct, ({ db, kind }) => `${db} ${kind}`).values()].flatMap((same) => [
@@ -91,13 +113,14 @@ export function mergeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry
 }
 
 export function encodeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry[]): Uint8Array {
-  const version = entries.some(({ group }) => group !== undefined) ? 2 : 1;
+  const version = entries.every(isOfVersion1) ? 1 : 2;
   return asciiBytes(withChecksum(`torc uses ${version}\n${entries.map(encodeEntry).join('')}`));
 }
 
-function encodeEntry({ db, kind, atMs, example, group }: MultiSlotUsageEntry): string {
+function encodeEntry({ db, kind, atMs, example, group, figures }: MultiSlotUsageEntry): string {
+  const text = figures?.join(' ') ?? example;
   const fields = group ? [group.count, group.command, ...group.keyPrefixes] : [];
-  return `${[`${db} ${kind} ${atMs}${example && ` ${example}`}`, ...fields].join('\t')}\n`;
+  return `${[`${db} ${kind} ${atMs}${text && ` ${text}`}`, ...fields].join('\t')}\n`;
 }
 
 /** Throws a `CodecError` if the document is damaged, or has an unknown version. */
@@ -113,8 +136,11 @@ function decodeEntry(line: string): MultiSlotUsageEntry {
   const fields = GROUP_FIELDS.exec(line);
   const [, db, word, atMs, example = ''] = ENTRY_LINE.exec(line.slice(0, fields?.index)) ?? [];
   const kind = ENTRY_KINDS.find((known) => known === word);
-  if (kind === undefined) throw new CodecError('the record of database uses has an invalid entry');
+  const hasFigures = FIGURE_KINDS.some((known) => known === word);
+  if (kind === undefined || (hasFigures && !FIGURES.test(example)))
+    throw new CodecError('the record of database uses has an invalid entry');
   const entry = { db: Number(db), kind, atMs: Number(atMs), example };
+  if (hasFigures) return { ...entry, example: '', figures: example.split(' ').map(Number) };
   if (fields === null) return entry;
   const [, command = '', ...keyPrefixes] = (fields[2] as string).split('\t');
   return { ...entry, group: { command, keyPrefixes, count: Number(fields[1]) } };

@@ -22,6 +22,7 @@ import { sleep } from '../time/sleep.ts';
 import { type RefusedTopologyChange, type TopologyEditApi, catchTopologyError } from '../membership/change-results.ts';
 import { EmptyDatabaseShardingLayoutChange, DatabaseNotEmpty } from './empty-database-change.ts';
 import { unfinishedShardingLayoutChanges, type MemberDiskSpace, requireDiskSpace } from './requests.ts';
+import { withLayoutRequestsForUses } from './sharding-safety.ts';
 
 /** How long `setLayout` waits for a change that copies nothing. */
 const IN_PLACE_MS = 3000;
@@ -175,7 +176,7 @@ export class DatabaseApi {
       throw new MemberChangeRefusal('unavailable', layouts.unavailableReason);
     if (layout === 'unsharded') requireDiskSpace(ring.topology, changing, await this.#spaces());
     const requests = databases.map((db) => ({ db, layout }));
-    await this.#edit((now) => withShardingLayoutChangeRequests(now, requests));
+    await this.#edit((now) => withLayoutRequestsForUses(this.#member, now, requests));
   }
 
   /** Resolves to whether the changes of these databases have ended in time. */

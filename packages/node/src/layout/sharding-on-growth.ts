@@ -11,9 +11,10 @@ import {
 import { replicationFactorOf } from '@torc/cluster/topology/replication-factor';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { assessShardingSafety } from './sharding-safety.ts';
-import { shardingMayBreakClients } from '../databases/multi-slot-usage-record.ts';
+import { obstacleToSharding } from '../databases/multi-slot-usage-record.ts';
 import type { RingMember } from '../member.ts';
 import type { JoiningNode, MemberChangeRequest } from '../membership/change-results.ts';
+import type { TorcNode } from '../node.ts';
 
 export interface ShardOnGrowthDecision {
   readonly shards: boolean;
@@ -23,7 +24,7 @@ export interface ShardOnGrowthDecision {
 
 export const DECISION_NOT_TO_SHARD: ShardOnGrowthDecision = { shards: false, notes: [] };
 
-const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Its transactions and scripts then need their keys in one hash slot. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
+const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Transactions and scripts whose keys are in several hash slots then become slower. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
 
 const NOT_SPREAD = `database ${DB} stays unsharded, so some nodes hold none of its keys: torc db shows whether torc db shard ${DB} is safe`;
 
@@ -44,6 +45,12 @@ export function mayShardDatabaseOnNextJoin(topology: Topology, dc: string): bool
   return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, [{ dc }]);
 }
 
+/** Whether the automatic sharding of database 0 would allow commands across slots, which a new member must then run. */
+export function growthNeedsTransactions({ uses }: Pick<TorcNode, 'uses'>): boolean {
+  const use = uses.of(DB);
+  return use.verdict === 'slower' && obstacleToSharding(use) === undefined;
+}
+
 /** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
 function obstacleOf({ node, peers, ring }: RingMember): string | undefined {
   if (!isShardOnGrowthEnabled(ring.topology)) return 'its layout is pinned';
@@ -51,7 +58,8 @@ function obstacleOf({ node, peers, ring }: RingMember): string | undefined {
     (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_SHARDING_LAYOUT_CHANGES),
   );
   if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
-  return shardingMayBreakClients(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
+  const obstacle = obstacleToSharding(node.uses.of(DB));
+  return obstacle && `sharding it may ${obstacle === 'slower' ? 'slow down' : 'break'} its programs`;
 }
 
 /** Like `planMemberChange`, for the topology that the decision leads to. */

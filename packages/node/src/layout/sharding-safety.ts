@@ -1,10 +1,14 @@
-/** Decides from the record of uses (`multi-slot-usage-record.ts`) whether a database may be sharded automatically. */
+/** Applies the record of uses (`multi-slot-usage-record.ts`) to the sharding of a database. */
+import type { ShardingLayoutChangeRequest } from '@torc/cluster/layout/change-state';
+import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
+import type { Topology } from '@torc/cluster/topology/topology';
+import type { RingMember } from '../member.ts';
 import type { TorcNode } from '../node.ts';
-import { shardingMayBreakClients } from '../databases/multi-slot-usage-record.ts';
+import { obstacleToSharding } from '../databases/multi-slot-usage-record.ts';
 import { multiSlotUsageWarnings } from '../databases/multi-slot-usage-warnings.ts';
 
 export interface ShardingSafetyAssessment {
-  /** False if a recorded command would fail, or if the record may be incomplete. Lost atomicity is only a warning. */
+  /** See `obstacleToSharding`. Lost atomicity, and rare and small commands across slots, only cause warnings. */
   readonly isSafe: boolean;
   /** One sentence for each finding. They quote clients' keys, so they must not be logged. */
   readonly warnings: readonly string[];
@@ -16,5 +20,19 @@ export async function assessShardingSafety(node: TorcNode, db: number): Promise<
   const use = node.uses.of(db);
   const warnings = multiSlotUsageWarnings(new Map([[db, use]]), node.wallMs());
   if (!isCurrent) warnings.push(`too few members have reported how database ${db} is used: try again when they are up`);
-  return { isSafe: isCurrent && !shardingMayBreakClients(use), warnings };
+  return { isSafe: isCurrent && obstacleToSharding(use) === undefined, warnings };
+}
+
+/**
+ * Like `withShardingLayoutChangeRequests`. If a database is known to need commands across slots, the same edit allows
+ * them, so that the first one does not depend on every member being up.
+ */
+export function withLayoutRequestsForUses(
+  { node, transactionSupport }: RingMember,
+  topology: Topology,
+  requests: readonly ShardingLayoutChangeRequest[],
+): Topology | undefined {
+  const next = withShardingLayoutChangeRequests(topology, requests);
+  const crossesSlots = requests.some(({ db, layout }) => layout === 'sharded' && Boolean(node.uses.of(db).slower));
+  return next !== undefined && crossesSlots ? transactionSupport.includedIn(next) : next;
 }

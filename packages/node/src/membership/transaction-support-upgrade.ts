@@ -2,7 +2,8 @@
  * Has the voters allow commands across slots (`docs/internals/transactions.md`). Earlier releases would ignore intents.
  *
  * 1. No transaction begins until its primary's topology allows it.
- * 2. Only such a command asks for the change, so a ring that never runs one can still return to an earlier release.
+ * 2. Only such a command asks for the change, or the sharding of a database that has recorded one. Other rings can
+ *    still return to an earlier release.
  * 3. The change needs every member to have announced the feature, and is never undone. From then on, `Peers` refuses
  *    connections with nodes that lack the feature.
  */
@@ -48,6 +49,11 @@ export class TransactionSupportUpgrade {
   /** Proposes the upgrade if it is possible now. Concurrent callers share one proposal. */
   attempt(): Promise<void> {
     return (this.#attempt ??= this.#propose().finally(() => (this.#attempt = undefined)));
+  }
+
+  /** Adds the upgrade, if it is possible now, to an edit whose format already lets replicas move. */
+  includedIn(next: Topology): Topology {
+    return this.#isDue(next) ? withTransactions(next) : next;
   }
 
   async #propose(): Promise<void> {

@@ -8,7 +8,6 @@ import { FEATURE_REPLICATION_CHANGES } from '@torc/base/ports/transport';
 import { replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { replicationSummaryOf } from '@torc/cluster/placement/fault-tolerance';
 import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
-import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
 import { unfinishedMemberChanges, unfinishedReplicationChange } from '@torc/cluster/moves/unfinished-member-changes';
 import {
   type MemberChangeRequestOrigin,
@@ -31,6 +30,7 @@ import {
   usesTopologyVoting,
 } from '@torc/cluster/topology/topology';
 import { bytesByDatabase } from '../databases/stored-databases.ts';
+import { withLayoutRequestsForUses } from '../layout/sharding-safety.ts';
 import type { RingMember } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-change-proposer.ts';
 import { MIN_FORMAT_FOR_REPLICA_MOVES } from './replica-mover.ts';
@@ -264,7 +264,7 @@ export class MembershipApi {
   #requestSharding(): Promise<void> {
     const requests = [{ db: AUTO_SHARDED_DATABASE, layout: 'sharded' }] as const;
     return this.#proposeWithRetries((now) =>
-      isShardOnGrowthEnabled(now) ? withShardingLayoutChangeRequests(now, requests) : undefined,
+      isShardOnGrowthEnabled(now) ? withLayoutRequestsForUses(this.#member, now, requests) : undefined,
     );
   }
 

@@ -14,7 +14,7 @@ import {
 const mainEntries = fc.array(
   fc.record({
     db: fc.nat(2),
-    kind: fc.constantFrom('cleared', 'fails', 'loses-atomicity', 'unrecorded' as const),
+    kind: fc.constantFrom('cleared', 'fails', 'slower', 'loses-atomicity', 'unrecorded' as const),
     atMs: fc.nat(5),
     example: fc.constantFrom('', 'sum 1', "MGET with keys 'a' and 'b'"),
   }),
@@ -35,12 +35,24 @@ const groupEntries = fc.array(
   { maxLength: MAX_GROUPS, size: 'max' },
 );
 
-const entries = fc.tuple(mainEntries, groupEntries).map((both) => both.flat());
+const figureEntries = fc.array(
+  fc.record<MultiSlotUsageEntry>({
+    db: fc.constant(0),
+    kind: fc.constantFrom('most-uses', 'last-minute'),
+    atMs: fc.nat(5),
+    example: fc.constant(''),
+    figures: fc.array(fc.nat(12), { minLength: 1, maxLength: 2 }),
+  }),
+);
+
+const entries = fc.tuple(mainEntries, groupEntries, figureEntries).map((both) => both.flat());
 
 const VERSION_2 = `torc uses 2
-0 fails 1735689600250 RENAME with keys 'a:1' and 'b'
-0 fails 1735689600250\t12\tRENAME\ta:*\tb
-sum e764eed8
+0 last-minute 1735689600250 28928160 12
+0 most-uses 1 12
+0 slower 1735689600250 RENAME with keys 'a:1' and 'b'
+0 slower 1735689600250\t12\tRENAME\ta:*\tb
+sum ca0ecb06
 `;
 
 const VERSION_1 = `torc uses 1
@@ -77,6 +89,14 @@ test('a version 1 usage document is decoded, and any changed or missing byte is 
 
 test('a version 2 usage document is decoded with its counts', () => {
   const decoded = decodeMultiSlotUsageEntries(asciiBytes(VERSION_2));
-  assert.deepEqual(decoded[1]?.group, { command: 'RENAME', keyPrefixes: ['a:*', 'b'], count: 12 });
+  assert.deepEqual([decoded[0]?.figures, decoded[1]?.figures], [[28_928_160, 12], [12]]);
+  assert.deepEqual(decoded[3]?.group, { command: 'RENAME', keyPrefixes: ['a:*', 'b'], count: 12 });
   assert.equal(latin1Text(encodeMultiSlotUsageEntries(decoded)), VERSION_2);
+});
+
+test('a merge keeps the highest peak since the last clearing', () => {
+  const peak = (atMs: number, value: number) =>
+    ({ db: 0, kind: 'most-keys', atMs, example: '', figures: [value] }) as const;
+  assert.deepEqual(mergeMultiSlotUsageEntries([peak(1, 10), peak(1, 9)]), [peak(1, 10)]);
+  assert.deepEqual(mergeMultiSlotUsageEntries([peak(1, 10), peak(7, 2)]), [peak(7, 2)]);
 });

@@ -24,7 +24,7 @@ import {
   MIN_FORMAT_FOR_TRANSACTIONS,
 } from '@torc/node/status/database-status';
 import type { RingApi } from '@torc/node/ring-api';
-import { mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
+import { growthNeedsTransactions, mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
 import { isDefaultReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -192,12 +192,14 @@ export class RingMembershipHandler implements MembershipChangeHandler {
   ): RefusedTopologyChange | undefined {
     const { allowsCollections, formatNumber } = topology;
     const lacks = (feature: string): boolean => release.features?.includes(feature) !== true;
-    const changesLayouts =
-      formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology, dc);
+    const mayShard = mayShardDatabaseOnNextJoin(topology, dc);
+    const changesLayouts = formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShard;
+    const crossesSlots =
+      formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS || (mayShard && growthNeedsTransactions(this.#deps.settings.node));
     if (
       (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
       (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES)) ||
-      (formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS && lacks(FEATURE_TRANSACTIONS))
+      (crossesSlots && lacks(FEATURE_TRANSACTIONS))
     )
       return outdatedJoinerRefusal(node);
     return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;

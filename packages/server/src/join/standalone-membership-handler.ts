@@ -3,7 +3,7 @@
  * first added. The conversion is irreversible, so the request is fully validated beforehand.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_SHARDING_LAYOUT_CHANGES, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import { planAddingNodeToStandalone } from '@torc/node/moves/first-addition';
 import type {
@@ -12,6 +12,7 @@ import type {
   RefusedTopologyChange,
 } from '@torc/node/membership/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
+import { growthNeedsTransactions } from '@torc/node/layout/sharding-on-growth';
 import {
   type InitialShardingLayouts,
   initialShardingLayouts,
@@ -167,8 +168,8 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
       initialShardingLayouts({ ...pins, replicas }, members, node.buckets);
     const ring = { ...layoutsOf(own), replicas };
     const mayShard = ring.shardsOnGrowth && !layoutsOf(own, member).shardsOnGrowth;
-    if (mayShard && candidate.features?.includes(FEATURE_SHARDING_LAYOUT_CHANGES) !== true)
-      return outdatedJoinerRefusal(member.node);
+    const needed = growthNeedsTransactions(node) ? FEATURE_TRANSACTIONS : FEATURE_SHARDING_LAYOUT_CHANGES;
+    if (mayShard && candidate.features?.includes(needed) !== true) return outdatedJoinerRefusal(member.node);
     if (member.node === name || member.hostLabel === name) {
       return {
         refused: 'invalid',
@@ -196,13 +197,13 @@ function conversionWarnings(node: TorcNode, { ring: { unsharded }, mayShard }: C
   const layouts =
     sharded.length === 0
       ? 'Every database stays unsharded, so a transaction or script may use any keys of one database'
-      : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`;
+      : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, atomic commands are slower if their keys are in several slots`;
   const exception = mayShard
     ? '. The exception is database 0: this addition shards it if that is safe, unless you list it in --unsharded'
     : '';
   return [
     `the node permanently becomes a ring member. ${layouts}${exception}`,
-    'a ring has no SWAPDB, and no MOVE, COPY, transaction or script can span an unsharded database and another one',
+    'a ring has no SWAPDB, and a MOVE, COPY, transaction or script that spans two databases is slower',
     ...multiSlotUsageWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
     ...(affected.length === 0 ? [] : [`to keep these commands working, do not shard ${databaseListText(affected)}`]),
   ];

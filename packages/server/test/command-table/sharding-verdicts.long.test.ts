@@ -2,11 +2,13 @@
  * Compares the verdict of `torc db` with real execution, for the whole command table. Each example of the command
  * reference runs in an unsharded and in a sharded database of a simulated ring: by itself, in transactions and in
  * scripts. The verdict must be `fails` exactly if the sharded database returns an error that the other does not.
+ * Otherwise it must be `slower` exactly if the sharded database runs a command across slots.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { argsFromValues } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
+import { CrossSlotCall } from '@torc/commands/cross-slot/cross-slot-call';
 import { CROSS_DATABASE_ERROR } from '@torc/commands/errors';
 import { keyArguments } from '@torc/commands/table/keys';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
@@ -41,6 +43,10 @@ const MORE_CALLS: readonly string[] = [
   'EVAL "#!lua flags=no-cluster\\nreturn 1" 0',
   "EVAL \"#!lua flags=allow-cross-slot-keys\\nreturn redis.call('GET', 'b')\" 1 a",
 ];
+
+const TWO_DATABASES = /^(MOVE|COPY .* DB) /;
+
+const crossSlotRuns = mock.method(CrossSlotCall.prototype, 'run').mock;
 
 const CALL = 'EVAL "return redis.call(unpack(ARGV))"';
 
@@ -132,16 +138,20 @@ async function compare(ring: SimRing, id: string, setup: readonly string[], requ
     if (setup.length > 0) await errorsOf(ring, id, db, setup);
     return errorsOf(ring, id, db, requests);
   };
-  const [usual, sharded] = [await run(UNSHARDED), await run(SHARDED)];
+  const usual = await run(UNSHARDED);
+  crossSlotRuns.resetCalls();
+  const sharded = await run(SHARDED);
+  const hasCrossed = crossSlotRuns.callCount() > 0;
   const uses = ring.world.members.map(({ running }) => running.node.uses.of(UNSHARDED));
   const fails = uses.some((use) => use.fails !== null);
+  const slower = uses.some((use) => use.slower !== null);
   const losesAtomicity = uses.some((use) => use.losesAtomicity !== null);
   // A command such as HOTKEYS START fails when it is repeated, in any database.
   if (!fails && sharded.length > usual.length) usual.push(...(await run(UNSHARDED)));
-  const clear = fails || losesAtomicity ? [`TORC.DB CLEARUSES ${UNSHARDED}`] : [];
+  const clear = fails || slower || losesAtomicity ? [`TORC.DB CLEARUSES ${UNSHARDED}`] : [];
   const isEmpty = ring.world.members.every(({ running }) => running.node.keyCount === 0);
   assert.deepEqual(await errorsOf(ring, id, UNSHARDED, [...clear, ...(isEmpty ? [] : ['FLUSHALL'])]), []);
-  return { fails, losesAtomicity, usual, added: sharded.filter((error) => !usual.includes(error)) };
+  return { fails, slower, hasCrossed, losesAtomicity, usual, added: sharded.filter((error) => !usual.includes(error)) };
 }
 
 test('the verdict of every command matches its execution in a sharded database', async () => {
@@ -150,25 +160,30 @@ test('the verdict of every command matches its execution in a sharded database',
   const commands = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !NOT_RUN.test(name));
   const cases = [...commands.flatMap(casesOf), ...MORE_CALLS.map((call) => ({ setup: [], call }))];
   const wrong: string[] = [];
-  let [runCount, failureCount] = [0, 0];
+  let [runCount, failureCount, slowerCount] = [0, 0, 0];
   for (const { setup, call } of cases) {
     for (const requests of contextsOf(call)) {
       // The leader and the followers take different paths.
       const { id } = ring.random.pick(ring.world.members);
-      const { fails, losesAtomicity, usual, added } = await compare(ring, id, setup, requests);
+      const { fails, slower, hasCrossed, losesAtomicity, usual, added } = await compare(ring, id, setup, requests);
       if (usual.some((error) => error.includes(CROSS_DATABASE_ERROR))) continue;
       const name = requests.join('; ');
       runCount += 1;
       failureCount += Number(fails);
+      slowerCount += Number(slower);
+      // A command on two databases crosses slots in either layout, and an invalid one may not run at all.
+      const isComparable = !fails && usual.length === 0 && !TWO_DATABASES.test(call);
+      if (isComparable && slower !== hasCrossed) wrong.push(`${name}: is ${slower ? '' : 'not '}said to be slower`);
       if (fails && added.length === 0) wrong.push(`${name}: is said to fail, but does not`);
       if (!fails && added.length > 0) wrong.push(`${name}: is not said to fail, but got ${added[0]}`);
       const keyCount = keyIndexesOf(call).length;
-      if (fails || usual.length > 0 || requests[0] !== call || keyCount === 0) continue;
+      if (fails || slower || usual.length > 0 || requests[0] !== call || keyCount === 0) continue;
       const { isRead, writes } = commandOf(call) as Command;
       const spansSlots = (isRead || writes) && keyCount > 1 && !call.includes('{t}');
       if (losesAtomicity !== spansSlots) wrong.push(`${name}: the verdict on its atomicity is wrong`);
     }
   }
   assert.deepEqual(wrong, []);
-  assert.ok(failureCount > 500 && failureCount < runCount / 2, `${failureCount} of ${runCount} cases fail`);
+  assert.ok(failureCount > 10 && failureCount < 100, `${failureCount} of ${runCount} cases fail`);
+  assert.ok(slowerCount > 500 && slowerCount < runCount / 2, `${slowerCount} of ${runCount} cases are slower`);
 });

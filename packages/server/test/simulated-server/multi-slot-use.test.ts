@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { COUNT_SAVE_INTERVAL_MS } from '@torc/node/databases/multi-slot-usage-record';
 import { MAX_GROUPS } from '@torc/node/databases/usage-document';
+import { MAX_PEAKS } from '@torc/node/databases/usage-peaks';
 import { MAX_GROUPS_PER_COMMAND } from '@torc/node/databases/usage-tally';
 import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
 import { PlainClient } from './plain-client.ts';
@@ -25,7 +26,7 @@ test('a recorded cross-slot command has truncated, escaped keys and no values, a
   await run(world, 'MULTI', 'SELECT 2', `APPEND \x1b[2J\n\xff secret`, `APPEND ${'k'.repeat(1000)} secret`, 'EXEC');
   const { uses } = (await restarted(world)).node;
   assert.deepEqual(uses.of(2), world.node.uses.of(2));
-  assert.equal(uses.of(2).fails?.example, `MULTI of APPEND with keys '\\x1b[2J\\x0a\\xff' and '${'k'.repeat(40)}...'`);
+  assert.equal(uses.of(2).slower?.example, `MULTI of APPEND with keys '\\x1b[2J\\x0a\\xff' and '${'k'.repeat(40)}...'`);
   assert.equal(uses.of(0).verdict, 'safe');
 });
 
@@ -44,8 +45,8 @@ test('uses are counted by command and key prefix, across restarts, with one save
   const world = await restarted(first);
   await run(world, 'RENAME job:x new:x');
   assert.deepEqual(listed(world), [
-    'fails 501 RENAME job:* new:*',
-    'fails 1 SINTER a* all',
+    'slower 501 RENAME job:* new:*',
+    'slower 1 SINTER a* all',
     'loses-atomicity 1 MGET u*',
   ]);
 
@@ -61,14 +62,14 @@ test('random prefixes and scripts are counted in a bounded list, and do not disp
   await run(world, ...Array.from({ length: 50 }, (_, n) => `EVAL return(${n}) 2 a b`));
   await world.scheduler.runFor(COUNT_SAVE_INTERVAL_MS);
   assert.equal(listed(world).length, MAX_GROUPS);
-  assert.deepEqual(listed(world).slice(0, 2), ['fails 43 RENAME *', 'fails 28 * *']);
-  assert.ok(listed(world).includes('fails 1 SINTER a b'));
+  assert.deepEqual(listed(world).slice(0, 2), ['slower 43 RENAME *', 'slower 28 * *']);
+  assert.ok(listed(world).includes('slower 1 SINTER a b'));
 });
 
 test('a transaction in several databases is recorded in the one whose keys span slots', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'MULTI', 'INCR c', 'SELECT 2', 'INCR a', 'INCR b', 'EXEC');
-  assert.deepEqual([world.node.uses.of(0).verdict, world.node.uses.of(2).verdict], ['safe', 'fails']);
+  assert.deepEqual([world.node.uses.of(0).verdict, world.node.uses.of(2).verdict], ['safe', 'slower']);
 });
 
 test('data with unknown uses stays unknown after COPY, MOVE and SWAPDB', async () => {
@@ -102,7 +103,7 @@ for (const [how, always] of [
   test(`a script's access to an undeclared key is recorded as cross-slot usage if it runs ${how}`, async () => {
     const world = await RespWorld.open({ hasLedger: false, always });
     await run(world, 'MULTI', "EVAL return(redis.call('INCR','a')) 0", 'EXEC');
-    assert.match(world.node.uses.of(0).fails?.example ?? '', /^script \w+ across slots with key 'a'$/);
+    assert.match(world.node.uses.of(0).slower?.example ?? '', /^script \w+ across slots with key 'a'$/);
   });
 }
 
@@ -113,7 +114,7 @@ for (const [command, verdict] of [
   ['MGET {a}1 {a', 'loses-atomicity'],
   ['MGET {}1 {}2', 'loses-atomicity'],
   ['MSET {a}1 {a}x {b}2 {a}y', 'loses-atomicity'],
-  ['RENAME {a}1 {ab}2', 'fails'],
+  ['RENAME {a}1 {ab}2', 'slower'],
 ] as const) {
   test(`after ${command}, the predicted effect of sharding the database is "${verdict}"`, async () => {
     const world = await RespWorld.open({ hasLedger: false });
@@ -121,3 +122,51 @@ for (const [command, verdict] of [
     assert.equal(world.node.uses.of(0).verdict, verdict);
   });
 }
+
+test('the busiest minute is kept across restarts until it is cleared, and an excess is saved at once', async () => {
+  const first = await RespWorld.open({ hasLedger: false });
+  const nextMinute = (): Promise<unknown> => first.scheduler.runFor(61_000 - (first.clock.wallMs() % 60_000));
+  const renames = (count: number): string[] => Array<string>(count).fill('RENAME a b');
+  const peakOf = ({ node }: RespWorld): unknown[] => [
+    node.uses.of(0).slower?.perMinute,
+    node.uses.of(0).slower?.exceeded,
+  ];
+  for (const count of [MAX_PEAKS.perMinute, 10, MAX_PEAKS.perMinute]) {
+    await nextMinute();
+    await run(first, ...renames(count));
+    await first.scheduler.runFor(COUNT_SAVE_INTERVAL_MS + 1000);
+    assert.deepEqual(peakOf(first), [MAX_PEAKS.perMinute, []]);
+  }
+  await run(first, ...renames(1));
+  const world = await restarted(first);
+  assert.deepEqual(peakOf(world), [MAX_PEAKS.perMinute + 1, ['perMinute']]);
+  await run(world, 'TORC.DB CLEARUSES 0', ...renames(1));
+  assert.deepEqual(peakOf(world), [1, []]);
+});
+
+test('a use is too large by its keys, its writes, or the values that it reads whole', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  const script = (code: string): string => `EVAL ${code} 2 a b`;
+  const count = MAX_PEAKS.keys + 1;
+  await run(
+    world,
+    ...Array.from({ length: 2000 }, (_, n) => `SADD big ${'x'.repeat(2000)}${n}`),
+    `SETRANGE text ${MAX_PEAKS.bytes} x`,
+    'SADD small 1 2 3',
+  );
+  for (const [exceeded, ...commands] of [
+    [[], 'COPY small copy', 'SUNIONSTORE out small copy', 'SMOVE big small absent', 'GET text'],
+    [[], script("return(redis.call('SCARD','big'))"), 'MULTI', 'SCARD big', 'INCR n', 'EXEC'],
+    [[], 'SINTERSTORE {big}out big big', 'RENAME a b'],
+    [['bytes'], 'RENAME big bigger', 'RENAME bigger big'],
+    [['bytes'], 'COPY text copy REPLACE'],
+    [['bytes'], 'SINTERSTORE out big small'],
+    [['bytes'], 'MULTI', 'INCR n', 'SINTERSTORE {big}out big big', 'EXEC'],
+    [['bytes'], script("return(#redis.call('SMEMBERS','big'))")],
+    [['bytes'], script(`redis.call('SETRANGE','a',${MAX_PEAKS.bytes},'x')`)],
+    [['keys'], `SINTER ${Array.from({ length: count }, (_, n) => `k${n}`).join(' ')}`],
+  ] as const) {
+    await run(world, 'TORC.DB CLEARUSES 0', ...commands);
+    assert.deepEqual(world.node.uses.of(0).slower?.exceeded, exceeded, commands.join('; ').slice(0, 100));
+  }
+});

@@ -36,6 +36,7 @@ export class SimMemberRespServer {
     this.#ringOptions.deadlineMs = timeoutMs;
     const [ring, leaders] = [new RingApi(member, clock, this.#ringOptions), member.router];
     this.ring = ring;
+    member.node.uses.refusesCrossSlot = settings.multiOverSlots === 'refuse';
     const scanScope = keyScope === 'node' ? new SlotsScannedByThisNode({ leaders, ring }, clock) : undefined;
     this.resp = new RespServer(member.node, clock, {
       ...simulatedServerOptions(clock, random),

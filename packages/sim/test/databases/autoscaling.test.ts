@@ -10,14 +10,15 @@ import { nodesInDc, SimRing } from '@torc/testkit/sim-ring';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, BOTH_LAYOUTS, UNSHARDED } from './two-layouts.ts';
 
-test('a cross-slot RENAME stops the autoscaler from sharding a database until TORC.DB CLEARUSES is run', async () => {
+test('a DBSIZE in a script stops the autoscaler from sharding a database until TORC.DB CLEARUSES is run', async () => {
   const { world } = await SimRing.start(BOTH_LAYOUTS);
   const [n1, n2] = world.members as [SimMember, SimMember];
   const growth = new MembershipApi(n1.running, n1.clock);
   const scaled = new ScalableRingAdapter(n1.running, growth, new DatabaseApi(n1.running, growth, n1.clock));
   const meter = new HeatMeter(n1.clock.monotonicMs());
   n1.running.heat.survey.source = { meter, canAutoscale: true, loop: { share: 0, close: () => {} } };
-  await runPipeline(world, n2, UNSHARDED, 'RENAME a b', ...Array.from({ length: 1000 }, (_, n) => `SET k${n} v`));
+  await runPipeline(world, n2, UNSHARDED, ['EVAL', "return redis.call('DBSIZE')", '0']);
+  await runPipeline(world, n2, UNSHARDED, ...Array.from({ length: 1000 }, (_, n) => `SET k${n} v`));
   meter.add([{ db: UNSHARDED, slot: 0, name: undefined, access: 'write' }], 9000, 9000, n1.clock.monotonicMs());
   const [busy] = (await world.settle(scaled.observe())).observation.unsharded ?? [];
   assert.ok(busy?.db === UNSHARDED && busy.accesses > 0.9 && busy.obstacle !== null, JSON.stringify(busy));

@@ -1,7 +1,7 @@
 /** The record of the uses that sharding would affect, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
+import { FEATURE_TRANSACTIONS, FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
 import { assessShardingSafety } from '@torc/node/layout/sharding-safety';
 import type { DatabaseMultiSlotUsage } from '@torc/node/databases/multi-slot-usage-record';
 import { MembershipApi } from '@torc/node/moves/membership-api';
@@ -13,7 +13,7 @@ import { runPipeline, SHARDED, BOTH_LAYOUTS, UNSHARDED, type CommandArgs } from 
 
 const setting = (...keys: string[]): string => keys.map((key) => `redis.call('SET', '${key}', 1)`).join(' ');
 
-const REJECTION = /CROSSSLOT .* torc db unshard 0|not allowed inside a transaction|a script cannot run/;
+const REJECTION = /CROSSSLOT|not allowed inside a transaction|a script cannot run/;
 
 const CASES: readonly (readonly [DatabaseMultiSlotUsage['verdict'], ...CommandArgs[]])[] = [
   ['safe', 'SET a 1', 'GET b', 'DEL a', 'MGET {a}1 {a}2', 'SINTER {a}1 {a}2', 'KEYS *', 'DBSIZE', 'FLUSHDB'],
@@ -30,21 +30,24 @@ const CASES: readonly (readonly [DatabaseMultiSlotUsage['verdict'], ...CommandAr
   ['loses-atomicity', 'MULTI', 'SET a 1', 'DBSIZE', 'EXEC'],
   ['fails', 'MULTI', 'KEYS *', 'EXEC'],
   ['fails', 'MULTI', 'FLUSHDB', 'EXEC'],
-  ['fails', ['EVAL', "return redis.call('SCAN', 0)", '0']],
+  ['fails', ['EVAL', `${setting('a', 'b')} return redis.call('RANDOMKEY')`, '0']],
+  ['fails', 'MULTI', 'INCR a', 'TORC.GET b', 'EXEC'],
+  ['fails', 'MULTI', 'TORC.GET a', ['EVAL', setting('b'), '1', 'a'], 'EXEC'],
   ['fails', ['EVAL_RO', "return redis.call('DBSIZE')", '0']],
-  ['fails', 'RENAME a b'],
-  ['fails', 'MSETNX a 1 b 2'],
-  ['fails', 'BLMOVE l1 l2 LEFT LEFT 0.01'],
-  ['fails', 'XREAD STREAMS s1 s2 0 0'],
-  ['fails', 'SORT list BY weight*'],
-  ['fails', 'MULTI', 'INCR a', 'INCR b', 'EXEC'],
-  ['fails', 'MULTI', 'SINTER s1 s2', 'EXEC'],
-  ['fails', 'WATCH a', 'MULTI', 'SET b 1', 'EXEC'],
-  ['fails', ['EVAL', 'return 1', '2', 'a', 'b']],
-  ['fails', ['EVAL', setting('b'), '1', 'a']],
-  ['fails', ['EVAL', setting('a', 'b'), '0']],
-  ['fails', ['EVAL', "return redis.call('MGET', 'a', 'b')", '0']],
-  ['fails', 'MULTI', ['EVAL', setting('a'), '0'], 'EXEC'],
+  ['slower', 'RENAME a b'],
+  ['slower', 'MSETNX a 1 b 2'],
+  ['slower', 'BLMOVE l1 l2 LEFT LEFT 0.01'],
+  ['slower', 'XREAD STREAMS s1 s2 0 0'],
+  ['slower', 'SORT list BY weight*'],
+  ['slower', 'MULTI', 'INCR a', 'INCR b', 'EXEC'],
+  ['slower', 'MULTI', 'SINTER s1 s2', 'EXEC'],
+  ['slower', 'WATCH a', 'MULTI', 'SET b 1', 'EXEC'],
+  ['slower', ['EVAL', 'return 1', '2', 'a', 'b']],
+  ['slower', ['EVAL', setting('b'), '1', 'a']],
+  ['slower', ['EVAL', setting('a', 'b'), '0']],
+  ['slower', ['EVAL', "return redis.call('MGET', 'a', 'b')", '0']],
+  ['slower', 'MULTI', ['EVAL', setting('a'), '0'], 'EXEC'],
+  ['slower', ['EVAL', "return redis.call('SCAN', 0)", '0']],
 ];
 
 function verdicts({ members }: ClusterWorld): (string | undefined)[] {
@@ -76,10 +79,22 @@ test('an unsharded database records exactly those commands that would fail if it
   assert.equal(world.members[0]?.running.node.uses.of(SHARDED).verdict, 'safe');
 });
 
+for (const [name, options, verdict, ...commands] of [
+  ['--multi-over-slots atomic', { multiOverSlots: 'atomic' }, 'slower', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
+  ['--multi-over-slots refuse', { multiOverSlots: 'refuse' }, 'fails', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
+  ['members that cannot run commands across slots', { lacks: [FEATURE_TRANSACTIONS] }, 'fails', 'RENAME a b'],
+] as const) {
+  test(`with ${name}, the verdict of ${commands.join('; ')} is ${verdict}`, async () => {
+    const { world } = await SimRing.start({ ...BOTH_LAYOUTS, ...options });
+    await runPipeline(world, world.members[0] as SimMember, UNSHARDED, ...commands);
+    await agreeOn(world, verdict);
+  });
+}
+
 test('the record of cross-slot commands survives crashes, and stays cleared when a down member returns', async () => {
   const { world } = await SimRing.start(BOTH_LAYOUTS);
   const [n1, n2, n3] = world.members as [SimMember, SimMember, SimMember];
-  await runPipeline(world, n1, UNSHARDED, 'RENAME a b');
+  await runPipeline(world, n1, UNSHARDED, 'RENAME a b', ['EVAL', "return redis.call('DBSIZE')", '0']);
   await world.pass(1000);
   for (const member of world.members) member.crash('dropped');
   n3.loseDisk();
@@ -87,7 +102,10 @@ test('the record of cross-slot commands survives crashes, and stays cleared when
   await agreeOn(world, 'fails');
   const { isSafe, warnings } = await world.settle(assessShardingSafety(n3.running.node, UNSHARDED));
   assert.equal(isSafe, false);
-  assert.match(warnings.join(), /^database 1 has run commands that would fail .* RENAME with keys 'a' and 'b'$/);
+  assert.match(
+    warnings.join(),
+    /^database 1 has run commands that would fail .* DBSIZE .* be slower .* keys 'a' and 'b'/,
+  );
 
   n3.crash('process');
   await runPipeline(world, n2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
@@ -109,18 +127,18 @@ test('a transaction that selects an unsharded database is recorded there, throug
   const { world } = await SimRing.start(BOTH_LAYOUTS);
   for (const member of world.members) {
     const replies = await runPipeline(world, member, SHARDED, 'MULTI', `SELECT ${UNSHARDED}`, 'SINTER a b', 'EXEC');
-    await agreeOn(world, 'fails', `${member.id}: ${replies.join()}`);
+    await agreeOn(world, 'slower', `${member.id}: ${replies.join()}`);
     await runPipeline(world, member, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
   }
 });
 
-test('a member that cannot read counts gets the verdict without them, and the exchange ends', async (t) => {
+test('a member of release 0.3 gets slower uses as failing ones, without counts, and the exchange ends', async (t) => {
   const ring = await SimRing.start(BOTH_LAYOUTS);
   const { world } = ring;
   const counts = (): unknown[] => world.members.map(({ running }) => running.node.uses.of(UNSHARDED).commands?.length);
   await ring.stopNode('n3');
   await runPipeline(world, ring.sim('n1'), UNSHARDED, 'RENAME a b');
-  await ring.startNode('n3', [FEATURE_USAGE_COUNTS]);
+  await ring.startNode('n3', [FEATURE_USAGE_COUNTS, FEATURE_TRANSACTIONS]);
   await agreeOn(world, 'fails');
   await world.pass(2000);
   await runPipeline(world, ring.sim('n1'), UNSHARDED, 'SINTER a b');
@@ -139,7 +157,7 @@ test('TORC.DB shows keys and their prefixes only to users who may read all keys'
   const ring = await SimRing.start(BOTH_LAYOUTS);
   const send = ring.pipeline('n1');
   await send(`SELECT ${UNSHARDED}`, 'RENAME secret:1 secret:2', 'ACL SETUSER watcher on >pw ~public:* +torc.db');
-  await agreeOn(ring.world, 'fails');
+  await agreeOn(ring.world, 'slower');
   assert.match(String(await send('TORC.DB LIST')), /"keyPrefixes":\["secret:\*"\]/);
   await send('AUTH watcher pw');
   for (const reply of await send('TORC.DB LIST', 'TORC.DB CLEARUSES 0', 'TORC.DB UNCACHE 0')) {
@@ -172,7 +190,7 @@ test('after RESTORE, growth leaves database 0 unsharded, and its plan moves whol
 });
 
 test('TORC.STATUS names the latest command that got CROSSSLOT', async () => {
-  const { world } = await SimRing.start(BOTH_LAYOUTS);
+  const { world } = await SimRing.start({ ...BOTH_LAYOUTS, multiOverSlots: 'refuse' });
   const after = async (...commands: CommandArgs[]): Promise<string | undefined> => {
     await runPipeline(world, world.members[0] as SimMember, SHARDED, ...commands);
     const [json = ''] = await runPipeline(world, world.members[0] as SimMember, SHARDED, 'TORC.STATUS');

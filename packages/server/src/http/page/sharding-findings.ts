@@ -19,8 +19,9 @@ export function shardingIncompatibilitiesForUser(
     return [{ databases: [db], effect, timeMs: use.atMs, example: rights.readable(db) ? '' : use.example }];
   };
   const uses = [...unshardedDatabaseUsage(node)];
-  const findings = uses.flatMap(([db, { fails, losesAtomicity }]) => [
+  const findings = uses.flatMap(([db, { fails, slower = null, losesAtomicity }]) => [
     ...finding(db, 'fails', fails),
+    ...finding(db, 'slower', slower),
     ...finding(db, 'loses-atomicity', losesAtomicity),
   ]);
   const unknown = uses.filter(([, use]) => use.unrecordedBeforeMs !== null);
