@@ -10,7 +10,7 @@ import type { Call } from '../call.ts';
 import { openCollectionOfAnyType } from '../collection-access.ts';
 import { TorcLimitError } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
-import { countHitOrMiss } from '../key-access.ts';
+import { lastWriteStampOfKey, countHitOrMiss } from '../key-access.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
@@ -78,14 +78,16 @@ const torcDump: CommandTableRow = {
       entriesPerNode: hasSmallNodes ? 1 : STREAM_ENTRIES_PER_RDB_NODE,
     };
 
-    const siblings = node.live(db, localVersionsOfKey(call));
+    // A command across slots has no version vectors, and its databases have no siblings.
+    const siblings = call.origin.crossSlot === undefined ? node.live(db, localVersionsOfKey(call)) : undefined;
+    const stamp = siblings === undefined ? lastWriteStampOfKey(call, 1) : siblings[0]?.dot.stamp;
     const collection = openCollectionOfAnyType(call, 1);
     if (!view.live) return reply.null();
     const expiresAtMs = keyExpiryOf(view);
     const hash = collection !== undefined && view.type === HASH ? new Hash(collection, options.nowMs) : undefined;
     const expiringCount = hash?.expiringCount() ?? 0;
     // Fields expire, and are then collected, without a write by a client.
-    const version = [siblings[0]?.dot.stamp, hash?.map.count, expiringCount].join('-');
+    const version = [stamp, hash?.map.count, expiringCount].join('-');
     const [, first = '0', expectedVersion = version] = cursor;
     if (expectedVersion !== version) return reply.null();
 
@@ -94,7 +96,7 @@ const torcDump: CommandTableRow = {
     reply.array(5);
     reply.text(next === undefined ? '0' : `${next}-${version}`);
     reply.bulk(out.bytes, 0, out.end);
-    for (const number of [expiresAtMs, siblings.length, expiringCount]) reply.integer(number);
+    for (const number of [expiresAtMs, siblings?.length ?? 1, expiringCount]) reply.integer(number);
   }),
 };
 

@@ -68,7 +68,11 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
     formatVersion: 2,
     olderWire: {
       feature: FEATURE_USAGE_COUNTS,
-      encode: (entries) => encodeMultiSlotUsageEntries(kept(entries.map(withSlowerAsFails).filter(isOfVersion1))),
+      // The peer keeps a `fails` entry and returns it, so a peer that may be current must not get one.
+      encode: (entries, isKnownOlder) =>
+        encodeMultiSlotUsageEntries(
+          kept((isKnownOlder ? entries.map(withSlowerAsFails) : entries).filter(isOfVersion1)),
+        ),
     },
     merge: (own, other) => kept([...own, ...other]),
     // The record only advises. `usage-gaps.ts` marks the databases as unknown, which prevents automatic sharding.

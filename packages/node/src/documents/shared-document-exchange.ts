@@ -151,7 +151,9 @@ export class SharedDocumentExchange {
 
   #bytesFor(actor: number): Uint8Array {
     const { peers, replica } = this.#deps;
-    return replica.bytesFor((feature) => peers.hasFeature(actor, feature));
+    // A peer's request can arrive before this node's own connection to it has opened.
+    const isKnown = peers.hasFeature(actor, this.#protocol.feature);
+    return replica.bytesFor(isKnown ? (feature) => peers.hasFeature(actor, feature) : undefined);
   }
 
   #noteTried(actor: number): void {

@@ -38,7 +38,11 @@ export interface DocumentDefinition<T> {
   /** The newest format version, which is in a document's first line. Default: 1. */
   readonly formatVersion?: number;
   /** The encoding for peers that do not announce `feature`. It omits the parts that they cannot read. */
-  readonly olderWire?: { readonly feature: string; readonly encode: (value: T) => Uint8Array };
+  readonly olderWire?: {
+    readonly feature: string;
+    /** `isKnownOlder` is false if the peer's features are not known yet. */
+    readonly encode: (value: T, isKnownOlder: boolean) => Uint8Array;
+  };
   /** The file without its final checksum line. Omitted if the file is the wire encoding, which then has that line. */
   readonly fileBody?: DocumentCodec<T>;
   /** Must be commutative, associative and idempotent in the part that `wire` encodes. */
@@ -131,10 +135,11 @@ export class SharedDocument<T> {
     return this.#current.bytes;
   }
 
-  /** The wire encoding that a peer with these features can read. */
-  bytesFor(hasFeature: (feature: string) => boolean): Uint8Array {
+  /** The wire encoding that a peer can read. `hasFeature` is undefined if its features are not known yet. */
+  bytesFor(hasFeature: ((feature: string) => boolean) | undefined): Uint8Array {
     const { olderWire } = this.#definition;
-    return olderWire === undefined || hasFeature(olderWire.feature) ? this.bytes : olderWire.encode(this.value);
+    if (olderWire === undefined || hasFeature?.(olderWire.feature) === true) return this.bytes;
+    return olderWire.encode(this.value, hasFeature !== undefined);
   }
 
   /** Whether this node should start no exchange, unless a caller asks for a majority. */

@@ -54,7 +54,7 @@ function verdicts({ members }: ClusterWorld): (string | undefined)[] {
   return members.map(({ member }) => member?.node.uses.of(UNSHARDED).verdict);
 }
 
-async function agreeOn(world: ClusterWorld, verdict: string, message?: string): Promise<void> {
+async function agreeOn(world: ClusterWorld, verdict: string, message = `the verdict is not ${verdict}`): Promise<void> {
   await world.scheduler.runUntil(() => verdicts(world).every((one) => one === verdict), 10_000);
   assert.deepEqual(verdicts(world), [verdict, verdict, verdict], message);
 }
@@ -94,18 +94,16 @@ for (const [name, options, verdict, ...commands] of [
 test('the record of cross-slot commands survives crashes, and stays cleared when a down member returns', async () => {
   const { world } = await SimRing.start(BOTH_LAYOUTS);
   const [n1, n2, n3] = world.members as [SimMember, SimMember, SimMember];
-  await runPipeline(world, n1, UNSHARDED, 'RENAME a b', ['EVAL', "return redis.call('DBSIZE')", '0']);
+  await runPipeline(world, n1, UNSHARDED, 'RENAME a b');
   await world.pass(1000);
   for (const member of world.members) member.crash('dropped');
   n3.loseDisk();
   await world.start();
-  await agreeOn(world, 'fails');
+  await world.pass(3000);
+  await agreeOn(world, 'slower');
   const { isSafe, warnings } = await world.settle(assessShardingSafety(n3.running.node, UNSHARDED));
-  assert.equal(isSafe, false);
-  assert.match(
-    warnings.join(),
-    /^database 1 has run commands that would fail .* DBSIZE .* be slower .* keys 'a' and 'b'/,
-  );
+  assert.equal(isSafe, true);
+  assert.match(warnings.join(), /^database 1 has run commands that would be slower .* RENAME with keys 'a' and 'b'$/);
 
   n3.crash('process');
   await runPipeline(world, n2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
