@@ -32,6 +32,11 @@ export function isCollectionPageBucket(bucket: number): boolean {
 /** The intents and commit records of database `db` are stored in the bucket `FIRST_TRANSACTION_BUCKET + db`. */
 const FIRST_TRANSACTION_BUCKET = 0x8000;
 
+export const TRANSACTION_BUCKETS_RANGE: KeyRange = {
+  from: Uint8Array.of(FIRST_TRANSACTION_BUCKET >>> 8, 0, 0, 0, 0, 0),
+  to: Uint8Array.of((FIRST_TRANSACTION_BUCKET + FIRST_COLLECTION_PAGE_BUCKET) >>> 8, 0, 0, 0, 0, 0),
+};
+
 export function transactionBucketOf(db: number): number {
   return FIRST_TRANSACTION_BUCKET + db;
 }

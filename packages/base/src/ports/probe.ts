@@ -154,6 +154,8 @@ export const PLANTED_BUGS = [
   'expiry-ignores-intent',
   'eviction-ignores-intent',
   'collector-ignores-intent',
+  'backup-ignores-intents',
+  'backup-trusts-pause',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

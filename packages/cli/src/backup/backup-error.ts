@@ -19,6 +19,11 @@ export class LayoutChanged extends BackupError {
   override readonly name = 'LayoutChanged';
 }
 
+/** The ring has begun to run commands across slots, so its shares can no longer be copied one by one. */
+export class NeedsJointSnapshot extends BackupError {
+  override readonly name = 'NeedsJointSnapshot';
+}
+
 /** The target rejects writes, because a budget is full and nothing can be evicted. */
 export class FullBudget extends BackupError {
   override readonly name = 'FullBudget';

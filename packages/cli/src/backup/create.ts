@@ -50,6 +50,11 @@ export class BackupCreator {
     return this.#copy?.progress ?? { doneBytes: 0 };
   }
 
+  /** See `StoreToBackupCopier.pauseMs`. */
+  get pauseMs(): number | undefined {
+    return this.#copy?.pauseMs;
+  }
+
   async run(): Promise<Manifest> {
     const startedMs = Date.now();
     const plan = await this.#planAfterHints();

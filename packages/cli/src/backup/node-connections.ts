@@ -3,7 +3,8 @@ import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { connectionSetupOf } from '@torc/client/connection/setup';
 import { createDialer } from '@torc/client/socket';
-import type { BackupPlan, BackupPlanPartition } from '@torc/server/admin/backup-plan';
+import type { BackupPlan, BackupPlanPartition, JointSnapshotPlan } from '@torc/server/admin/backup-plan';
+import { NEEDS_JOINT_SNAPSHOT_ERROR } from '@torc/server/backup/open-snapshots';
 import { AskError } from '@torc/server/net/ask-server';
 import { lookupHost } from '@torc/server/net/host-resolver';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -13,7 +14,7 @@ import { isFullBudgetError } from '../budget/budget-watch.ts';
 import { NODEJS_CLIENT_PLATFORM } from '../client-platform.ts';
 import { retry, RETRY_POLICIES } from '../retry.ts';
 import { sumBy } from '../sum-by.ts';
-import { BackupError, FullBudget, TransientBackupError } from './backup-error.ts';
+import { BackupError, FullBudget, NeedsJointSnapshot, TransientBackupError } from './backup-error.ts';
 
 const REPLY_TIMEOUT_MS = 30_000;
 const READ_BYTES: number = 512 * 1024;
@@ -56,6 +57,12 @@ export class NodeConnections {
 
   async plan(): Promise<BackupPlan> {
     return planIn(await this.ask(this.#planWords()));
+  }
+
+  /** Tries direct connections again, because only they reach a node that holds a share but no longer leads it. */
+  async takeJointSnapshot(): Promise<JointSnapshotPlan> {
+    this.#failed.clear();
+    return jsonIn(await this.ask(this.#planWords('SNAPSHOT'))) as JointSnapshotPlan;
   }
 
   /** Resolves to the reply to TORC.BUDGETS, or to `undefined` if the node lacks or forbids it. */
@@ -127,6 +134,11 @@ export class NodeConnections {
     }
   }
 
+  /** Like `keepAliveDuring`, without a time limit. The caller must clear the interval. */
+  keepAlive(words: Words, share: BackupPlanPartition): NodeJS.Timeout {
+    return setInterval(() => void Promise.allSettled([this.read(share, words)]), this.#keepAliveIntervalMs);
+  }
+
   /** Frees a snapshot, even after `cancel`. A failure is ignored, because the snapshot then expires. */
   async releaseSnapshot(share: BackupPlanPartition, words: Words): Promise<void> {
     await Promise.allSettled([this.#askAt(this.#directTo(share) ?? this.#address, words)]);
@@ -150,8 +162,8 @@ export class NodeConnections {
     return address !== undefined && this.#failed.has(address) ? undefined : address;
   }
 
-  #planWords(): Words {
-    return ['TORC.BACKUP', 'PLAN', ...(this.endpoint.credentials.tls === undefined ? [] : ['TLS'])];
+  #planWords(subcommand: 'PLAN' | 'SNAPSHOT' = 'PLAN'): Words {
+    return ['TORC.BACKUP', subcommand, ...(this.endpoint.credentials.tls === undefined ? [] : ['TLS'])];
   }
 
   async #askAt(address: string, words: Words): Promise<Reply> {
@@ -161,6 +173,7 @@ export class NodeConnections {
       const reply = await pipeline.ask(encodeRespCommand(words), { isOver: false, onSend: () => {} });
       if (!(reply instanceof ErrorReply)) return reply;
       const message = `${address} answered: ${reply.text}`;
+      if (reply.text === NEEDS_JOINT_SNAPSHOT_ERROR) throw new NeedsJointSnapshot(message);
       if (isFullBudgetError(reply.text)) throw new FullBudget(message);
       throw PERMANENT.test(reply.text) ? new BackupError(message) : new TransientBackupError(message);
     } catch (error) {
@@ -201,5 +214,9 @@ function payloadBytes(value: unknown): number {
 }
 
 function planIn(reply: Reply): BackupPlan {
-  return JSON.parse(Buffer.from(reply as Uint8Array).toString('utf8')) as BackupPlan;
+  return jsonIn(reply) as BackupPlan;
+}
+
+function jsonIn(reply: Reply): unknown {
+  return JSON.parse(Buffer.from(reply as Uint8Array).toString('utf8'));
 }

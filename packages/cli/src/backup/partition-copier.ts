@@ -63,7 +63,11 @@ export class PartitionCopier {
   async run(): Promise<BackedUpPartition | undefined> {
     const share = this.#share;
     const place = [String(share.databases[0]), String(share.first)];
-    const [snapshot, name] = (await this.#link.ask(['TORC.BACKUP', 'OPEN', ...place])) as [Uint8Array, Uint8Array];
+    const opened =
+      share.snapshot === undefined
+        ? this.#link.ask(['TORC.BACKUP', 'OPEN', ...place])
+        : this.#link.read(share, ['TORC.BACKUP', 'SHARE', ...place, share.snapshot]);
+    const [snapshot, name] = (await opened) as [Uint8Array, Uint8Array];
     try {
       if (Buffer.from(name).toString() !== backupPartitionName(share)) {
         throw new PartitionChangedError("the members disagree about the ring's partitions: run the backup again");

@@ -5,15 +5,25 @@
  * 2. A share that was split meanwhile is replaced by its pieces. After a change of a layout, the copy starts again
  *    with the new plan, and keeps only the shares that are in both plans.
  * 3. The result is returned only if the copied shares cover every database exactly once.
+ * 4. In a ring that runs commands across slots, all shares come from one joint snapshot. If a part of it is lost, or if
+ *    the ring begins to run such commands meanwhile, the copy starts again and keeps nothing.
  */
 import type { BackupPlan, BackupPlanPartition } from '@torc/server/admin/backup-plan';
 import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
 import { type BackupPartition, backupPartitionName } from '@torc/server/backup/backup-partition';
 import type { ProgressState } from '../work-progress.ts';
 import { sumBy } from '../sum-by.ts';
-import { BackupError, DamagedBackup, LayoutChanged, PartitionChangedError } from './backup-error.ts';
+import {
+  BackupError,
+  DamagedBackup,
+  LayoutChanged,
+  NeedsJointSnapshot,
+  PartitionChangedError,
+  TransientBackupError,
+} from './backup-error.ts';
 import { coversKeyRangeExactly, backupPartitionsOverlap } from './coverage.ts';
 import { inParallel } from './in-parallel.ts';
+import { withJointSnapshot } from './joint-snapshot.ts';
 import type { BackedUpPartition } from './manifest.ts';
 import { retryOnTransientBackupError } from './node-connections.ts';
 import { type PartitionCopierDependencies, PartitionCopier } from './partition-copier.ts';
@@ -22,6 +32,7 @@ import { findDamage } from './verify.ts';
 const SHARES_AT_ONCE = 4;
 /** A layout change has up to two switches. */
 const MAX_RESTARTS = 4;
+const MAX_JOINT_SNAPSHOTS = 5;
 
 export interface StoreToBackupCopierDependencies extends PartitionCopierDependencies {
   readonly verifies: boolean;
@@ -29,6 +40,8 @@ export interface StoreToBackupCopierDependencies extends PartitionCopierDependen
 }
 
 export class StoreToBackupCopier {
+  /** How long the joint snapshot paused commands across slots. Undefined if none was needed. */
+  pauseMs: number | undefined;
   readonly #ports: StoreToBackupCopierDependencies;
   readonly #bases: ReadonlyMap<string, BackedUpPartition>;
   #plan: BackupPlan;
@@ -62,6 +75,43 @@ export class StoreToBackupCopier {
 
   /** Returns the shares that have keys. */
   async run(): Promise<BackedUpPartition[]> {
+    try {
+      if (this.#plan.needsJointSnapshot !== true) return await this.#copyOneByOne();
+    } catch (error) {
+      if (!(error instanceof NeedsJointSnapshot)) throw error;
+      this.#ports.note('the ring has begun to run commands across slots: starting the backup again');
+    }
+    for (let count = 1; ; count += 1) {
+      const copy = await withJointSnapshot(this.#ports.link, ({ shares, pauseMs }) => {
+        this.pauseMs = pauseMs;
+        return this.#copyJoint(shares);
+      });
+      if (!(copy instanceof TransientBackupError)) return copy;
+      if (count === MAX_JOINT_SNAPSHOTS) throw copy;
+      this.#ports.note(`${copy.message}: starting the backup again`);
+    }
+  }
+
+  /** Resolves to the error if another joint snapshot may succeed. */
+  async #copyJoint(shares: readonly BackupPlanPartition[]): Promise<BackedUpPartition[] | TransientBackupError> {
+    const { link } = this.#ports;
+    this.#attempts.clear();
+    const copy = (share: BackupPlanPartition): Promise<BackedUpPartition[]> =>
+      this.#copyOnto(this.#bases.get(backupPartitionName(share)), share);
+    try {
+      // The manifest records the layouts, which may have changed since the first plan.
+      const names = new Set(this.#plan.shares.map(backupPartitionName));
+      if (!shares.every((share) => names.has(backupPartitionName(share)))) this.#plan = await link.plan();
+      const stored = await inParallel(shares, SHARES_AT_ONCE, copy);
+      this.#requireCoverage(shares);
+      return stored.flat();
+    } catch (error) {
+      if (!(error instanceof TransientBackupError)) throw error;
+      return error;
+    }
+  }
+
+  async #copyOneByOne(): Promise<BackedUpPartition[]> {
     for (let restarts = 0; ; restarts += 1) {
       try {
         return await this.#copyAll();
@@ -78,10 +128,14 @@ export class StoreToBackupCopier {
   }
 
   async #copyAll(): Promise<BackedUpPartition[]> {
-    const { databases, shares } = this.#plan;
-    const stored = await inParallel(shares, SHARES_AT_ONCE, (share) => this.#copy(share));
-    const everything = { databases: databases.map(({ db }) => db), first: 0, last: HASH_RING_POSITION_COUNT - 1 };
-    if (coversKeyRangeExactly(this.#copied, everything)) return stored.flat();
+    const stored = await inParallel(this.#plan.shares, SHARES_AT_ONCE, (share) => this.#copy(share));
+    this.#requireCoverage(this.#copied);
+    return stored.flat();
+  }
+
+  #requireCoverage(copied: readonly BackupPartition[]): void {
+    const databases = this.#plan.databases.map(({ db }) => db);
+    if (coversKeyRangeExactly(copied, { databases, first: 0, last: HASH_RING_POSITION_COUNT - 1 })) return;
     throw new BackupError('the partitions that were copied do not cover the ring: run the backup again');
   }
 

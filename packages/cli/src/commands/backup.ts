@@ -141,7 +141,7 @@ async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConn
   const summary = backupSummaryOf(await creation.run().finally(() => line.end()));
   const { id, keys, dataBytes, addedBytes, hints } = summary;
   const text = `created the backup ${id}: ${countWithNounText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
-  print(flags, { ...summary, transferredBytes: link.transferredBytes }, text);
+  print(flags, { ...summary, transferredBytes: link.transferredBytes, pauseMs: creation.pauseMs }, text);
   for (const warning of undeliveredHintWarnings(summary)) warn(warning);
   return Object.keys(hints).length > 0 ? EXIT_FAILED : 0;
 }

@@ -115,9 +115,26 @@ export interface Prepare {
   readonly needsRoom: boolean;
 }
 
+/** The steps of a joint snapshot for a backup. They apply to the slot's whole partition, and `id` names the attempt. */
+export interface PauseForBackup {
+  readonly type: 'pause';
+  readonly id: string;
+  /** The databases and positions that the sender expects the partition to have. */
+  readonly share: string;
+}
+
+export interface TakeSnapshot {
+  readonly type: 'snapshot';
+  readonly id: string;
+  readonly token: string;
+}
+
 export type TransactionRequest =
   | Acquire
   | Prepare
+  | PauseForBackup
+  | TakeSnapshot
+  | { readonly type: 'cancel-backup'; readonly id: string }
   | { readonly type: 'validate'; readonly id: string; readonly token: string }
   | { readonly type: 'resolve'; readonly id: string; readonly isCommitted: boolean }
   | { readonly type: 'status'; readonly id: string }
@@ -143,6 +160,8 @@ export type TransactionResponse =
   | Refused
   | { readonly type: 'ok' }
   | { readonly type: 'lock-ended' }
+  | { readonly type: 'paused'; readonly token: string }
+  | { readonly type: 'snapshot'; readonly node: number; readonly id: string }
   /** `busy` is `running` with a script that has run so long that other commands no longer wait for it. */
   | { readonly type: 'status'; readonly state: 'running' | 'committed' | 'aborted' | 'busy' }
   /** Such a script has locked one of the wanted keys. */

@@ -23,6 +23,7 @@ import {
 } from '../../src/moves/requests.ts';
 import { chooseVoters } from '../../src/moves/voters.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
+import { withTransactions } from '../../src/transactions/topology-format.ts';
 import { doublePartitions } from '../../src/topology/edits.ts';
 import { labelOf, withLabel } from '../../src/topology/labels.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
@@ -474,6 +475,14 @@ test('a version 7 topology is decoded from and encoded to the bytes of its fixtu
   const topology = startMemberChange(ringOf(hostsIn('aaabb')), replicasOf('a=3,b=2'), ASKER);
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-7', import.meta.url)));
   assert.equal(bytes[8], 7);
+  assert.deepEqual(decodeTopology(bytes), topology);
+  assert.deepEqual(encodeTopology(topology), bytes);
+});
+
+test('a topology of format number 8 is decoded from and encoded to the bytes of its fixture', () => {
+  const topology = withTransactions(ringOf(hostsIn('aaabb')));
+  const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-8', import.meta.url)));
+  assert.deepEqual([bytes[8], bytes[10]], [7, 8]);
   assert.deepEqual(decodeTopology(bytes), topology);
   assert.deepEqual(encodeTopology(topology), bytes);
 });

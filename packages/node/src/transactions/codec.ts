@@ -166,6 +166,9 @@ export const REQUEST_ENCODING: Encoding<AddressedRequest> = new Encoding(
       resolve: { id: name, isCommitted: booleanField },
       status: { id: name },
       replicate: {},
+      pause: { id: name, share: name },
+      snapshot: { id: name, token: name },
+      'cancel-backup': { id: name },
     }),
   }),
 );
@@ -183,6 +186,8 @@ export const RESPONSE_ENCODING: Encoding<TransactionResponse> = new Encoding(
     'lock-ended': {},
     status: { state: oneOf(['running', 'committed', 'aborted', 'busy'] as const, 'state') },
     busy: {},
+    paused: { token: name },
+    snapshot: { node: u32, id: name },
   }),
 );
 

@@ -19,6 +19,7 @@ import {
 } from '@torc/cluster/transactions/messages';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
+import type { BackupPauses } from './backup-pauses.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { keyNameOf, type SlotLocks } from '../store/slot-locks.ts';
 import { RECORD_ENCODING } from './codec.ts';
@@ -39,6 +40,7 @@ const MAX_REWRITTEN_INTENT_BYTES: number = 1024 * 1024;
 export interface ParticipantDeps {
   readonly node: NodeParts;
   readonly records: StoredRecords;
+  readonly pauses: Pick<BackupPauses, 'queueOf'>;
   /** Returns a name that no node has used before. */
   uniqueId(): string;
 }
@@ -62,6 +64,8 @@ export class Participant {
     const held = table.find(slot, transaction.id);
     const hasEnded = token !== undefined && this.intactLock(slot, transaction.id, token) === undefined;
     if (held?.written !== undefined || (hasEnded && !node.ports.probe.planted('lock-without-token'))) return LOCK_ENDED;
+    const pause = this.#deps.pauses.queueOf(partition);
+    if (pause !== undefined) return pause.wait(transaction.stamp);
     const db = databaseOfSlot(slot);
     const keys = request.keys.map((name) => engineKeyOf(db, name));
     const longRun =

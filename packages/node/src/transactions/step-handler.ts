@@ -19,6 +19,7 @@ import {
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import type { EngineKey } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
+import type { BackupPauses } from './backup-pauses.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { Partitions } from '../replication/partitions.ts';
@@ -37,6 +38,7 @@ export interface StepHandlerDeps {
   readonly node: NodeParts;
   readonly executor: TransactionExecutor;
   readonly participant: Participant;
+  readonly pauses: BackupPauses;
   readonly records: StoredRecords;
   readonly open: ReadonlyMap<string, Transaction>;
   partitions(): Partitions;
@@ -88,7 +90,7 @@ export class StepHandler {
   }
 
   #dispatch(forwarded: ForwardedRequest, slot: SlotId, request: TransactionRequest): Promise<unknown> | undefined {
-    const { node, open, participant, records } = this.#deps;
+    const { node, open, participant, pauses, records } = this.#deps;
     const { probe } = node.ports;
     switch (request.type) {
       case 'acquire':
@@ -115,6 +117,16 @@ export class StepHandler {
       }
       case 'replicate':
         return this.#answer(forwarded, { type: 'ok' }, 'confirmed');
+      case 'pause': {
+        const response = pauses.pause(forwarded.partition, request);
+        return response instanceof Promise ? response : this.#answer(forwarded, response, 'now');
+      }
+      case 'snapshot': {
+        const response = pauses.snapshot(forwarded.partition, request);
+        return this.#answer(forwarded, response, response.type === 'snapshot' ? 'confirmed' : 'now');
+      }
+      case 'cancel-backup':
+        return this.#answer(forwarded, pauses.cancel(request.id), 'now');
     }
   }
 

@@ -9,6 +9,9 @@ import { databaseOfSlot } from '@torc/cluster/transactions/messages';
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import { runInBackground } from '@torc/storage/background-errors';
 import { transactionBucketOf } from '@torc/storage/key';
+import { BackupPauses } from './backup-pauses.ts';
+import type { HeldSnapshots } from '../backup/held-snapshots.ts';
+import { type JointSnapshot, takeJointSnapshot } from './joint-snapshot.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { RequestOutcome, RoutedRequest } from '../request.ts';
@@ -40,6 +43,7 @@ export class TransactionHost implements TransactionHandler {
   readonly rates: TransactionRateMeter = new TransactionRateMeter(this.counts);
   readonly #deps: TransactionHostDeps & PrimaryRunDeps;
   readonly #steps: StepHandler;
+  readonly #pauses: BackupPauses;
   /** The commands whose primary is here, by request id. */
   readonly #runs = new Map<string, PrimaryRun>();
   /** The time until which each retry waits for the commit record of its earlier attempt to be resolved. */
@@ -60,8 +64,9 @@ export class TransactionHost implements TransactionHandler {
       uniqueId: () => requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) }),
       onEnd: (run: PrimaryRun) => void this.#runs.delete(requestIdText(run.request)),
     };
-    this.#deps = { ...parts, participant: new Participant(parts), resolver: new Resolver(parts) };
-    this.#steps = new StepHandler(this.#deps);
+    const pauses = (this.#pauses = new BackupPauses(parts));
+    this.#deps = { ...parts, participant: new Participant({ ...parts, pauses }), resolver: new Resolver(parts) };
+    this.#steps = new StepHandler({ ...this.#deps, pauses });
     const { slotLocks } = node.recordStore;
     slotLocks.partitionOf = ({ bucket, position }) => given.partitions().at(bucket, position);
     slotLocks.slotOf = ({ bucket, position }) => given.partitions().slotAt(bucket, position);
@@ -75,6 +80,17 @@ export class TransactionHost implements TransactionHandler {
   get state(): Pick<PrimaryRunDeps, 'node' | 'queue' | 'records'> & { readonly commandCount: number } {
     const { node, queue, records } = this.#deps;
     return { node, queue, records, commandCount: this.#runs.size };
+  }
+
+  get heldSnapshots(): HeldSnapshots {
+    return this.#pauses.snapshots;
+  }
+
+  /** Rejects with a `JointSnapshotError` if this attempt fails. */
+  takeJointSnapshot(): Promise<JointSnapshot> {
+    const { messenger, node } = this.#deps;
+    const deps = { clock: node.ports.clock, messenger, partitions: this.#deps.partitions() };
+    return takeJointSnapshot(deps, this.#deps.uniqueId());
   }
 
   hasRecordsOf(db: number): boolean {
@@ -144,6 +160,7 @@ export class TransactionHost implements TransactionHandler {
   onTermEnd(isAffected: (partition: number) => boolean): void {
     const { node, records } = this.#deps;
     const { slotLocks } = node.recordStore;
+    this.#pauses.onTermEnd(isAffected);
     for (const record of records.all()) if (isAffected(record.partition)) records.forget(record);
     for (const lock of slotLocks.table.all) if (isAffected(lock.partition)) slotLocks.table.end(lock);
     for (const partition of slotLocks.unloaded.keys()) {
@@ -160,6 +177,7 @@ export class TransactionHost implements TransactionHandler {
     const partitions = new Set([...this.#deps.records.all()].map(({ partition }) => partition));
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#pauses.close();
     this.onTermEnd(() => true);
     for (const partition of partitions) slotLocks.setUnloaded(partition, true);
     for (const queue of slotLocks.unloaded.values()) queue.update('in-doubt');

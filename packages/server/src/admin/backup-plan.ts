@@ -24,6 +24,14 @@ export interface ClientAddress {
 export interface BackupPlanPartition extends BackupPartition {
   /** The client address of the partition's leader, if it is known and is another node. */
   readonly leader?: ClientAddress | undefined;
+  /** In a joint snapshot, the id of the part that has this share. `leader` is then the node that holds that part. */
+  readonly snapshot?: string;
+}
+
+/** The reply of TORC.BACKUP SNAPSHOT. */
+export interface JointSnapshotPlan {
+  readonly shares: readonly BackupPlanPartition[];
+  readonly pauseMs: number;
 }
 
 export interface BackupPlan {
@@ -39,6 +47,8 @@ export interface BackupPlan {
   readonly hints: Readonly<Record<string, number>>;
   /** The members that did not report their hints. */
   readonly unreachable: readonly string[];
+  /** Whether the ring runs commands across slots, so that its shares must be read from a joint snapshot. */
+  readonly needsJointSnapshot?: boolean;
 }
 
 export function standaloneBackupPlan(node: TorcNode): BackupPlan {
@@ -59,11 +69,7 @@ export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isT
   const { ring } = host;
   const member = node.member as NonNullable<TorcNode['member']>;
   const [statuses, reports] = await Promise.all([ring.databases.list(), member.databases.collect()]);
-  const addressOf = (actor: number): ClientAddress | undefined => {
-    const place = actor === ring.actor ? undefined : host.placeOf(ring.nameOf(actor));
-    const port = isTls ? place?.tlsPort : place?.respPort;
-    return place && port !== undefined ? { host: place.host, port } : undefined;
-  };
+  const addressOf = (actor: number): ClientAddress | undefined => clientAddressOf(host, actor, isTls);
   const answers = [...reports].flatMap(([actor, report]) => (typeof report === 'string' ? [] : [{ ...report, actor }]));
   const hinting = answers.filter(({ hints }) => hints > 0);
   const silent = [...reports].filter(([, report]) => typeof report === 'string');
@@ -81,7 +87,27 @@ export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isT
     shares: shares.filter(({ databases }) => databases.length > 0),
     hints: Object.fromEntries(hinting.map(({ actor, hints }) => [ring.nameOf(actor), hints])),
     unreachable: silent.map(([actor]) => ring.nameOf(actor)),
+    needsJointSnapshot: member.leaders.partitions.allowsTransactions,
   };
+}
+
+/** Takes a joint snapshot. Rejects with a `JointSnapshotError`. */
+export async function jointSnapshotPlan(
+  { transactions }: NonNullable<TorcNode['member']>,
+  host: ServerRingAccess,
+  isTls: boolean,
+): Promise<JointSnapshotPlan> {
+  const { shares, pauseMs } = await transactions.takeJointSnapshot();
+  return {
+    shares: shares.map(({ node, ...share }) => ({ ...share, leader: clientAddressOf(host, node, isTls) })),
+    pauseMs,
+  };
+}
+
+function clientAddressOf(host: ServerRingAccess, actor: number, isTls: boolean): ClientAddress | undefined {
+  const place = actor === host.ring.actor ? undefined : host.placeOf(host.ring.nameOf(actor));
+  const port = isTls ? place?.tlsPort : place?.respPort;
+  return place && port !== undefined ? { host: place.host, port } : undefined;
 }
 
 function plannedDatabase({ buckets }: TorcNode, { db, name, layout, keys }: DatabaseStatus): BackupPlanDatabase {

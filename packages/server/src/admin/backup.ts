@@ -14,6 +14,9 @@ import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
 import { renderError } from '@torc/commands/render';
 import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
+import type { HeldSnapshots } from '@torc/node/backup/held-snapshots';
+import { JointSnapshotError } from '@torc/node/transactions/joint-snapshot';
+import { mayHaveRunTransactions } from '@torc/node/backup/transaction-traces';
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
@@ -21,14 +24,15 @@ import type { BackupEntryBatch } from '../backup/batch.ts';
 import { HASH_RING_POSITION_COUNT } from '../backup/digest-list.ts';
 import { RestoredEntryWriter } from '../backup/entry-writer.ts';
 import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
-import { TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
-import { ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
+import { NEEDS_JOINT_SNAPSHOT_ERROR, SNAPSHOT_GONE_ERROR, TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
+import { jointSnapshotPlan, ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
 import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
 const POSITION_SYNTAX = 'database:integer position:integer';
 const BATCH = `${POSITION_SYNTAX} snapshot batch:integer`;
 const BAD_POSITION = 'ERR invalid database or ring position';
-const SNAPSHOT_ID_CHARS = 36;
+const NO_JOINT_SNAPSHOTS = 'only a ring that runs commands across slots takes joint snapshots';
+const SNAPSHOT_ID_CHARS = 64;
 const MAX_CLUSTER_ID_CHARS = 255;
 
 export const torcBackupCommand: ServerContainerCommand = {
@@ -48,8 +52,49 @@ export const torcBackupCommand: ServerContainerCommand = {
       complexity: 'O(P) with P partitions',
       syntax: '[TLS]',
       run: ({ node, reply }) => jsonOrErrorReply(standaloneBackupPlan(node))(reply),
-      onRing: async (call, _, host) =>
-        jsonOrErrorReply(await ringBackupPlan(call.node, host, call.args.count > 2 && call.isWord(2, 'tls'))),
+      onRing: async (call, _, host) => jsonOrErrorReply(await ringBackupPlan(call.node, host, wantsTls(call))),
+    },
+    snapshot: {
+      since: '0.4.0',
+      summary: 'Takes a joint snapshot of all partitions, and returns the node and the id of each part, as JSON.',
+      complexity: 'O(P) with P partitions',
+      syntax: '[TLS]',
+      run: ({ reply }) => reply.error(`ERR ${NO_JOINT_SNAPSHOTS}`),
+      async onRing(call, _, host) {
+        const { member } = call.node;
+        // The client may have learned of the ring's format from a member that knows a newer topology.
+        if (member?.leaders.partitions.allowsTransactions !== true)
+          return renderError(`${TRY_AGAIN_ERROR_CODE} ${NO_JOINT_SNAPSHOTS}`);
+        try {
+          return jsonOrErrorReply(await jointSnapshotPlan(member, host, wantsTls(call)));
+        } catch (error) {
+          if (!(error instanceof JointSnapshotError)) throw error;
+          return renderError(`${TRY_AGAIN_ERROR_CODE} ${error.message}`);
+        }
+      },
+    },
+    share: {
+      since: '0.4.0',
+      summary: 'Like OPEN, for a partition of a joint snapshot.',
+      syntax: `${POSITION_SYNTAX} snapshot`,
+      ...atSnapshot(),
+      run(call): void {
+        const [place] = placeKeys(call);
+        if (place === undefined) return call.reply.error(BAD_POSITION);
+        const id = randomUUID();
+        const share = call.server.backups.snapshots.openJoint(id, snapshotId(call), place.bucket, place.position);
+        call.reply.value([id, backupPartitionName(share)]);
+      },
+    },
+    keep: {
+      since: '0.4.0',
+      summary: "Keeps a node's part of a joint snapshot for another minute.",
+      syntax: `${POSITION_SYNTAX} snapshot`,
+      ...atSnapshot(),
+      run(call): void {
+        if (heldSnapshotsOf(call)?.keepAlive(snapshotId(call)) === true) call.reply.ok();
+        else call.reply.error(SNAPSHOT_GONE_ERROR);
+      },
     },
     open: {
       summary: 'Takes a snapshot of a partition, and returns its id and its key range once its writes are committed.',
@@ -58,6 +103,9 @@ export const torcBackupCommand: ServerContainerCommand = {
       // snapshot then has every committed write, and none that a later leader could roll back.
       ...atLeader('strict'),
       run(call): void {
+        const { engine, member } = call.node;
+        if (member !== undefined && mayHaveRunTransactions(engine, member.leaders.partitions, call.origin.partition))
+          return call.reply.error(NEEDS_JOINT_SNAPSHOT_ERROR);
         const share = backupPartitionOf(call.node, call.origin.partition);
         const id = randomUUID();
         call.server.backups.snapshots.open(id, share);
@@ -91,6 +139,7 @@ export const torcBackupCommand: ServerContainerCommand = {
       ...atSnapshot(),
       run(call): void {
         call.server.backups.snapshots.close(snapshotId(call));
+        heldSnapshotsOf(call)?.free(snapshotId(call));
         call.reply.ok();
       },
     },
@@ -146,8 +195,17 @@ function atLeader(level: Level): Partial<ServerSubcommand> {
 /** The node that has the snapshot answers by itself, even if it no longer leads the partition. */
 function atSnapshot(): Partial<ServerSubcommand> {
   const isForwarded = (call: Call): boolean =>
-    !(call as ServerCommandCall).server.backups.snapshots.has(snapshotId(call));
+    !(call as ServerCommandCall).server.backups.snapshots.has(snapshotId(call)) &&
+    heldSnapshotsOf(call)?.has(snapshotId(call)) !== true;
   return { ...atLeader('quorum'), isForwarded };
+}
+
+function heldSnapshotsOf({ node }: Call): HeldSnapshots | undefined {
+  return node.member?.transactions.heldSnapshots;
+}
+
+function wantsTls(call: Call): boolean {
+  return call.args.count > 2 && call.isWord(2, 'tls');
 }
 
 function snapshotId(call: Call): string {

@@ -9,8 +9,9 @@
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import { CommandAborted } from '@torc/commands/errors';
+import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/node/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
-import { BACKUP_IDLE_TIMEOUT_MS, TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
+import { TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
 
 interface PartialCollection {
   readonly db: number;

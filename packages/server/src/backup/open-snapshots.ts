@@ -5,21 +5,26 @@
 import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { CommandAborted } from '@torc/commands/errors';
+import { BACKUP_IDLE_TIMEOUT_MS, type PinnedShare } from '@torc/node/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
-import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type BackupEntryBatch, BACKUP_BATCH_BYTES } from './batch.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { BackupPartition } from './backup-partition.ts';
 
-/** These limits are published in `docs/reference/limits.md`. */
-export const BACKUP_IDLE_TIMEOUT_MS = 60_000;
+/** This limit is published in `docs/reference/limits.md`. */
 export const MAX_OPEN_BACKUP_SNAPSHOTS = 32;
 
 const SPARE_BATCHES = 8;
 
 /** The error with which a node asks a backup or a restore to repeat its current partition. */
 export const TRY_AGAIN_ERROR_CODE = 'TRYAGAIN';
+
+/** The reply to a request for the snapshot of a single partition, if that could have half of a command. */
+export const NEEDS_JOINT_SNAPSHOT_ERROR =
+  'ERR this ring runs commands across slots, which an older torc backup could split: use release 0.4 or later';
+
+export const SNAPSHOT_GONE_ERROR = 'TRYAGAIN the snapshot has expired, or its partition has moved';
 
 export class OpenSnapshots {
   readonly #node: TorcNode;
@@ -43,11 +48,19 @@ export class OpenSnapshots {
 
   /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
   open(id: string, share: BackupPartition): void {
-    if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the node is stopping`);
-    if (this.#open.size >= MAX_OPEN_BACKUP_SNAPSHOTS) this.#closeOldestUnread();
-    const snapshot = new OpenSnapshot(this.#node, share, this.#pool);
-    this.#open.set(id, snapshot);
-    this.#restartIdleTimer(id, snapshot);
+    this.#makeRoom();
+    this.#node.turnBudget.markAsBackground();
+    const snapshot = this.#node.engine.snapshots.take();
+    this.#add(id, { share, snapshot, release: () => snapshot.close() });
+  }
+
+  /** Like `open`, for the share of a joint snapshot that contains a position of a database. */
+  openJoint(id: string, jointId: string, db: number, position: number): BackupPartition {
+    this.#makeRoom();
+    const pinned = this.#node.member?.transactions.heldSnapshots.pin(jointId, db, position);
+    if (pinned === undefined) throw new CommandAborted(SNAPSHOT_GONE_ERROR);
+    this.#add(id, pinned);
+    return pinned.share;
   }
 
   /** Returns the batch with this number, which must be that of the previous call or the next one. */
@@ -55,9 +68,7 @@ export class OpenSnapshots {
     const snapshot = this.#open.get(id);
     const batch = snapshot?.batch(number);
     if (snapshot === undefined || batch === undefined) {
-      return Promise.reject(
-        new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the snapshot has expired, or its partition has moved`),
-      );
+      return Promise.reject(new CommandAborted(SNAPSHOT_GONE_ERROR));
     }
     this.#restartIdleTimer(id, snapshot);
     return batch;
@@ -82,6 +93,17 @@ export class OpenSnapshots {
     for (const id of this.#open.keys()) this.close(id);
   }
 
+  #makeRoom(): void {
+    if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the node is stopping`);
+    if (this.#open.size >= MAX_OPEN_BACKUP_SNAPSHOTS) this.#closeOldestUnread();
+  }
+
+  #add(id: string, pinned: PinnedShare): void {
+    const snapshot = new OpenSnapshot(this.#node, pinned, this.#pool);
+    this.#open.set(id, snapshot);
+    this.#restartIdleTimer(id, snapshot);
+  }
+
   /** If the reply to OPEN fails, as it does without a majority, no client learns the id by which to free a snapshot. */
   #closeOldestUnread(): void {
     const [id] = [...this.#open].find(([, snapshot]) => snapshot.isUnread) ?? [];
@@ -99,7 +121,7 @@ export class OpenSnapshots {
 class OpenSnapshot {
   timer: Timer | undefined;
   readonly #node: TorcNode;
-  readonly #snapshot: Snapshot;
+  readonly #pinned: PinnedShare;
   readonly #batches: AsyncGenerator<BackupEntryBatch, void, void>;
   #number = -1;
   #current: Promise<BackupEntryBatch> | undefined;
@@ -107,11 +129,10 @@ class OpenSnapshot {
   /** The buffer of the connection that last asked for entries. */
   #reply: ReplyBuffer | undefined;
 
-  constructor(node: TorcNode, share: BackupPartition, pool: BufferPool) {
+  constructor(node: TorcNode, pinned: PinnedShare, pool: BufferPool) {
     this.#node = node;
-    node.turnBudget.markAsBackground();
-    this.#snapshot = node.engine.snapshots.take();
-    this.#batches = new BatchReader(node, this.#snapshot, pool).batches(share);
+    this.#pinned = pinned;
+    this.#batches = new BatchReader(node, pinned.snapshot, pool).batches(pinned.share);
   }
 
   get isUnread(): boolean {
@@ -142,7 +163,7 @@ class OpenSnapshot {
     this.#reply?.releaseCapacity();
     release(this.#current);
     release(this.#next);
-    void this.#node.whileOpen(Promise.allSettled([this.#next]).then(() => this.#snapshot.close()));
+    void this.#node.whileOpen(Promise.allSettled([this.#next]).then(() => this.#pinned.release()));
   }
 
   /** `whileOpen` also observes a failure, so a batch that is never requested causes no unhandled rejection. */

@@ -72,6 +72,8 @@ describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissin
       for (const example of EXAMPLES) {
         // A ring rejects SWAPDB, as Redis Cluster does.
         if (example.command === 'swapdb') continue;
+        // These replies depend on whether the ring has run a command across slots.
+        if (/^torc\.backup\|(open|snapshot)$/.test(example.command)) continue;
         // redis-cli never exits after it has subscribed. `command-examples.long.test.ts` checks these examples.
         if (/^[ps]?subscribe$/.test(example.command)) continue;
         const input = example.exchanges.map(({ request }) => `${request}\n`).join('');

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/node/backup/held-snapshots';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { BACKUP_IDLE_TIMEOUT_MS } from '../../src/backup/open-snapshots.ts';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 

@@ -531,4 +531,6 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'expiry-ignores-intent': acrossSlots('a prepared key expires'),
   'eviction-ignores-intent': acrossSlots('a prepared key is due for eviction'),
   'collector-ignores-intent': acrossSlots('a hint replaces a head that an intent renames'),
+  'backup-ignores-intents': acrossSlots('a backup meets an intent'),
+  'backup-trusts-pause': acrossSlots('the pause of a backup expires'),
 };

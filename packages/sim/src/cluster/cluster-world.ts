@@ -165,6 +165,10 @@ export class ClusterWorld {
     }
   }
 
+  get probe(): SimCoverageAndFaultProbe {
+    return this.#options.probe;
+  }
+
   pass(ms: number): Promise<void> {
     return this.settle(this.sleep(ms));
   }

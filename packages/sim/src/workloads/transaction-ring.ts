@@ -14,6 +14,8 @@ import { createSmallRingFixture } from './small-ring.ts';
 /** A command's words, or a line of them. */
 export type CommandLine = string | readonly string[];
 
+type HoldCondition = (body: Uint8Array, leader: SimMember) => boolean;
+
 export interface PendingReply {
   /** The reply to the last command, once it has arrived. */
   readonly text: string | undefined;
@@ -31,7 +33,7 @@ export class TransactionRing {
   readonly violations: string[];
   /** Keys with different leaders. The leaders of `x` and `y` have no replica of each other's key. */
   readonly keys: { readonly x: string; readonly y: string; readonly z: string };
-  #hold: { readonly applies: (body: Uint8Array) => boolean; readonly ended: Promise<void>; end(): void } | undefined;
+  #hold: { readonly applies: HoldCondition; readonly ended: Promise<void>; end(): void } | undefined;
 
   constructor(seed: number, planted: readonly PlantedBug[], always: readonly string[] = []) {
     const racks = ['r', 'r', 'r', 'r', 'r'];
@@ -63,7 +65,7 @@ export class TransactionRing {
       const { transactions } = member.running;
       const serveStep = transactions.serveStep.bind(transactions);
       transactions.serveStep = (request) =>
-        this.#hold?.applies(request.body) === true
+        this.#hold?.applies(request.body, member) === true
           ? member.disk.alive(this.#hold.ended).catch(never)
           : serveStep(request);
       // Every member learns the leaders and their clocks, so that no step is delayed by a redirect.
@@ -106,6 +108,15 @@ export class TransactionRing {
       const { slot, request } = REQUEST_ENCODING.decode(body);
       return slot === heldSlot && request.type === type && when(request);
     };
+    this.#holdRequests(applies);
+  }
+
+  /** Like `hold`, for all slots that a member leads. */
+  holdAt(type: TransactionRequest['type'], leader: SimMember): void {
+    this.#holdRequests((body, member) => member === leader && REQUEST_ENCODING.decode(body).request.type === type);
+  }
+
+  #holdRequests(applies: HoldCondition): void {
     let end = (): void => {};
     const ended = new Promise<void>((resolve) => (end = resolve));
     this.#hold?.end();

@@ -5,6 +5,8 @@
 import { InvariantError } from '@torc/base/assert';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { KeyConflict } from '@torc/node/store/slot-locks';
+import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
+import { readFromJointSnapshot } from '../cluster/transactions/joint-snapshot-reader.ts';
 import { generateListElements } from './list-client.ts';
 import { MOMENT_MS, TransactionRing, UNSHARDED_DB } from './transaction-ring.ts';
 
@@ -17,7 +19,16 @@ export function incrementAll(...keys: readonly string[]): string[] {
   return ['MULTI', ...keys.map((key) => `INCR ${key}`), 'EXEC'];
 }
 
+/** Returns the values of keys in a joint snapshot, given the reply to TORC.BACKUP SNAPSHOT. */
+function valuesInSnapshot({ world }: TransactionRing, reply: string, ...keys: readonly string[]): string {
+  if (reply.includes('TRYAGAIN')) return 'no snapshot';
+  const plan = JSON.parse(reply) as JointSnapshotPlan;
+  return keys.map((key) => readFromJointSnapshot(world, plan, 0, key) || 'null').join(' ');
+}
+
 export type TransactionScenarioName =
+  | 'a backup meets an intent'
+  | 'the pause of a backup expires'
   | 'a commit record is rolled back'
   | 'an applied intent is rolled back'
   | 'a deposed primary is asked'
@@ -39,6 +50,27 @@ export type TransactionScenarioName =
   | 'a database with an intent is flushed';
 
 const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
+  async 'a backup meets an intent'(ring, { x, y }) {
+    ring.hold('resolve', y);
+    await ring.begin(ring.bystander, ...incrementAll(x, y));
+    const backup = await ring.begin(ring.bystander, 'TORC.BACKUP SNAPSHOT');
+    await ring.world.pass(300);
+    await ring.release();
+    ring.expect('the snapshot', valuesInSnapshot(ring, await ring.replyOf(backup), x, y), '1 1');
+  },
+
+  async 'the pause of a backup expires'(ring, { x, y }) {
+    ring.holdAt('snapshot', ring.leaderOf(y));
+    const backup = await ring.begin(ring.bystander, 'TORC.BACKUP SNAPSHOT');
+    await ring.world.pass(200);
+    const transaction = await ring.begin(ring.bystander, ...incrementAll(x, y));
+    ring.expect('a command across slots during the pause', transaction.text, undefined);
+    ring.expect('a command in one slot', (await ring.begin(ring.bystander, `INCR ${y}2`)).text, '1');
+    ring.expect('the reply after the pause', await ring.replyOf(transaction), '1 1');
+    await ring.release();
+    ring.expect('the snapshot', valuesInSnapshot(ring, await ring.replyOf(backup), x, y), 'no snapshot');
+  },
+
   async 'a commit record is rolled back'(ring, { x, y }) {
     ring.hold('prepare', y);
     await ring.begin(ring.leaderOf(x), ...incrementAll(x, y));

@@ -28,4 +28,5 @@ test('commands across slots are strictly serializable under faults and changes o
   assert.deepEqual(violations, []);
   const missed = ['committed', 'restarted'].filter((branch) => !reached.has(`transaction: ${branch}`));
   assert.deepEqual(missed, []);
+  assert.ok(reached.has('backup: snapshot checked'));
 });

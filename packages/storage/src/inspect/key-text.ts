@@ -4,12 +4,20 @@
  */
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
 import { encodeHex } from '@torc/base/hex';
-import { ringPositionOf } from '@torc/base/position';
-import { databaseOfBucket, isCollectionPageBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
+import { ringPositionOf, slotOf } from '@torc/base/position';
+import {
+  databaseOfBucket,
+  isCollectionPageBucket,
+  isTransactionBucket,
+  KEY_PREFIX_BYTES,
+  type KeyRange,
+} from '../key.ts';
 
 const SHOWN_BYTES = 40;
 /** A page's key is a u32 actor, a u64 stamp and a u48 page number (`docs/internals/formats/collection.md`). */
 const PAGE_KEY_BYTES = 18;
+/** The key of an intent or commit record is a u32 slot and a u32 number (`docs/internals/formats/transaction.md`). */
+const TRANSACTION_KEY_BYTES = 8;
 
 export function rangeText({ from, to }: KeyRange): string {
   return `from ${keyText(from)} up to ${to === undefined ? 'the end' : keyText(to)}`;
@@ -19,6 +27,7 @@ export function keyText(key: Uint8Array): string {
   if (key.length === 0) return 'the start';
   const bucket = ((key[0] as number) << 8) | (key[1] ?? 0);
   if (isCollectionPageBucket(bucket)) return `${databaseOfBucket(bucket)}:${pageText(key)}`;
+  if (isTransactionBucket(bucket)) return `${databaseOfBucket(bucket)}:${transactionRecordText(key)}`;
   // A key this short is an index separator with no user key, only a full or partial ring position. Show that position
   // in hex.
   if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${encodeHex(key.subarray(2))}`;
@@ -40,4 +49,9 @@ function pageText(key: Uint8Array): string {
   const numberIn = (from: number, to: number): number =>
     key.subarray(KEY_PREFIX_BYTES + from, KEY_PREFIX_BYTES + to).reduce((sum, byte) => sum * 256 + byte, 0);
   return `page ${numberIn(12, 18)} of collection ${numberIn(0, 4)}:${numberIn(4, 12)}`;
+}
+
+function transactionRecordText(key: Uint8Array): string {
+  if (key.length !== KEY_PREFIX_BYTES + TRANSACTION_KEY_BYTES) return `transactions@${encodeHex(key.subarray(2))}`;
+  return `transaction ${readU32BigEndian(key, KEY_PREFIX_BYTES + 4)} in slot ${slotOf(readU32BigEndian(key, 2))}`;
 }

@@ -6,7 +6,9 @@ import { DiskError } from '@torc/base/errors';
 import { compareReplicationStreamIds } from '@torc/cluster/replication/persisted-state';
 import { partitionStateAfterBackupRestore } from '@torc/cluster/replication/restored-state';
 import type { Engine } from '@torc/storage/engine';
+import { EngineKey, TRANSACTION_BUCKETS_RANGE } from '@torc/storage/key';
 import { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
+import { forEachRecordSync } from './record-scan.ts';
 import {
   readStoredPartitionState,
   readStoredReplicationStreamState,
@@ -15,10 +17,11 @@ import {
 import { ReplicationStateRecords, syncPendingCommitLogBatch, readUnlessDamaged } from './state-records.ts';
 
 /**
- * Resets the persisted replication state, but keeps hints. It is durable on return, and safe to repeat. Throws a
- * `DiskError` if the disk is full.
+ * Resets the persisted replication state, and drops intents and commit records, but keeps hints. It is durable on
+ * return, and safe to repeat. Throws a `DiskError` if the disk is full.
  */
 export function resetReplicationState(engine: Engine): void {
+  dropTransactionRecords(engine);
   const records = new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine));
   // Damaged replication state needs no reset: the node ignores all of it and is rebuilt
   // (`EngineReplicaStore.isStateLost`).
@@ -39,4 +42,17 @@ export function resetReplicationState(engine: Engine): void {
   for (const { key } of streams) records.remove(key, 'stream');
   if (!syncPendingCommitLogBatch(engine))
     throw new DiskError('full', '', 'cannot complete the restore because the disk is full: free some disk space');
+}
+
+/** The replicas were copied at different times, so an intent's values and pages may not fit the merged records. */
+function dropTransactionRecords(engine: Engine): void {
+  const keys: Uint8Array[] = [];
+  // A replica with a damaged block is repaired from the others.
+  readUnlessDamaged(() =>
+    forEachRecordSync(engine, [TRANSACTION_BUCKETS_RANGE], ({ keyBytes, keyStart, keyEnd }) => {
+      keys.push(new Uint8Array(keyBytes.subarray(keyStart, keyEnd)));
+    }),
+  );
+  const overwriter = new LocalRecordOverwriter(engine);
+  for (const key of keys) overwriter.putAbsent(new EngineKey().pointAtEncoded(key, 0, key.length));
 }

@@ -4,15 +4,24 @@
  *
  * Transactions also write *volatile* keys, which expire, are evicted, and are overwritten by hints. Their values are
  * not checked, but those writers then meet locks and intents, and a write under an intent breaks an invariant.
+ *
+ * Meanwhile an operator takes joint snapshots, as a backup does. Each is checked as a read of all keys.
  */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { transactionBucketOf } from '@torc/storage/key';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
+import type { Reply } from '@torc/wire/resp/reply';
 import { appendMarkOf, checkListAppends, type ListAppendCall } from '../../checkers/list-append.ts';
+import { SimulatedCrash } from '../../crash.ts';
 import type { SimRandom } from '../../random.ts';
-import { cacheDatabaseOf, LWW_DB, SECOND_TRANSACTION_DB } from '../buckets.ts';
+import { bytesToText, cacheDatabaseOf, LWW_DB, SECOND_TRANSACTION_DB } from '../buckets.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
 import { type CommandBatch, type CommandBatchResult, sendCommands } from '../collections/send.ts';
 import type { ClusterPlan, TransactionWorkloadPlan } from '../plan.ts';
 import type { SimConnection } from '../sim-connection.ts';
+import type { SimMember } from '../sim-member.ts';
+import { freeJointSnapshot, readFromJointSnapshot } from './joint-snapshot-reader.ts';
 
 export const APPENDED_KEY_PREFIX = 'tx-';
 
@@ -41,6 +50,9 @@ const WIDE_KEYS = 24;
 const VOLATILE_KEYS = 3;
 const LAST_READ_MS = 10_000;
 const RESOLVED_WITHIN_MS = 5000;
+/** The operator begins a snapshot with this probability before each call, unless one is in progress. */
+const SNAPSHOT_CHANCE = 0.05;
+const SNAPSHOT_WITHIN_MS = 2000;
 
 type Result = Pick<ListAppendCall, 'outcome' | 'reads'>;
 
@@ -57,6 +69,8 @@ export class TransactionWorkload {
   readonly #keys: readonly string[];
   readonly #volatileKeys: readonly string[];
   readonly #calls: ListAppendCall[] = [];
+  readonly #snapshots: ListAppendCall[] = [];
+  #snapshotInProgress: Promise<void> | undefined;
   #events = 0;
 
   constructor(cluster: ClusterPlan, plan: TransactionWorkloadPlan, world: ClusterWorld, random: SimRandom) {
@@ -77,6 +91,7 @@ export class TransactionWorkload {
 
   async run(): Promise<void> {
     await Promise.all(Array.from({ length: this.#plan.clients }, (_, n) => this.#runClient(`t${n}`)));
+    await this.#snapshotInProgress;
   }
 
   /** Call when the ring has healed. */
@@ -99,7 +114,53 @@ export class TransactionWorkload {
       final.set(key, marksOf(results[0]));
     }
     const violation = checkListAppends(this.#calls, final);
-    return violation === undefined ? [] : [`appends across slots: ${violation}`];
+    if (violation !== undefined) return [`appends across slots: ${violation}`];
+    const inSnapshots = this.#checkSnapshots(final);
+    return inSnapshots === undefined ? [] : [`joint snapshots: ${inSnapshots}`];
+  }
+
+  /**
+   * A snapshot must fit into a serial order as a whole. Real time binds it only key by key, because commands within a
+   * slot continue while the nodes take their snapshots.
+   */
+  #checkSnapshots(final: ReadonlyMap<string, readonly string[]>): string | undefined {
+    const timeless = [...this.#calls, ...this.#snapshots].map((call) => ({ ...call, sent: 0, replied: 1 }));
+    const byKey = this.#snapshots.flatMap((snapshot) =>
+      [...snapshot.reads].map((read) => ({
+        ...snapshot,
+        name: `${snapshot.name} of ${read[0]}`,
+        reads: new Map([read]),
+      })),
+    );
+    return checkListAppends(timeless, final) ?? checkListAppends([...this.#calls, ...byKey], final);
+  }
+
+  async #takeSnapshot(member: SimMember): Promise<void> {
+    const sent = (this.#events += 1);
+    const reply = await new Promise<Reply>((resolve) => {
+      member.connectRaw(resolve).send(encodeRespCommand(['TORC.BACKUP', 'SNAPSHOT']));
+      this.#world.clock.setTimer(SNAPSHOT_WITHIN_MS, () => resolve(null));
+    });
+    if (!(reply instanceof Uint8Array)) return;
+    const replied = (this.#events += 1);
+    const plan = JSON.parse(bytesToText(reply)) as JointSnapshotPlan;
+    const reads = this.#readSnapshot(plan);
+    freeJointSnapshot(this.#world, plan);
+    if (reads === undefined) return;
+    this.#snapshots.push({ name: `snapshot ${sent}`, sent, replied, outcome: 'applied', appends: false, reads });
+    this.#world.probe.reached('backup: snapshot checked');
+  }
+
+  /** Returns `undefined` if a fault has destroyed a part of the snapshot. */
+  #readSnapshot(plan: JointSnapshotPlan): ListAppendCall['reads'] | undefined {
+    try {
+      const texts = this.#keys.map((key) => readFromJointSnapshot(this.#world, plan, databaseOf(key), key));
+      return texts.includes(undefined) ? undefined : new Map(this.#keys.map((key, at) => [key, marksOf(texts[at])]));
+    } catch (error) {
+      if (error instanceof DamageError || error instanceof DiskError || error instanceof SimulatedCrash)
+        return undefined;
+      throw error;
+    }
   }
 
   /** The engine's count of records is not exact once a damaged record has been overwritten. */
@@ -112,11 +173,17 @@ export class TransactionWorkload {
     const [world, random, { operations }] = [this.#world, this.#random.fork(client), this.#plan];
     const { clients, pace } = this.#cluster.workload;
     const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
+    const operator = this.#random.fork(`snapshots of ${client}`);
     const beganMs = world.scheduler.nowMs();
     for (let done = 0; done < operations; done += 1) {
       const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
       await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
       const running = world.members.filter(({ server }) => server !== undefined);
+      if (running.length > 0 && operator.chance(SNAPSHOT_CHANCE)) {
+        this.#snapshotInProgress ??= this.#takeSnapshot(operator.pick(running)).finally(
+          () => (this.#snapshotInProgress = undefined),
+        );
+      }
       if (running.length === 0) await world.sleep(100);
       else if (random.chance(0.15)) await this.#writeHint(random.pick(running).connect(), random);
       else await this.#call(random.pick(running).connect(), `${client}.${done}`, random);
