@@ -8,11 +8,15 @@ import process from 'node:process';
 import { FAULT_NAMES, FAULTS, type FaultName } from '@torc/testkit/nemesis/faults/faults';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
+import { runTransfers, transferReportLines } from '@torc/testkit/nemesis/transfers/run';
 import { RING_LAYOUTS } from '@torc/testkit/processes/torc-ring';
 import { booleanFlag, flag, helpList, optionalFlag, parseCommandLine } from '../cli/command-line.ts';
 import { anyText, integer, oneOf, positiveNumber } from '../cli/flag-parsers.ts';
 
 const LARGE_SIZE = 80_000;
+
+/** Transfers cost more than single commands, and share the machine with backups. */
+const PACES = { mixed: { clients: 16, thinkMs: 10 }, transfers: { clients: 8, thinkMs: 250 } };
 
 const UNSHARE = ['--map-root-user', '--mount'];
 
@@ -20,6 +24,12 @@ const options = await parseCommandLine({
   name: 'npm run nemesis --',
   description: 'Runs a ring of real processes under load and faults, then heals the faults and verifies every key.',
   flags: {
+    workload: flag(
+      '--workload <name>',
+      'mixed, or transfers across slots with backups',
+      oneOf(['mixed', 'transfers'] as const),
+      'mixed',
+    ),
     minutes: flag('--minutes <m>', 'duration; SIGTERM ends the load early, and still verifies', positiveNumber, '3'),
     seed: optionalFlag('--seed <n>', 'fixes the order, targets and durations of faults, but not their timing', anyText),
     faults: flag('--faults <list>', 'comma-separated fault names, all, or none', parseFaults, 'all'),
@@ -31,14 +41,18 @@ const options = await parseCommandLine({
       oneOf(RING_LAYOUTS),
       'default',
     ),
-    clients: flag(
+    clients: optionalFlag(
       '--clients <n>',
-      'clients in each of two workloads, half at strict, half at quorum',
+      'clients per load, half at strict, half at quorum; 16 by default, and 8 for transfers',
       integer(2),
-      '16',
     ),
-    think: flag('--think <ms>', "mean pause between a client's operations", integer(0), '10'),
-    large: flag('--large <n>', 'clients that send large transactions, scripts and commands', integer(0), '2'),
+    think: optionalFlag(
+      '--think <ms>',
+      "mean pause between a client's operations; 10 by default, and 250 for transfers",
+      integer(0),
+    ),
+    backupPause: flag('--backup-pause <s>', 'transfers: pause before each backup', integer(0), '20'),
+    large: flag('--large <n>', 'mixed: clients that send large transactions, scripts and commands', integer(0), '2'),
     calm: flag(
       '--calm <s>',
       'length of the periods without faults, in which an election fails the run; a busy machine needs 0, for no check',
@@ -78,8 +92,9 @@ async function nemesis(): Promise<void> {
     longestMs: options.longest * 1000,
     nodes: options.nodes,
     layout: options.layout,
-    clients: options.clients,
-    thinkMs: options.think,
+    clients: options.clients ?? PACES[options.workload].clients,
+    thinkMs: options.think ?? PACES[options.workload].thinkMs,
+    backupPauseMs: options.backupPause * 1000,
     large: { clients: options.large, size: LARGE_SIZE },
     calmMs: options.calm * 1000,
     keeps: options.keep,
@@ -90,9 +105,13 @@ async function nemesis(): Promise<void> {
   process.once('SIGINT', () => process.exit(130));
   const progress = (line: string): void => void process.stderr.write(`${line}\n`);
   progress(`seed ${plan.seed}`);
-  const report = await runNemesis({ ...plan, signal: early.signal, progress });
+  const run = { ...plan, signal: early.signal, progress };
+  const { report, lines } =
+    options.workload === 'transfers'
+      ? await runTransfers(run).then((result) => ({ report: result, lines: transferReportLines(result) }))
+      : await runNemesis(run).then((result) => ({ report: result, lines: reportLines(result) }));
   const json = `${JSON.stringify(report, undefined, 2)}\n`;
-  process.stdout.write(options.json === '-' ? json : `\n${reportLines(report).join('\n')}\n`);
+  process.stdout.write(options.json === '-' ? json : `\n${lines.join('\n')}\n`);
   if (options.json !== undefined && options.json !== '-') writeFileSync(options.json, json);
   process.exitCode = report.isSound ? 0 : 1;
 }

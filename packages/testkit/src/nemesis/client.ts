@@ -35,6 +35,8 @@ export class NemesisClient implements TransactionClient, Disposable {
   db = 0;
   /** Whether this client's commands may run long, or wait for a long script and get `BUSY`. */
   expectsLongRuns = false;
+  /** If false, commands are not sent once the connection is lost, because a new one would lack the watched keys. */
+  reconnects = true;
   readonly isStrict: boolean;
   readonly #ports: readonly number[];
   readonly #random: Random;
@@ -94,6 +96,7 @@ export class NemesisClient implements TransactionClient, Disposable {
 
   async #connected(): Promise<RawRespClient | undefined> {
     if (this.#connection !== undefined && !this.#connection.socket.destroyed) return this.#connection;
+    if (!this.reconnects) return undefined;
     const port = this.#ports[this.#random.below(this.#ports.length)] as number;
     let connection: RawRespClient | undefined;
     try {

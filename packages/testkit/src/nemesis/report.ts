@@ -181,8 +181,6 @@ function busiestPause({ machines }: NemesisRing): string {
 
 /** Formats a summary table, followed by any problems. */
 export function reportLines(report: NemesisReport): string[] {
-  const rows = rowsOf(report);
-  const width = Math.max(...rows.map(([name]) => name.length));
   const wrongs = [
     report.failures,
     report.crashes,
@@ -193,14 +191,24 @@ export function reportLines(report: NemesisReport): string[] {
     report.large.violations,
     report.elections.unprovoked,
   ];
+  return summaryLines(rowsOf(report), wrongs, report.folder);
+}
+
+/** Formats a table, the first few lines of each list of problems, and the folder if it was kept. */
+export function summaryLines(
+  rows: readonly Row[],
+  wrongs: readonly (readonly string[])[],
+  folder: string | undefined,
+): string[] {
+  const width = Math.max(...rows.map(([name]) => name.length));
   return [
     ...rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`),
     ...wrongs.flatMap((lines) => lines.slice(0, MAX_LISTED)),
-    ...(report.folder === undefined ? [] : [`data and logs are kept in ${report.folder}`]),
+    ...(folder === undefined ? [] : [`data and logs are kept in ${folder}`]),
   ];
 }
 
-type Row = readonly [string, string | number];
+export type Row = readonly [string, string | number];
 
 function rowsOf(report: NemesisReport): Row[] {
   const { findings, acknowledged, reads, ordered, jobs, large, elections } = report;
@@ -211,10 +219,7 @@ function rowsOf(report: NemesisReport): Row[] {
     ['nodes', report.nodes],
     ['layout', report.layout],
     ['load', `${report.loadSeconds} s`],
-    ...Object.entries(report.faults).map(
-      ([name, { tried, struck }]): Row => [`fault ${name}`, tried === 0 ? 'NOT TRIED' : `${struck} of ${tried} struck`],
-    ),
-    ...Object.entries(report.impossible).map(([name, why]): Row => [`fault ${name}`, `NOT POSSIBLE HERE: ${why}`]),
+    ...faultRows(report),
     ['acknowledged writes', acknowledged.total],
     ['plain writes', `${plain}; ${report.unknown} unknown, ${report.rejected} rejected`],
     ['plain reads', `${reads.strict} at strict, ${reads.quorum} at quorum`],
@@ -247,7 +252,16 @@ function rowsOf(report: NemesisReport): Row[] {
   ];
 }
 
-function commandText(result: TorcCliCommandResult | undefined): string {
+export function faultRows(report: Pick<NemesisReport, 'faults' | 'impossible'>): Row[] {
+  return [
+    ...Object.entries(report.faults).map(
+      ([name, { tried, struck }]): Row => [`fault ${name}`, tried === 0 ? 'NOT TRIED' : `${struck} of ${tried} struck`],
+    ),
+    ...Object.entries(report.impossible).map(([name, why]): Row => [`fault ${name}`, `NOT POSSIBLE HERE: ${why}`]),
+  ];
+}
+
+export function commandText(result: TorcCliCommandResult | undefined): string {
   if (result === undefined) return 'not run';
   return `${result.isOk ? '' : 'FAILED '}after ${result.seconds} s: ${result.output}`;
 }

@@ -3,17 +3,12 @@
  * converge --wait` and `torc verify` run, and every key is checked (`key-history.ts`, `counter-history.ts`,
  * `slot-history.ts`, `job-queue.ts`, `large-keys.ts`).
  */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SimRandom } from '@torc/sim/random';
-import type { RingLayout } from '../processes/torc-ring.ts';
 import { saveWriteLog } from './write-log.ts';
 import { NemesisClient } from './client.ts';
-import { FAULTS, type FaultName } from './faults/faults.ts';
-import { NemesisRing } from './faults/ring.ts';
-import { whyTmpfsIsUnavailable } from './faults/fillable-tmpfs.ts';
-import { FaultScheduler } from './faults/fault-scheduler.ts';
+import { FAULTS } from './faults/faults.ts';
+import { type FaultyRing, type FaultyRingOptions, runOnFaultyRing } from './faulty-ring.ts';
 import { countUndeletedExpiredKeys, FINAL_READ_CONNECTIONS, checkAllKeys } from './final-check.ts';
 import { isForbiddenAnomaly } from './key-history.ts';
 import { LargeCollectionLoad, type LargeCollectionLoadOptions } from './large-load.ts';
@@ -23,102 +18,43 @@ import { checkLinearizability, LinearizabilityLoad } from './linearizability-loa
 import { JobQueueLoad } from './queue-load.ts';
 import { type FinalCheckResults, nemesisReport, type NemesisReport } from './report.ts';
 
-/**
- * Flags for every node. The memtable, the log and the reserved disk space are small, so that a run of a few minutes
- * includes flushes and compactions, and so that nodes notice a full disk quickly.
- */
-const FLAGS = [
-  '--bucket',
-  `db${SIBLING_VALUES_DB_NUMBER}:siblings`,
-  '--memtable',
-  '1mb',
-  '--log-bytes',
-  '2mb',
-  '--reserve',
-  '4mb',
-];
-
-export interface NemesisOptions {
-  readonly seed: string;
-  readonly seconds: number;
-  readonly nodes: number;
-  readonly layout: RingLayout;
+export interface NemesisOptions extends FaultyRingOptions {
   readonly clients: number;
   readonly thinkMs: number;
-  readonly faults: readonly FaultName[];
-  /** Maximum duration of a stall, cut or other fault. */
-  readonly longestMs: number;
   readonly large: LargeCollectionLoadOptions;
-  /** The length of the periods without faults, in which any election fails the run. Use 0 on a busy machine. */
-  readonly calmMs: number;
-  /** Keep the data and logs even if the run passes. */
-  readonly keeps?: boolean;
   /**
    * The minimum number of injected faults (`troubles`) and of writes in a run. If a slow machine has not reached both
    * in time, the run continues, for up to ten times its planned duration.
    */
   readonly least?: { readonly troubles: number; readonly writes: number };
-  /** Ends the load early. The final checks still run. */
-  readonly signal?: AbortSignal;
-  /** Called every few seconds with a progress line. */
-  readonly progress?: (line: string) => void;
 }
 
-interface RunParts {
-  readonly ring: NemesisRing;
-  readonly random: SimRandom;
+interface RunParts extends FaultyRing {
   readonly load: NemesisLoad;
   readonly ordered: LinearizabilityLoad;
   readonly queues: JobQueueLoad;
   readonly large: LargeCollectionLoad;
-  readonly trouble: FaultScheduler;
 }
 
 /**
  * Starts a ring, runs the load and the faults, checks the result and stops the ring. A failed run keeps its data and
  * logs.
  */
-export async function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
-  const { seed, nodes, layout, clients, thinkMs, longestMs, calmMs } = options;
-  const impossible = impossibleOf(options.faults);
-  for (const [name, why] of Object.entries(impossible)) options.progress?.(`${name} cannot be injected here: ${why}`);
-  const faults = options.faults.filter((name) => !(name in impossible));
-  const needs = new Set(faults.map((name) => FAULTS[name].needs));
-  const reordersHints = faults.some((name) => FAULTS[name].reordersHints);
-  const random = new SimRandom(seed);
-  const ring = new NemesisRing();
-  let keepsData = false;
-  try {
-    await ring.start({
-      nodes,
-      layout,
-      hasProxies: needs.has('proxies'),
-      hasSmallDisks: needs.has('small disks'),
-      flags: FLAGS,
-    });
-    keepsData = true;
-    options.progress?.(`${nodes} nodes run in ${ring.folder}`);
+export function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
+  const { seed, layout, clients, thinkMs } = options;
+  const reordersHints = options.faults.some((name) => FAULTS[name].reordersHints);
+  return runOnFaultyRing(options, ['--bucket', `db${SIBLING_VALUES_DB_NUMBER}:siblings`], async (parts) => {
+    const { ring, random } = parts;
     const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, reordersHints });
-    const trouble = new FaultScheduler(ring, random.fork('trouble'), { faults, longestMs, calmMs });
     const large = new LargeCollectionLoad(ring.ports, random.fork('large'), options.large);
     await large.create();
-    const cast = { ring, random, load, large, trouble, ordered: new LinearizabilityLoad(), queues: new JobQueueLoad() };
+    const cast = { ...parts, load, large, ordered: new LinearizabilityLoad(), queues: new JobQueueLoad() };
     const loadMs = await runLoadWithFaults(cast, options);
     const ending = await runFinalChecks(cast, options);
-    const report = nemesisReport({ seed, layout, impossible, loadMs, ...cast, ...ending });
-    keepsData = !report.isSound || options.keeps === true;
-    if (!keepsData) return report;
-    writeFileSync(join(ring.folder, 'faults.log'), `${trouble.log.join('\n')}\n`);
-    saveWriteLog(join(ring.folder, 'writes.log'), load, cast.ordered);
-    return { ...report, folder: ring.folder };
-  } finally {
-    await ring.remove(keepsData);
-  }
-}
-
-function impossibleOf(faults: readonly FaultName[]): Partial<Record<FaultName, string>> {
-  const why = faults.includes('full-disk') ? whyTmpfsIsUnavailable() : undefined;
-  return why === undefined ? {} : { 'full-disk': why };
+    const report = nemesisReport({ seed, layout, loadMs, ...cast, ...ending });
+    if (!report.isSound || options.keeps === true) saveWriteLog(join(ring.folder, 'writes.log'), load, cast.ordered);
+    return report;
+  });
 }
 
 /** Runs the client workloads while injecting faults. Returns the elapsed time in ms. */

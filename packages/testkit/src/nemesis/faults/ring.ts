@@ -55,11 +55,11 @@ export class NemesisRing {
   }
 
   converge(): Promise<TorcCliCommandResult> {
-    return this.#torc('converge', '--wait', '--timeout', String(CONVERGE_SECONDS));
+    return runTorc(this.ports[0] as number, 'converge', '--wait', '--timeout', String(CONVERGE_SECONDS));
   }
 
   verify(): Promise<TorcCliCommandResult> {
-    return this.#torc('verify');
+    return runTorc(this.ports[0] as number, 'verify');
   }
 
   /** Waits until all replicas have caught up (`torc converge --wait`), and rejects on a timeout. */
@@ -74,15 +74,16 @@ export class NemesisRing {
     this.network[Symbol.dispose]();
     if (!keepsData) rmSync(this.folder, { recursive: true, force: true });
   }
+}
 
-  #torc(...words: readonly string[]): Promise<TorcCliCommandResult> {
-    const args = torcArgs(...words, '--port', String(this.ports[0]));
-    const beganMs = performance.now();
-    return new Promise((resolve) => {
-      execFile(process.execPath, args, { timeout: COMMAND_MS }, (error, stdout, stderr) => {
-        const seconds = Math.round((performance.now() - beganMs) / 100) / 10;
-        resolve({ isOk: error === null, seconds, output: (stdout || stderr).trim() });
-      });
+/** Runs a command of `torc` against the node on a local port. */
+export function runTorc(port: number, ...words: readonly string[]): Promise<TorcCliCommandResult> {
+  const args = torcArgs(...words, '--port', String(port));
+  const beganMs = performance.now();
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, { timeout: COMMAND_MS }, (error, stdout, stderr) => {
+      const seconds = Math.round((performance.now() - beganMs) / 100) / 10;
+      resolve({ isOk: error === null, seconds, output: (stdout || stderr).trim() });
     });
-  }
+  });
 }
