@@ -26,6 +26,6 @@ export function crossSlotCard(activity: CrossSlotActivity): View {
     'Commands across slots',
     'All nodes',
     htmlElement('dl', '', items),
-    htmlElement('p', 'footnote', oldestIntent ?? 'No intent is waiting for its outcome.'),
+    htmlElement('p', 'footnote muted', oldestIntent ?? 'No intent is waiting for its outcome.'),
   );
 }

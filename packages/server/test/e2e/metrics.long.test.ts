@@ -154,6 +154,20 @@ describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
     else t.skip(promtoolMissing);
   });
 
+  test('a command across slots is counted on one member, and its keys are not shown', async () => {
+    using client = await RawRespClient.connect(ring.node(1).port);
+    assert.equal(await client.command('MSETNX', 'secret-a', 'v', 'secret-b', 'v'), 1);
+    const pages = await until('the command is counted', waitMs, async () => {
+      const both = await Promise.all(ring.nodes.map((node) => scrape(node)));
+      const counts = both.map((page) => metricValueOf(page, 'torc_cross_slot_commands_total{outcome="committed"}'));
+      return counts.sort().join() === '0,1' && both;
+    });
+    for (const page of pages) {
+      assert.equal(metricValueOf(page, 'torc_cross_slot_keys_in_doubt'), 0);
+      assert.doesNotMatch(page, /secret/);
+    }
+  });
+
   test('the loss and return of a peer are logged, and the node stays ready meanwhile', async () => {
     const [first, second] = [ring.node(1), ring.node(2)];
     assert.deepEqual((await line(first, 'joined'))['members'], 2);

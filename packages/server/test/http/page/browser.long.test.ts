@@ -192,6 +192,18 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     for (const one of clients) one[Symbol.dispose]();
   });
 
+  test('shows commands across slots once one has run, as does torc status', async () => {
+    await using visit = await PageVisit.begin(browser, url);
+    await client.command('SET', 'draft', 'v');
+    await client.command('RENAME', 'draft', 'published');
+    await visit.card('Commands across slots').getByText('No intent is waiting for its outcome.').waitFor();
+    const { crossSlot } = JSON.parse((await ring.place.sh('torc status --json', ring.node(1).port)).text) as {
+      crossSlot: { totals: { committed: number } };
+    };
+    assert.equal(crossSlot.totals.committed, 1);
+    assert.deepEqual(visit.faults, []);
+  });
+
   test('shows a killed node, the loss of the majority, the recovery, and a CROSSSLOT error', async (t) => {
     await using visit = await PageVisit.begin(browser, url);
     using feed = await DashboardFeedClient.open(url);

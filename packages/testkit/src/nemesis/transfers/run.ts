@@ -35,6 +35,7 @@ export interface TransferReport
   extends Ending,
     Pick<NemesisReport, 'seed' | 'nodes' | 'loadSeconds' | 'isSound' | 'faults' | 'impossible' | 'folder'> {
   readonly calls: Readonly<Record<string, CallCounts>>;
+  readonly errors: Readonly<Record<string, number>>;
   readonly acknowledgedTransfers: number;
   readonly backups: BackupLoad['counts'] & Pick<BackupLoad, 'failures' | 'violations'>;
 }
@@ -66,6 +67,7 @@ export function runTransfers(options: TransferRunOptions): Promise<TransferRepor
       faults: Object.fromEntries(trouble.counts),
       impossible,
       calls: Object.fromEntries([...load.counts].sort(([a], [b]) => a.localeCompare(b))),
+      errors: Object.fromEntries(load.errors),
       acknowledgedTransfers: load.acknowledgedTransfers,
       backups: { ...backups.counts, failures: backups.failures, violations: backups.violations },
       ...ending,
@@ -140,6 +142,7 @@ async function leftoversOf(machine: NemesisRing['machines'][number]): Promise<st
 /** Formats a summary table, followed by any violations. */
 export function transferReportLines(report: TransferReport): string[] {
   const { backups, books, violations } = report;
+  const errors = Object.entries(report.errors).map(([code, count]) => `${count} ${code}`);
   const rows: Row[] = [
     ['seed', report.seed],
     ['nodes', report.nodes],
@@ -151,6 +154,7 @@ export function transferReportLines(report: TransferReport): string[] {
         `${acknowledged} acknowledged, ${aborted} aborted, ${rejected} rejected, ${unknown} unknown`,
       ],
     ),
+    ['errors (allowed)', errors.join(', ') || 'none'],
     ['transfers', `${report.acknowledgedTransfers} acknowledged, ${books?.entries ?? 'unknown'} in the ledgers`],
     ['final total', `${books?.total ?? 'unknown'} of ${TOTAL}`],
     ['backups', `${backups.checked} restored and checked, ${backups.wrong} of them wrong`],

@@ -69,6 +69,8 @@ interface Teller {
 
 export class TransferLoad {
   readonly counts: Map<CallKind, CallCounts> = new Map();
+  /** The rejected calls and those of unknown outcome, by error code. */
+  readonly errors: Map<string, number> = new Map();
   readonly violations: string[] = [];
   readonly #options: TransferLoadOptions;
   readonly #transfers = new Map<string, Transfer>();
@@ -204,6 +206,7 @@ export class TransferLoad {
     const replies = outcome.kind === 'answered' ? [outcome.reply].flat() : [];
     const error = outcome.kind === 'wrong' ? outcome.text : replies.find((one) => one instanceof ErrorReply)?.message;
     if (error !== undefined) this.#report(`unexpected reply to ${kind}: ${error}`);
+    if ('code' in outcome) this.errors.set(outcome.code, (this.errors.get(outcome.code) ?? 0) + 1);
     let result: keyof CallCounts = 'rejected';
     if (error !== undefined || outcome.kind === 'unknown') result = 'unknown';
     else if (outcome.kind === 'answered') result = outcome.reply === null ? 'aborted' : 'acknowledged';
