@@ -3,6 +3,7 @@
  * commands wait. In a sharded database they are deleted page by page while other commands run.
  */
 import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
+import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';
 import { KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { SYNTAX_ERROR } from '../args.ts';
@@ -16,6 +17,7 @@ import type { CommandTableRow } from '../table/row.ts';
 import { deleteViaLeaders } from './remove-keys.ts';
 import { scanRingKeys } from './walk.ts';
 import {
+  FLUSH_IN_DOUBT,
   runAtDatabaseLeader,
   routingKeyForWholeDatabase,
   requireUnshardedDatabase,
@@ -91,7 +93,13 @@ async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRe
   if (!hasValidMode(call)) return renderError(SYNTAX_ERROR);
   requireUnshardedDatabase(call);
   const refusedBefore = server.refusedBatches;
-  const isComplete = await node.flushDatabases(dbs, call.ringHost === undefined ? undefined : call.origin.partition);
+  let isComplete: boolean;
+  try {
+    isComplete = await node.flushDatabases(dbs, call.ringHost === undefined ? undefined : call.origin.partition);
+  } catch (error) {
+    if (error instanceof KeyConflict) return renderError(FLUSH_IN_DOUBT);
+    throw error;
+  }
   // The deletes span several write batches, but the reply waits only for the last one. An earlier batch may have been
   // rejected because the disk was full. Detect that from the server's count of rejected batches.
   if (server.refusedBatches !== refusedBefore) {

@@ -26,6 +26,9 @@ const NO_NAME = new Uint8Array(0);
 /** Matches a leader's reply if a change of the ring has interrupted the command, or if it runs an earlier release. */
 const LEADER_CANNOT_RUN = /^(UNAVAILABLE|ERR malformed forwarded command)/;
 
+/** Deleting the keys one by one would not help, because a scan cannot see a key that exists only in an intent. */
+export const FLUSH_IN_DOUBT = 'UNAVAILABLE a key is locked by a command across slots whose outcome is in doubt';
+
 /** A key that stands for its whole database, so that the command is routed and waits like one with keys. */
 export function routingKeyForWholeDatabase(db: number): EngineKey {
   return new EngineKey().pointAt(db, NO_NAME, 0, 0);
@@ -53,6 +56,7 @@ export function defineWholeDatabaseHandlers(
 
 /** The keys as the call's transaction or script sees them. The reply will wait until the stored ones are committed. */
 export function keyListerForCurrentTransaction(call: Call): TransactionKeyLister {
+  call.node.slotLocks.requireListable(call.db);
   call.waitForAll();
   return new TransactionKeyLister(call.node, call.keyspace, call.db);
 }
@@ -104,5 +108,6 @@ function finalReply(outcome: RequestOutcome): Uint8Array | undefined {
   // Only FLUSHDB is logged, together with its last batch of deletes.
   if (outcome.outcome === 'done') return asciiBytes(OK_REPLY);
   const reply = replyFromLeaderResult(outcome);
-  return isError(reply) && LEADER_CANNOT_RUN.test(firstLineOf(reply)) ? undefined : reply;
+  const error = isError(reply) ? firstLineOf(reply) : '';
+  return LEADER_CANNOT_RUN.test(error) && error !== FLUSH_IN_DOUBT ? undefined : reply;
 }

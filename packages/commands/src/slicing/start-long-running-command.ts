@@ -11,7 +11,10 @@ import { LongRunningCommand } from './long-running-command.ts';
 
 const TOO_MANY = `BUSY ${MAX_KEY_LOCKS} long scripts are running on this node: wait, or end them with SCRIPT KILL`;
 
-/** `hasWaited` says that the command has already waited for its lock, and so keeps its place in the queue. */
+/**
+ * `hasWaited` says that the command has already waited for its lock, and so keeps its place in the queue. It may reject
+ * with a `KeyConflict`.
+ */
 export function startLongRunningCommand(
   call: Call,
   command: Command,
@@ -26,10 +29,19 @@ export function startLongRunningCommand(
     node.keyLocks.waitForVacancy(isExclusive, hasWaited) ??
     sharedLocksOnCommandKeys(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited)?.waited;
   if (wait !== undefined) return wait.then(() => RETRY_AS_LONG_RUNNING);
+  const conflict =
+    isExclusive && node.slotLocks.any ? node.slotLocks.claimSlot(placeOfScript(call, command)) : undefined;
+  if (conflict !== undefined) return Promise.reject(conflict);
   const run = new LongRunningCommand(call, work);
   // Other runs that are woken in this turn must already find the keys locked.
   if (!isExclusive) for (const key of commandKeysUpToLimit(command, call)) run.lock.include(key);
   return node.whileOpen(run.complete());
+}
+
+function placeOfScript(call: Call, command: Command): { readonly bucket: number; readonly position: number } {
+  const { bucket = call.session.transaction?.queue[0]?.db ?? call.db } =
+    commandKeysUpToLimit(command, call, 1)[0] ?? {};
+  return { bucket, position: call.origin.scriptContext?.position ?? 0 };
 }
 
 export function longWorkOf(outer: Call, command: Command): LongRunningCommandWork {

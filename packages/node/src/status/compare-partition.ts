@@ -62,10 +62,7 @@ export async function comparePartition(
       node: node.nameOf(one.follower),
       verdict: one.verdict,
       leaves,
-      keys: keys
-        .filter((key) => !isPage(key))
-        .slice(0, MAX_REPORTED_KEYS)
-        .map(differingKeyOf),
+      keys: keys.filter(isClientKey).slice(0, MAX_REPORTED_KEYS).map(differingKeyOf),
       ...(pages.length > 0 && { pages }),
     };
   });
@@ -74,6 +71,12 @@ export async function comparePartition(
 
 function differingKeyOf({ key, lacking }: KeyDifference): DifferingKey {
   return { db: readBucketFromKeyPrefix(key, 0), key: encodeHex(key.subarray(KEY_PREFIX_BYTES)), lacking };
+}
+
+/** A differing intent or commit record only counts among the leaves. */
+function isClientKey({ key }: KeyDifference): boolean {
+  const bucket = readBucketFromKeyPrefix(key, 0);
+  return databaseOfBucket(bucket) === bucket;
 }
 
 function isPage({ key }: KeyDifference): boolean {

@@ -7,7 +7,6 @@
  * across slots, and the flush begins when their intents have been resolved.
  */
 import { siblingCount, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import type { WaitQueue } from '@torc/cluster/transactions/lock-table';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
@@ -15,6 +14,7 @@ import { sleep } from '../time/sleep.ts';
 import type { KeyLock } from './key-lock.ts';
 import { keyRangeOfBucket } from './ranges.ts';
 import { RecordWalk } from './record-walk.ts';
+import { KeyConflict } from './slot-locks.ts';
 import { ValueVersionToWrite, KeyReadResultView } from './views.ts';
 
 const BATCH = { keys: 256, keyBytes: 1024 * 1024 };
@@ -54,14 +54,14 @@ export class DatabaseFlush {
     this.#host = host;
     // An empty database is skipped, so its commands need not wait. The count omits siblings behind a tombstone.
     this.#databases = databases.filter(
-      (db) => deps.engine.valueCount(db) > 0 || deps.recordStore.keepsSiblings(db) || this.#intentIn(db) !== undefined,
+      (db) => deps.engine.valueCount(db) > 0 || deps.recordStore.keepsSiblings(db) || this.#isLocked(db),
     );
     this.#barrier = deps.keyLocks.openBarrier(host.partition, this.#databases);
   }
 
   /**
    * Resolves to false if the flush was interrupted. Otherwise the deletes are durable once the current log batch is
-   * committed. Throws a `Refusal` if a write is rejected.
+   * committed. Throws a `Refusal` if a write is rejected, and a `KeyConflict` if an intent is in doubt.
    */
   async run(): Promise<boolean> {
     try {
@@ -74,18 +74,20 @@ export class DatabaseFlush {
     }
   }
 
-  #intentIn(db: number): WaitQueue | undefined {
-    const { partition } = this.#host;
+  #isLocked(db: number): boolean {
     const { ports, recordStore } = this.#deps;
-    if (partition === undefined || ports.probe.planted('flush-ignores-intents')) return undefined;
-    return recordStore.slotLocks.endLocksOf(db, partition);
+    const { slotLocks } = recordStore;
+    return (
+      slotLocks.any &&
+      !ports.probe.planted('flush-ignores-intents') &&
+      slotLocks.isSlotLocked({ bucket: db, position: 0 })
+    );
   }
 
   async #flush(db: number): Promise<boolean> {
-    const { engine } = this.#deps;
-    for (let intent = this.#intentIn(db); intent !== undefined; intent = this.#intentIn(db)) {
-      if ((await intent.wait(0)) !== 'changed' || this.#barrier.end !== undefined) return false;
-    }
+    const { engine, recordStore } = this.#deps;
+    const drained = this.#isLocked(db) ? recordStore.slotLocks.drain({ bucket: db, position: 0 }) : undefined;
+    if (drained !== undefined && (await drained) === 'in-doubt') throw new KeyConflict(() => drained);
     const snapshot = engine.snapshots.take();
     try {
       const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));

@@ -5,6 +5,7 @@
  * 2. A background writer asks `isLocked` or `isPrepared` before it writes.
  * 3. Every write to a locked key ends the lock. A write under an intent would be lost, and breaks an invariant.
  * 4. A new leader treats all keys of the partition as prepared, until it has loaded the stored intents.
+ * 5. A command on all keys of a slot *drains* it: it ends the locks, and grants none until the intents are resolved.
  */
 import { assert } from '@torc/base/assert';
 import { latin1Text } from '@torc/base/bytes';
@@ -19,11 +20,13 @@ import type { RunningCommand } from './running-command.ts';
 export class KeyConflict extends Error {
   readonly wait: () => Promise<WaitOutcome>;
 
-  constructor(queue: WaitQueue, stamp: number) {
+  constructor(wait: () => Promise<WaitOutcome>) {
     super('a command across slots has locked the key');
-    this.wait = () => queue.wait(stamp);
+    this.wait = wait;
   }
 }
+
+type RingPlace = Pick<EngineKey, 'bucket' | 'position'>;
 
 /** A command without a timestamp, such as a read, counts as the youngest in a lock conflict. */
 const YOUNGEST: number = Number.MAX_SAFE_INTEGER;
@@ -36,12 +39,13 @@ export class SlotLocks {
   /** Whether any key may be locked. Otherwise no method needs to be called. */
   any = false;
   readonly table: LockTable;
-  partitionOf: (key: EngineKey) => number | undefined = () => undefined;
+  partitionOf: (place: RingPlace) => number | undefined = () => undefined;
   /** See `Partitions.slotAt`. */
-  slotOf: (key: EngineKey) => SlotId = ({ bucket, position }) => slotIdAt(bucket, position);
+  slotOf: (place: RingPlace) => SlotId = ({ bucket, position }) => slotIdAt(bucket, position);
   /** Implements `mergeHint` for a key with an intent. */
   mergeUnderIntent: (key: EngineKey, rank: number, merge: () => void) => boolean = () => false;
   readonly #unloaded = new Map<number, WaitQueue>();
+  readonly #drains = new Map<SlotId, Promise<WaitOutcome>>();
   readonly #running: RunningCommand;
   readonly #keyWrites: KeyWriteSignal;
   readonly #readsIgnoreIntents: boolean;
@@ -93,11 +97,42 @@ export class SlotLocks {
     throw this.#conflict(lock.queue);
   }
 
-  /** Ends the locks in an unsharded database. Returns the queue of an intent that remains there, or that may. */
-  endLocksOf(db: number, partition: number): WaitQueue | undefined {
-    const locks = this.table.locksIn(slotIdAt(db, 0));
-    for (const lock of locks) if (lock.written === undefined) this.table.end(lock);
-    return this.#unloaded.get(partition) ?? locks.find(({ written }) => written !== undefined)?.queue;
+  /** Throws a `KeyConflict` if an intent writes a key of an unsharded database, whose keys the command would list. */
+  requireListable(db: number): void {
+    if (!this.any || !this.#running.isActive) return;
+    const place = { bucket: db, position: 0 };
+    const isWritten = this.table.locksIn(this.slotOf(place)).some(({ written }) => (written?.size ?? 0) > 0);
+    if (isWritten || this.#unloadedQueueOf(place) !== undefined) throw new KeyConflict(() => this.drain(place));
+  }
+
+  /**
+   * Ends the locks in the slot of a long script, because each `prepare` would restart it. Returns a conflict if the
+   * script must wait instead.
+   */
+  claimSlot(place: RingPlace): KeyConflict | undefined {
+    const { age } = this.#running;
+    const locks = this.table.locksIn(this.slotOf(place));
+    const older = locks.find(({ transaction, written }) => written === undefined && transaction.stamp < age);
+    if (older !== undefined) return this.#conflict(older.queue);
+    return this.#endLocksAt(place) && new KeyConflict(() => this.drain(place));
+  }
+
+  /** Whether a slot has, or may have, a lock or an intent. */
+  isSlotLocked(place: RingPlace): boolean {
+    return this.table.in(this.slotOf(place)) !== undefined || this.#unloadedQueueOf(place) !== undefined;
+  }
+
+  /** Resolves to `changed` when the slot has no lock or intent. */
+  drain(place: RingPlace): Promise<WaitOutcome> {
+    const slot = this.slotOf(place);
+    const drained = this.#drains.get(slot) ?? this.#awaitIntentsAt(place).finally(() => this.#drains.delete(slot));
+    this.#drains.set(slot, drained);
+    return drained;
+  }
+
+  /** Returns a promise while the slot is being drained. No lock may be granted until it resolves. */
+  drainOf(slot: SlotId): Promise<unknown> | undefined {
+    return this.#drains.get(slot);
   }
 
   /** Runs `merge` for a hint with this rank, and returns true, unless the hint must wait for an intent. */
@@ -118,6 +153,20 @@ export class SlotLocks {
     }
   }
 
+  async #awaitIntentsAt(place: RingPlace): Promise<WaitOutcome> {
+    for (let intent = this.#endLocksAt(place); intent !== undefined; intent = this.#endLocksAt(place)) {
+      if ((await intent.wait(0)) === 'in-doubt') return 'in-doubt';
+    }
+    return 'changed';
+  }
+
+  /** Returns the queue of an intent that remains in the slot, or that may. */
+  #endLocksAt(place: RingPlace): WaitQueue | undefined {
+    const locks = this.table.locksIn(this.slotOf(place));
+    for (const lock of locks) if (lock.written === undefined) this.table.end(lock);
+    return this.#unloadedQueueOf(place) ?? locks.find(({ written }) => written !== undefined)?.queue;
+  }
+
   #lockForCommand(key: EngineKey): SlotLock | undefined {
     if (this.#isExempt || !this.#running.isActive) return undefined;
     const queue = this.#unloadedQueueOf(key);
@@ -125,8 +174,8 @@ export class SlotLocks {
     return this.lockOf(key);
   }
 
-  #unloadedQueueOf(key: EngineKey): WaitQueue | undefined {
-    return this.#unloaded.size === 0 ? undefined : this.#unloaded.get(this.partitionOf(key) ?? -1);
+  #unloadedQueueOf(place: RingPlace): WaitQueue | undefined {
+    return this.#unloaded.size === 0 ? undefined : this.#unloaded.get(this.partitionOf(place) ?? -1);
   }
 
   #commandStamp(): number {
@@ -134,7 +183,8 @@ export class SlotLocks {
   }
 
   #conflict(queue: WaitQueue): KeyConflict {
-    return new KeyConflict(queue, this.#commandStamp());
+    const stamp = this.#commandStamp();
+    return new KeyConflict(() => queue.wait(stamp));
   }
 
   #update(): void {

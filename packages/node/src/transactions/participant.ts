@@ -66,6 +66,8 @@ export class Participant {
     if (held?.written !== undefined || (hasEnded && !node.ports.probe.planted('lock-without-token'))) return LOCK_ENDED;
     const pause = this.#deps.pauses.queueOf(partition);
     if (pause !== undefined) return pause.wait(transaction.stamp);
+    const drain = this.#locks.drainOf(slot);
+    if (drain !== undefined) return drain;
     const db = databaseOfSlot(slot);
     const keys = request.keys.map((name) => engineKeyOf(db, name));
     const longRun =

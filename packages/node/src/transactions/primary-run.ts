@@ -76,8 +76,9 @@ export class PrimaryRun {
   readonly #pending = new Set<RoutedRequest>();
   #records: AcquiredRecords | undefined;
   #beganMs: number;
-  /** The memory for which it must queue before its next transaction, if any. */
-  #awaitedBytes: number | undefined = 0;
+  /** The memory for which it has queued. It keeps that, or its next transaction would have to queue again. */
+  #claimedBytes = 0;
+  #mustQueue = true;
   #isPaused = false;
   #isLarge: boolean;
   #isLogged = false;
@@ -96,10 +97,10 @@ export class PrimaryRun {
     const { counts, node, open, queue, upgrade } = this.#deps;
     if (!upgrade.isDone) await this.#awaitUpgrade();
     while (!this.#hasEnded) {
-      if (this.#awaitedBytes !== undefined) {
+      if (this.#mustQueue) {
         queue.leave(this);
-        const turn = queue.enter(this, this.#awaitedBytes);
-        this.#awaitedBytes = undefined;
+        const turn = queue.enter(this, this.#claimedBytes);
+        this.#mustQueue = false;
         if (turn !== undefined) await turn;
         continue;
       }
@@ -171,10 +172,11 @@ export class PrimaryRun {
   }
 
   #reserve(transaction: Transaction, bytes: number): void {
-    const excessBytes = Math.max(0, bytes - LARGE_BYTES);
+    const excessBytes = Math.max(this.#claimedBytes, bytes - LARGE_BYTES);
     if (this.#deps.queue.resize(this, excessBytes)) return;
     this.#deps.node.ports.probe.reached('transaction: waits for memory');
-    this.#awaitedBytes = excessBytes;
+    this.#claimedBytes = excessBytes;
+    this.#mustQueue = true;
     this.#isLarge = true;
     transaction.abort();
     throw TRANSACTION_ABORTED;

@@ -4,11 +4,13 @@ import { test } from 'node:test';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { SimRing } from '@torc/testkit/sim-ring';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { checkStoredCollections } from '../../src/cluster/collections/stored-trees.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
+import { TransactionRing, UNSHARDED_DB } from '../../src/workloads/transaction-ring.ts';
 
-function start(unsharded: readonly number[]) {
-  return SimRing.start({ unsharded, partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 2) });
+function start(unsharded: readonly number[], always: readonly string[] = []) {
+  return SimRing.start({ unsharded, always, partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 2) });
 }
 
 for (const unsharded of [[0, 1], [1], [0], []]) {
@@ -65,4 +67,43 @@ test('commands from another database continue while their second database change
     assert.equal(result, 'done');
   }
   assert.ok(ring.probe.counts.has('transaction: waits for a layout change'));
+});
+
+/** The key has left database 0, and exists only in an intent. */
+async function startWithPendingMove() {
+  const ring = await new TransactionRing(1, []).start();
+  await ring.ask(ring.bystander, 'SET moved v');
+  ring.hold('resolve', UNSHARDED_DB);
+  await ring.begin(ring.bystander, `MOVE moved ${UNSHARDED_DB}`);
+  assert.equal(await ring.read('moved'), 'null');
+  return ring;
+}
+
+test('commands on all keys in a transaction wait for an intent in their database', async () => {
+  const ring = await startWithPendingMove();
+  const listing = await ring.begin(ring.bystander, 'SELECT 1', 'MULTI', 'KEYS *', 'FLUSHDB', 'DBSIZE', 'EXEC');
+  await ring.release();
+  assert.equal(await ring.replyOf(listing), 'moved OK 0');
+  assert.equal(await ring.ask(ring.bystander, 'SELECT 1', 'EXISTS moved'), '0');
+});
+
+test('FLUSHDB fails while an intent in its database is in doubt', async () => {
+  const ring = await startWithPendingMove();
+  assert.match(await ring.ask(ring.bystander, 'SELECT 1', 'FLUSHDB'), /^UNAVAILABLE .* in doubt/);
+});
+
+test('commands from another database do not restart a long run on all keys', async () => {
+  const ring = await start([0, 1], ['tiny-slices', 'command-runs-long']);
+  const pipeline = ring.pipeline('n3');
+  const names = Array.from({ length: 12 }, (_, n) => `k${n}`);
+  await pipeline(...names.map((name) => `SET ${name} v`), 'COPY k0 k0 DB 1', 'SELECT 1');
+  await pipeline(`MSET ${Array.from({ length: 600 }, (_, n) => `other${n} v`).join(' ')}`);
+  for (const name of names) {
+    const copy = (): void => connection.send(encodeRespCommand(['COPY', name, name, 'DB', '1', 'REPLACE']));
+    const connection = ring.sim('n2').connectRaw(copy);
+    copy();
+  }
+  await ring.world.pass(20);
+  assert.deepEqual((await pipeline('MULTI', 'KEYS other0', 'EXEC')).at(-1), [['other0']]);
+  assert.equal(ring.probe.counts.get('script: runs in a worker'), 1);
 });

@@ -14,7 +14,7 @@ test("Torc's own key commands and databases with siblings get CROSSSLOT", async 
     assert.match(String((await pipeline(...commands)).at(-1)), /^-CROSSSLOT/);
   }
   const readsB = `EVAL "return redis.call('GET', 'b')" 1 a`;
-  for (const command of ['TORC.GET a', 'TORC.PUT a v', 'TORC.DUMP a 0']) {
+  for (const command of ['TORC.GET a', 'TORC.PUT a v']) {
     assert.match(String((await pipeline('MULTI', command, readsB, 'EXEC')).at(-1)), /^-EXECABORT .*CROSSSLOT/);
   }
   assert.deepEqual(await pipeline('EXISTS a b'), [0]);
@@ -73,7 +73,8 @@ test('commands that need more than a quarter of the memory take turns, and all f
   for (const n of numbers) await pipeline(`SETRANGE {from}${n} 499999 x`);
   const replies = await pipeline(...numbers.map((n) => `RENAME {from}${n} to${n}`));
   assert.deepEqual(new Set(replies), new Set(['OK']));
-  assert.ok(ring.probe.counts.has('transaction: waits for memory'));
+  const waits = ring.probe.counts.get('transaction: waits for memory') ?? 0;
+  assert.ok(waits > 0 && waits < numbers.length, `each command may queue once, but they queued ${waits} times`);
   assert.deepEqual(new Set(await pipeline(...numbers.map((n) => `STRLEN to${n}`))), new Set([500_000]));
 });
 
