@@ -44,7 +44,10 @@ interface RunningScript {
 export function recordIfKeysSpanSlots(call: Call, command: Command): UseSize | undefined {
   if (command.script !== undefined || call.origin.crossSlot !== undefined) return undefined;
   const isNested = call.session.isScript || call.transaction !== undefined;
-  if (command.runsQueue === true && !isNested) return void recordTransaction(call, call.session.transaction);
+  if (command.runsQueue === true) {
+    recordTransaction(call, call.session.transaction);
+    return undefined;
+  }
   const size = isNested ? call.origin.useSize : recordCommand(call, command);
   if (size === undefined || command.blocking !== undefined || ELEMENT_COMMANDS.has(command.name)) return undefined;
   return size;
