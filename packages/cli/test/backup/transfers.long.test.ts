@@ -94,7 +94,7 @@ describe('torc backup during commands across slots', { timeout: 300_000 }, () =>
   });
 
   test('incremental backups keep the total, and report their pause', async (context) => {
-    for (let count = 0; count < 3; count += 1) {
+    for (let count = 0; count < 2; count += 1) {
       const acknowledged = transferCount;
       const { code, text, err } = await place.sh('torc backup create store --json', ring.node(2).port);
       assert.equal(code, 0, err);

@@ -39,7 +39,7 @@ export class OpenSnapshots {
   }
 
   get count(): number {
-    return this.#open.size;
+    return this.#open.size + (this.#node.member?.transactions.heldSnapshots.count ?? 0);
   }
 
   has(id: string): boolean {

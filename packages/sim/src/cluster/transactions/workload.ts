@@ -137,10 +137,14 @@ export class TransactionWorkload {
 
   async #takeSnapshot(member: SimMember): Promise<void> {
     const sent = (this.#events += 1);
+    let onReply = (_: Reply): void => {};
+    const connection = member.connectRaw((received) => onReply(received));
     const reply = await new Promise<Reply>((resolve) => {
-      member.connectRaw(resolve).send(encodeRespCommand(['TORC.BACKUP', 'SNAPSHOT']));
+      onReply = resolve;
+      connection.send(encodeRespCommand(['TORC.BACKUP', 'SNAPSHOT']));
       this.#world.clock.setTimer(SNAPSHOT_WITHIN_MS, () => resolve(null));
     });
+    connection.close();
     if (!(reply instanceof Uint8Array)) return;
     const replied = (this.#events += 1);
     const plan = JSON.parse(bytesToText(reply)) as JointSnapshotPlan;
