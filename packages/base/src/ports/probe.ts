@@ -146,6 +146,7 @@ export const PLANTED_BUGS = [
   'nobody-asks',
   'older-waits',
   'long-run-survives',
+  'merge-ignores-intent',
   'flush-ignores-intents',
   'transactions-ignore-absent-member',
   'resolve-ranks-now',

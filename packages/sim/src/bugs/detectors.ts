@@ -519,6 +519,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'nobody-asks': acrossSlots('the primary dies before its commit'),
   'older-waits': acrossSlots('two commands lock in opposite orders'),
   'long-run-survives': acrossSlots('a long run has read a prepared key'),
+  'merge-ignores-intent': acrossSlots('a restored replica has a prepared key'),
   'flush-ignores-intents': acrossSlots('a database with an intent is flushed'),
   'transactions-ignore-absent-member': {
     name: 'upgrade run: one slot only',

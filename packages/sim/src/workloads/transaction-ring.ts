@@ -4,6 +4,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringPositionOf } from '@torc/base/position';
 import { slotIdAt, type TransactionRequest } from '@torc/cluster/transactions/messages';
+import { RESTORED_FILE } from '@torc/node/membership/cluster-files';
 import { REQUEST_ENCODING } from '@torc/node/transactions/codec';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
@@ -58,10 +59,10 @@ export class TransactionRing {
     this.keys = { x, y, z };
   }
 
-  async start(): Promise<this> {
-    await this.world.start();
+  async start(absent?: SimMember): Promise<this> {
+    await this.world.start(absent && [absent.id]);
     await this.world.pass(STARTUP_MS);
-    for (const member of this.world.members) {
+    for (const member of this.world.members.filter((one) => one !== absent)) {
       const { transactions } = member.running;
       const serveStep = transactions.serveStep.bind(transactions);
       transactions.serveStep = (request) =>
@@ -72,6 +73,15 @@ export class TransactionRing {
       await this.ask(member, ...Object.values(this.keys).map((key) => `EXISTS ${key}`));
     }
     return this;
+  }
+
+  /** Crashes the members, and marks their directories as restored from checkpoints. */
+  markRestored(): void {
+    for (const member of this.world.members) {
+      member.disk.create(RESTORED_FILE).close();
+      member.disk.syncDirectory('cluster');
+      member.crash('process');
+    }
   }
 
   replicasOf(key: string): readonly SimMember[] {

@@ -47,6 +47,7 @@ export type TransactionScenarioName =
   | 'a prepared key expires'
   | 'a prepared key is due for eviction'
   | 'a hint replaces a head that an intent renames'
+  | 'a restored replica has a prepared key'
   | 'a database with an intent is flushed';
 
 const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
@@ -258,6 +259,23 @@ const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
     await ring.release();
     const list = await ring.ask(ring.bystander, `LRANGE ${y}2 0 -1`);
     ring.expect('the renamed list', list.replace(elements, 'whole'), 'whole');
+  },
+
+  async 'a restored replica has a prepared key'(ring, { x, y }) {
+    const { world } = ring;
+    const late = ring.followerOf(y);
+    const images = world.members.filter((one) => one !== late).map((member) => [member, member.copyDisk()] as const);
+    await ring.ask(ring.bystander, 'TORC.LEVEL WRITE all', `SET ${y} 10`);
+    for (const [member, image] of images) member.restoreDisk(image);
+    ring.markRestored();
+    await ring.start(late);
+    ring.hold('resolve', y);
+    await ring.begin(ring.leaderOf(x), ...incrementAll(x, y));
+    await world.settle(late.start());
+    await world.pass(FAILOVER_MS);
+    await ring.release();
+    await world.pass(FAILOVER_MS);
+    ring.expect('the result', await ring.read(x, y), '1 1');
   },
 
   async 'a database with an intent is flushed'(ring, { x }) {

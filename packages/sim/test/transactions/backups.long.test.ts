@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BACKUP_IDLE_TIMEOUT_MS, MAX_JOINT_SNAPSHOTS } from '@torc/node/backup/held-snapshots';
 import { mayHaveRunTransactions } from '@torc/node/backup/transaction-traces';
-import { RESTORED_FILE } from '@torc/node/membership/cluster-files';
 import { Partitions } from '@torc/node/replication/partitions';
 import { transactionBucketOf } from '@torc/storage/key';
 import { TransactionRing } from '../../src/workloads/transaction-ring.ts';
@@ -57,11 +56,7 @@ test('restored directories drop their intents and commit records', async () => {
   ring.hold('resolve', keys.y);
   await ring.begin(ring.bystander, ...incrementAll(keys.x, keys.y));
   assert.ok(recordCounts().every((count) => count > 0));
-  for (const member of world.members) {
-    member.disk.create(RESTORED_FILE).close();
-    member.disk.syncDirectory('cluster');
-    member.crash('process');
-  }
+  ring.markRestored();
   await world.start();
   await world.pass(5000);
   assert.deepEqual(recordCounts(), [0, 0, 0, 0, 0]);

@@ -64,7 +64,7 @@ export class ReplicaMerger {
     // The other replica's intents belong to another history, whose pages may not fit the merged collections.
     if (isTransactionBucket(key.bucket)) return;
     if (isCollectionPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
-    recordStore.slotLocks.requireWritable(key);
+    if (!this.#node.ports.probe.planted('merge-ignores-intent')) recordStore.slotLocks.requireWritable(key);
     if (winningSiblingType(bytes, keyEnd) === STRING)
       return this.#records.mergeBytes(key, bytes, keyEnd, end, recordStore);
     const record = merge.takeHead(key, decodeRecord(bytes, keyEnd, end));
