@@ -21,12 +21,12 @@ const DIGEST = '0f3ca07a8cc8bf40';
 /** Commands that set up the keys before each call. */
 const STATES = [
   [],
-  ['SET {t}a old'],
-  ['SET {t}a 10', 'SET {t}b old'],
-  ['SET {t}a ', 'SET {t}b old PXAT 5000000000000'],
-  ['SET {t}a old PXAT 5000000000001'],
+  ['SET a old'],
+  ['SET a 10', 'SET b old'],
+  ['SET a ', 'SET b old PXAT 5000000000000'],
+  ['SET a old PXAT 5000000000001'],
 ];
-const INSPECTION = ['MGET {t}a {t}b', 'PEXPIRETIME {t}a', 'PEXPIRETIME {t}b'];
+const INSPECTION = ['MGET a b', 'PEXPIRETIME a', 'PEXPIRETIME b'];
 
 /** A trailing space yields an empty argument. */
 const IF_EQUAL = ['IFEQ old', 'ifeq ol', 'IFEQ OLD', 'IFEQ 10', 'IFEQ ', 'IFEQ get'];
@@ -44,13 +44,10 @@ function withOptions(command: string, options: readonly string[]): string[] {
 }
 
 const MSETEX_CALLS = [
-  ...withOptions('MSETEX 2 {t}a 1 {t}b 2', [...OPTIONS, 'IFEQ old']),
-  ...['', ' NX', ' XX', ' KEEPTTL'].flatMap((option) => [
-    `MSETEX 1 {t}a nx${option}`,
-    `MSETEX 2 {t}a 1 {t}a 2${option}`,
-  ]),
-  'MSETEX 1 {t}a 1 EXAT 1',
-  'MSETEX 1 {t}a',
+  ...withOptions('MSETEX 2 a 1 b 2', [...OPTIONS, 'IFEQ old']),
+  ...['', ' NX', ' XX', ' KEEPTTL'].flatMap((option) => [`MSETEX 1 a nx${option}`, `MSETEX 2 a 1 a 2${option}`]),
+  'MSETEX 1 a 1 EXAT 1',
+  'MSETEX 1 a',
 ];
 
 const SUITES = [
@@ -59,16 +56,14 @@ const SUITES = [
     commands: ['delex', 'digest', 'msetex'],
     calls: [
       // Redis sends two replies to a SET that has both GET and a digest of the wrong length. Torc sends only the error.
-      ...withOptions('SET {t}a new', [...IF_EQUAL, ...IF_OTHER, ...OPTIONS]).filter(
+      ...withOptions('SET a new', [...IF_EQUAL, ...IF_OTHER, ...OPTIONS]).filter(
         (call) => !(call.includes(' GET') && call.includes(` ${DIGEST.slice(1)}`)),
       ),
-      ...['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE', 'IFEQ old GET KEEPTTL', 'IFEQ old EXAT 1'].map(
-        (end) => `SET {t}a new ${end}`,
-      ),
-      ...[...IF_EQUAL, ...IF_OTHER, 'IFEQ', 'IFEQ old x', 'NX old'].map((condition) => `DELEX {t}a ${condition}`),
-      ...['DELEX', 'DIGEST'].flatMap((name) => [name, `${name} {t}a`, `${name} {t}a {t}b`]),
+      ...['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE', 'IFEQ old GET KEEPTTL', 'IFEQ old EXAT 1'].map((end) => `SET a new ${end}`),
+      ...[...IF_EQUAL, ...IF_OTHER, 'IFEQ', 'IFEQ old x', 'NX old'].map((condition) => `DELEX a ${condition}`),
+      ...['DELEX', 'DIGEST'].flatMap((name) => [name, `${name} a`, `${name} a b`]),
       ...MSETEX_CALLS,
-      ...['0', '-1', 'x', '01', '2', '3', '2147483647', '2147483648'].map((count) => `MSETEX ${count} {t}a 1 {t}b`),
+      ...['0', '-1', 'x', '01', '2', '3', '2147483647', '2147483648'].map((count) => `MSETEX ${count} a 1 b`),
     ],
   },
   {
@@ -76,8 +71,8 @@ const SUITES = [
     commands: ['delifeq'],
     calls: [
       // Valkey rejects a second condition after IFEQ. Torc accepts it, as Redis does.
-      ...withOptions('SET {t}a new', [...IF_EQUAL, ...OPTIONS]).filter((call) => !/IFEQ \w* (IFEQ|NX|XX)/i.test(call)),
-      ...['', ' old', ' ol', ' OLD', ' 10', ' ', ' old x'].map((value) => `DELIFEQ {t}a${value}`),
+      ...withOptions('SET a new', [...IF_EQUAL, ...OPTIONS]).filter((call) => !/IFEQ \w* (IFEQ|NX|XX)/i.test(call)),
+      ...['', ' old', ' ol', ' OLD', ' 10', ' ', ' old x'].map((value) => `DELIFEQ a${value}`),
       ...MSETEX_CALLS,
     ],
   },
@@ -86,13 +81,13 @@ const SUITES = [
 /** Well-formed calls whose permissions are compared. Each server is asked only about those in its own suite. */
 const VALID_CALLS = [
   ...['', ' IFEQ old', ' IFNE old', ` IFDEQ ${DIGEST}`, ` ifdne ${DIGEST}`].flatMap((condition) => [
-    `SET {t}a new${condition}`,
-    `DELEX {t}a${condition}`,
+    `SET a new${condition}`,
+    `DELEX a${condition}`,
   ]),
-  'DELIFEQ {t}a old',
-  'DIGEST {t}a',
-  'MSETEX 1 {t}a nx',
-  'MSETEX 2 {t}a 1 {t}b 2 XX',
+  'DELIFEQ a old',
+  'DIGEST a',
+  'MSETEX 1 a nx',
+  'MSETEX 2 a 1 b 2 XX',
 ];
 
 function words(command: string): CommandToSend {
@@ -114,7 +109,7 @@ async function compareCall(pair: ConnectionPair, call: string, isInMulti: boolea
   const run = isInMulti ? ['MULTI', call, 'EXEC'] : [call];
   const found = await differences(
     pair,
-    STATES.flatMap((state) => [...state, ...run, ...INSPECTION, 'DEL {t}a {t}b']),
+    STATES.flatMap((state) => [...state, ...run, ...INSPECTION, 'DEL a b']),
   );
   return found.length === 0 ? [] : [`${call}\n  ${found.join('\n  ')}`];
 }
@@ -165,7 +160,7 @@ for (const { server, commands, calls } of SUITES) {
 
     test('ACL key patterns allow and deny the same calls on Torc and on Redis', async () => {
       using pair = await ConnectionPair.open(torc.port, reference.port, 2);
-      for (const keys of ['%R~*', '%W~*', '~{t}a', '~*']) {
+      for (const keys of ['%R~*', '%W~*', '~a', '~*']) {
         await pair.one('ACL', 'SETUSER', 'u', 'reset', '+@all', keys);
         const valid = VALID_CALLS.filter((call) => calls.includes(call));
         const replies = await pair.send(valid.map((call) => words(`ACL DRYRUN u ${call}`)));

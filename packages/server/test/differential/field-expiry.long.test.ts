@@ -13,7 +13,7 @@ import { SEED } from '@torc/testkit/seed';
 
 const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 
-const KEYS = ['{t}a', '{t}b'];
+const KEYS = ['a', 'b'];
 const FIELDS = ['a', 'b', 'fields', 'ex', 'long'.repeat(20)];
 const SETTERS = ['hexpire', 'hpexpire', 'hexpireat', 'hpexpireat'];
 const GETTERS = ['httl', 'hpttl', 'hexpiretime', 'hpexpiretime'];
@@ -61,7 +61,7 @@ function otherCall(random: SeededRandom): string[] {
     ...['PERSIST', 'DEL', 'DEL'].map((name) => `${name} ${key}`),
     `HSCAN ${key} 0 MATCH a NOVALUES COUNT 99`,
     ...['', ' NX', ' GT', ' LT'].map((option) => `PEXPIREAT ${key} ${4102444799000 + 1000 * random.int(5)}${option}`),
-    random.pick([`SET ${key} text KEEPTTL`, 'RENAME {t}a {t}b', 'COPY {t}b {t}a REPLACE']),
+    random.pick([`SET ${key} text KEEPTTL`, 'RENAME a b', 'COPY b a REPLACE']),
   ];
   return random.pick(calls).split(' ');
 }
