@@ -1,8 +1,8 @@
 /**
  * Upgrades rings of releases 0.1 to 0.3 node by node, under the workloads of the fault-injection tests. They cover
  * writes, deletes, counters, contexts, expiry and MULTI, and from 0.2 on also lists, blocking commands and scripts. No
- * acknowledged write may be lost, and the histories of ordered commands must be linearizable. TORC_SEED=N repeats the
- * commands.
+ * acknowledged write may be lost, and the histories of ordered commands must be linearizable. Commands across slots
+ * work once the last member is upgraded. TORC_SEED=N repeats the commands.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -235,6 +235,34 @@ async function assertFunctions(ring: TorcRing, loaded: string[]): Promise<void> 
   await checkAtEveryNode(ring, loaded, (port, name) => untilReply(port, name, 'FCALL', name, '1', name));
 }
 
+/**
+ * Renames a key across slots through each node. While any member runs an earlier release, this fails and changes
+ * nothing, and the upgraded nodes name such a member.
+ */
+async function assertCommandsAcrossSlots(ring: TorcRing, oldMembers: readonly string[]): Promise<void> {
+  for (const { name, port } of ring.nodes) {
+    using client = await RawRespClient.connect(port);
+    const [renamed = '', ...values] = await until(`${name} answers RENAME across slots`, TIMEOUT_MS, async () => {
+      const id = randomInt(2 ** 32);
+      const [from, to] = [`{from}${id}`, `{to}${id}`];
+      const lines = [`SETNX ${from} v`, `RENAME ${from} ${to}`, `GETDEL ${from}`, `GETDEL ${to}`];
+      const replies = [];
+      for (const line of lines) replies.push(await client.command(...line.split(' ')));
+      const texts = replies.slice(1).map((reply) => (reply === null ? 'nil' : replyToText(reply)));
+      const isDisturbed = (reply: unknown): boolean =>
+        reply instanceof ErrorReply && /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(reply.message);
+      return replies.some(isDisturbed) ? undefined : texts;
+    });
+    if (oldMembers.length === 0) {
+      assert.deepEqual([renamed, ...values], ['OK', 'nil', 'v']);
+      continue;
+    }
+    const advice = oldMembers.includes(name) ? '' : `.* upgrade member (${oldMembers.join('|')}), which runs an older`;
+    assert.match(renamed, new RegExp(`^CROSSSLOT ${advice}`));
+    assert.deepEqual(values, ['v', 'nil']);
+  }
+}
+
 async function assertOtherFeatures(ring: TorcRing, areOffered: boolean, libraries: string[]): Promise<void> {
   await assertCollections(ring, areOffered);
   await assertPubSub(ring.node(1), areOffered);
@@ -264,7 +292,12 @@ for (const { name, commit, hasOnlyStrings, flags } of RELEASES) {
       if (!isLast) await assertEveryNodeReachesEveryLeader(ring);
       const hasAllFeatures = isLast || !hasOnlyStrings;
       await assertConditionalWrites(ring, hasAllFeatures);
-      await Promise.all([loads.runStage(), assertOtherFeatures(ring, hasAllFeatures, libraries)]);
+      const oldMembers = ring.nodes.slice(ring.nodes.indexOf(node) + 1).map((old) => old.name);
+      await Promise.all([
+        loads.runStage(),
+        assertOtherFeatures(ring, hasAllFeatures, libraries),
+        assertCommandsAcrossSlots(ring, oldMembers),
+      ]);
     }
 
     await loads.stop();
