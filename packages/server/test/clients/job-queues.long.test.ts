@@ -1,18 +1,21 @@
 /** BullMQ, Celery, RQ and Sidekiq run with nothing changed but their URL. The deep test has more jobs and kills. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { BULLMQ, CELERY, killLeader, node, QueueRun, RQ, SHARDED_DB, SIDEKIQ, skip, startRing } from './job-queues.ts';
+import {
+  BULLMQ,
+  CELERY,
+  killLeader,
+  QueueRun,
+  RQ,
+  runBullMqFeatures,
+  SHARDED_DB,
+  SIDEKIQ,
+  skip,
+  startRing,
+} from './job-queues.ts';
 
 const options = { skip, timeout: 600_000 };
-
-async function runFeatures(url: string, ...prefix: readonly string[]): Promise<void> {
-  const args = ['bullmq-features.mjs', url, ...prefix];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: node.folder, timeout: 120_000 });
-  assert.equal(stdout, 'done\n');
-}
 
 async function runQueues(port: number, meanwhile: () => Promise<void>): Promise<void> {
   using runs = new DisposableStack();
@@ -24,7 +27,7 @@ async function runQueues(port: number, meanwhile: () => Promise<void>): Promise<
 
 test('job queues complete every job on a standalone node', options, async () => {
   await using torc = await TorcProcess.start();
-  await runFeatures(`redis://127.0.0.1:${torc.port}`);
+  await runBullMqFeatures(`redis://127.0.0.1:${torc.port}`);
   await runQueues(torc.port, () => Promise.resolve());
 });
 
@@ -32,6 +35,6 @@ test('job queues complete every job on a ring whose leader is killed', options, 
   await using ring = await startRing();
   const { port } = ring.node(1);
   const url = `redis://127.0.0.1:${port}`;
-  await Promise.all([runFeatures(url), runFeatures(`${url}/${SHARDED_DB}`, '{bull}')]);
+  await Promise.all([runBullMqFeatures(url), runBullMqFeatures(`${url}/${SHARDED_DB}`, '{bull}')]);
   await runQueues(port, () => killLeader(ring, BULLMQ));
 });

@@ -4,20 +4,21 @@
  * jobs does not depend on Torc.
  */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { installPrograms } from './installed.ts';
 
-export const [node, python] = [installPrograms('node'), installPrograms('python')];
+const [node, python] = [installPrograms('node'), installPrograms('python')];
 const noSidekiq = spawnSync('sidekiq', ['--version']).status !== 0 && 'needs Sidekiq (Debian: ruby-sidekiq)';
 export const skip = skipUnlessTorc || node.missing || python.missing || noSidekiq;
 
@@ -62,6 +63,12 @@ export const SIDEKIQ: JobQueue = {
 };
 
 const LIMIT_MS = 300_000;
+
+export async function runBullMqFeatures(url: string, ...prefix: readonly string[]): Promise<void> {
+  const args = ['bullmq-features.mjs', url, ...prefix];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: node.folder, timeout: 120_000 });
+  assert.equal(stdout, 'done\n');
+}
 
 /** A running worker and producer. */
 export class QueueRun implements Disposable {

@@ -3,58 +3,16 @@
  * results against a ring. Each program is given the ports of the ring.
  */
 import assert from 'node:assert/strict';
-import { execFile, spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { RING_LAYOUTS, TorcRing } from '@torc/testkit/processes/torc-ring';
-import { until, pollNumberUntil } from '@torc/testkit/until';
-import { installPrograms, type InstalledPrograms, JAVA_ARGUMENTS } from './installed.ts';
+import { pollNumberUntil } from '@torc/testkit/until';
+import { empty, FRAMEWORKS, LIMIT_MS, node, outputOf, python } from './frameworks.ts';
+import { installPrograms } from './installed.ts';
 import { TESTED_PROGRAMS } from './tested-programs.ts';
 
-const LIMIT_MS = 120_000;
-
-const [node, python, go, java] = [
-  installPrograms('node'),
-  installPrograms('python'),
-  installPrograms('go'),
-  installPrograms('java'),
-];
-const hasLaravel = spawnSync('php', ['-r', 'new Redis(); require "Illuminate/Queue/autoload.php";']).status === 0;
-const php: InstalledPrograms = {
-  folder: fileURLToPath(new URL('php', import.meta.url)),
-  missing: !hasLaravel && 'needs PHP and Laravel (Debian: php-cli, php-redis, php-illuminate-{events,queue,redis})',
-};
-const hasRails = spawnSync('ruby', ['-e', 'require "active_support"; require "redis"']).status === 0;
-const ruby: InstalledPrograms = {
-  folder: fileURLToPath(new URL('ruby', import.meta.url)),
-  missing: !hasRails && 'needs Ruby and Active Support (Debian: ruby-activesupport, ruby-redis)',
-};
-
-/** These assume a single Redis server, so they need an unsharded database 0. Each prints `done`. */
-const FRAMEWORKS: readonly (readonly [name: string, InstalledPrograms, ...argv: string[]])[] = [
-  ['Bull', node, process.execPath, 'bull.mjs'],
-  ['Dramatiq', python, 'venv/bin/python', 'dramatiq-jobs.py'],
-  ["Django's cache", python, 'venv/bin/python', 'django-cache.py'],
-  ['Django Channels', python, 'venv/bin/python', 'django-channels.py'],
-  ['Flask-Limiter', python, 'venv/bin/python', 'flask-limiter.py'],
-  ['Laravel', php, 'php', 'laravel-queue.php'],
-  ['Rails', ruby, 'ruby', 'rails_cache.rb'],
-  ['Spring Session', java, 'java', ...JAVA_ARGUMENTS, 'Sessions'],
-];
-
-async function outputOf({ folder }: InstalledPrograms, ring: TorcRing, ...argv: readonly string[]): Promise<string> {
-  const [file = '', ...args] = [...argv, ...ring.ports.map(String)];
-  const { stdout } = await promisify(execFile)(file, args, { cwd: folder, timeout: LIMIT_MS, killSignal: 'SIGKILL' });
-  return stdout.trim();
-}
-
-async function empty(ring: TorcRing): Promise<void> {
-  using client = await RawRespClient.connect(ring.node(1).port);
-  await until('the ring is empty', LIMIT_MS, async () => (await client.command('FLUSHALL')) === 'OK');
-}
+const go = installPrograms('go');
 
 describe('programs with client libraries on a ring of three', { skip: skipUnlessTorc }, () => {
   for (const layout of RING_LAYOUTS) {
@@ -88,7 +46,7 @@ describe('programs with client libraries on a ring of three', { skip: skipUnless
           await client.command('TORC.QUIESCE', 'n1', '3600000');
         });
 
-        for (const [name, language, ...argv] of FRAMEWORKS) {
+        for (const [name, [language, ...argv]] of Object.entries(FRAMEWORKS)) {
           test(`${name} works with only a host and a port configured`, { skip: language.missing }, async () => {
             assert.equal(await outputOf(language, ring, ...argv), 'done');
           });

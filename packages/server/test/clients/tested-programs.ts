@@ -41,7 +41,7 @@ const CACHING = {
 } as const;
 const RESTARTS = { covers: 'Sentinel, while nodes restart and are killed', test: 'clients/restarts.ts' } as const;
 const CACHING_IN_RESTARTS = { ...RESTARTS, covers: 'client-side caching, while other nodes restart' } as const;
-const FRAMEWORK = { test: 'clients/programs.long.test.ts' } as const;
+const FRAMEWORK = { test: 'clients/frameworks.ts' } as const;
 
 const REDIS_CLI = { name: 'redis-cli', library: 'redis-cli', environment: 'system' } as const;
 const IOREDIS = { name: 'ioredis', library: 'ioredis', environment: 'node' } as const;
@@ -100,6 +100,7 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
   { ...RESTARTS, name: 'Jedis', library: 'jedis', environment: 'java' },
   { ...RESTARTS, name: 'Redisson', library: 'redisson', environment: 'java' },
   { ...CACHING_IN_RESTARTS, name: 'Redisson', library: 'redisson', environment: 'java' },
+  { ...FRAMEWORK, name: 'Redisson', library: 'redisson', environment: 'java', covers: 'transactions' },
   { ...RESTARTS, name: 'Predis', library: 'predis', environment: 'system' },
   {
     name: 'Django',
