@@ -200,7 +200,7 @@ export class TransactionWorkload {
   }
 
   async #call(connection: SimConnection, name: string, random: SimRandom): Promise<void> {
-    const form = random.pick(FORMS);
+    const form = this.#plan.splitsReads === true && random.chance(0.6) ? 'read' : random.pick(FORMS);
     const pick = (count: number): string[] => [
       ...new Set(Array.from({ length: count }, () => random.pick(this.#keys))),
     ];
