@@ -43,6 +43,8 @@ for _, key in ipairs(KEYS) do
 end
 return sum`;
 
+const AUDIT: Transaction = [sumCommand(0), ['SELECT', String(SECOND_DB)], sumCommand(SECOND_DB)];
+
 export type CallKind = 'watch' | 'script' | 'multi' | 'two databases' | 'rename' | 'audit';
 
 /** `aborted` is an EXEC that returned nil. `rejected` includes the calls that could not be sent. */
@@ -98,7 +100,7 @@ export class TransferLoad {
     return this.#acknowledged.length;
   }
 
-  /** Writes the accounts and sessions. */
+  /** Writes the accounts and sessions. It also runs the ring's first command across slots, which needs all members. */
   async create(): Promise<void> {
     const writes = [
       ...this.#tellers.map(({ index }) => ({ db: 0, command: ['SET', sessionKey(index, 0), 'data'] })),
@@ -109,6 +111,7 @@ export class TransferLoad {
       await until(command.join(' '), SETUP_MS, async () => (await this.#auditor.ask(command)).kind === 'answered');
     }
     this.#auditor.db = 0;
+    await until('the first audit', SETUP_MS, async () => (await this.#auditor.askAll(AUDIT)).kind === 'answered');
   }
 
   begin(): void {
@@ -185,12 +188,8 @@ export class TransferLoad {
   }
 
   async #auditLoop(): Promise<void> {
-    const sumOf = (db: number): string[] => {
-      const keys = ACCOUNTS.filter((account) => account.db === db).map(({ key }) => key);
-      return ['EVAL', SUM_SCRIPT, String(keys.length), ...keys];
-    };
     while (this.#isRunning) {
-      const outcome = await this.#auditor.askAll([sumOf(0), ['SELECT', String(SECOND_DB)], sumOf(SECOND_DB)]);
+      const outcome = await this.#auditor.askAll(AUDIT);
       if (this.#count('audit', outcome) === 'acknowledged' && outcome.kind === 'answered') {
         const [first, , second] = outcome.reply as [number, Reply, number];
         if (first + second !== TOTAL)
@@ -219,6 +218,11 @@ export class TransferLoad {
   #report(violation: string): void {
     this.violations.push(`${new Date().toISOString()} ${violation}`);
   }
+}
+
+function sumCommand(db: number): string[] {
+  const keys = ACCOUNTS.filter((account) => account.db === db).map(({ key }) => key);
+  return ['EVAL', SUM_SCRIPT, String(keys.length), ...keys];
 }
 
 function drawAccount(random: Random, except: Account | undefined): Account {
