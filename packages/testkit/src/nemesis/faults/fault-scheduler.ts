@@ -46,6 +46,10 @@ export class FaultScheduler {
   readonly #random: Random;
   readonly #over = new AbortController();
   #rounds: Promise<void> | undefined;
+  /** Settles when the faults of the latest round have healed. */
+  #round: Promise<unknown> | undefined;
+  /** Delays the next round. */
+  #pause: Promise<unknown> | undefined;
 
   constructor(ring: NemesisRing, random: Random, options: FaultScheduleOptions) {
     this.elections = new ElectionMonitor(ring.machines);
@@ -70,6 +74,13 @@ export class FaultScheduler {
     await this.#rounds;
   }
 
+  /** Runs `work` as soon as the faults in progress have healed, and starts no others until it has ended. */
+  withoutFaults<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = Promise.resolve(this.#round).then(work);
+    this.#pause = Promise.allSettled([result]);
+    return result;
+  }
+
   async #runRounds(): Promise<void> {
     const { signal } = this.#over;
     let deck: FaultName[] = [];
@@ -78,14 +89,17 @@ export class FaultScheduler {
       const goesOn = await wait(300 + draw.fraction() * 1500, signal);
       for (const crashed of this.#ring.machines.filter(({ isRunning }) => !isRunning)) await crashed.start();
       if (goesOn && round % ROUNDS_PER_CALM === 0) await this.#runCalmPeriod(this.#options.calmMs);
+      await this.#pause;
       if (signal.aborted) return;
       if (deck.length === 0) deck = shuffled(this.#options.faults, draw);
       const name = deck.pop() as FaultName;
       const machines = shuffled(this.#ring.machines, draw);
       const ended = new AbortController();
       const beside = this.#injectSecondaryFaults(name, machines.slice(1), draw.fork('beside'), ended.signal);
+      const main = this.#inject(name, machines, draw, signal);
+      this.#round = Promise.allSettled([main, beside]);
       try {
-        await this.#inject(name, machines, draw, signal);
+        await main;
       } finally {
         ended.abort();
         await beside;

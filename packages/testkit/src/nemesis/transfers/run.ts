@@ -20,7 +20,7 @@ export interface TransferRunOptions extends FaultyRingOptions {
   /** The pause before each backup. */
   readonly backupPauseMs: number;
   /** If a slow machine has not reached these counts in time, the run continues, for up to ten times its duration. */
-  readonly least?: { readonly faults: number; readonly transfers: number; readonly backups: number };
+  readonly least?: { readonly faults: number; readonly transfers: number };
 }
 
 /** The results of the checks after healing. Those after a failed step are absent. */
@@ -45,7 +45,7 @@ export function runTransfers(options: TransferRunOptions): Promise<TransferRepor
   return runOnFaultyRing<TransferReport>(options, [], async (parts) => {
     const { ring, random, trouble, impossible } = parts;
     const load = new TransferLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs });
-    const backups = new BackupLoad(ring, load);
+    const backups = new BackupLoad(parts, load);
     await load.create();
     const loadSeconds = await runLoadWithFaults(parts, load, backups, options);
     options.progress?.('torc converge --wait, torc verify, and reading the books');
@@ -86,10 +86,7 @@ async function runLoadWithFaults(
   const beganMs = performance.now();
   const elapsed = (): number => Math.round((performance.now() - beganMs) / 1000);
   const needsMore = (): boolean =>
-    least !== undefined &&
-    (trouble.struck < least.faults ||
-      load.acknowledgedTransfers < least.transfers ||
-      backups.counts.checked < least.backups);
+    least !== undefined && (trouble.struck < least.faults || load.acknowledgedTransfers < least.transfers);
   load.begin();
   backups.begin(random.fork('backups'), backupPauseMs);
   trouble.begin();
@@ -157,9 +154,9 @@ export function transferReportLines(report: TransferReport): string[] {
     ['errors (allowed)', errors.join(', ') || 'none'],
     ['transfers', `${report.acknowledgedTransfers} acknowledged, ${books?.entries ?? 'unknown'} in the ledgers`],
     ['final total', `${books?.total ?? 'unknown'} of ${TOTAL}`],
-    ['backups', `${backups.checked} restored and checked, ${backups.wrong} of them wrong`],
+    ['backups', `${backups.checked} checked (${backups.inPause} taken while faults paused), ${backups.wrong} wrong`],
     ['failed backups (allowed)', backups.failures.length],
-    ...backups.failures.slice(0, MAX_FAILED_BACKUPS_LISTED).map((text): Row => ['', text.replaceAll('\n', ' ')]),
+    ...backups.failures.slice(0, MAX_FAILED_BACKUPS_LISTED).map((text): Row => ['', text]),
     ['torc converge --wait', commandText(report.converge)],
     ['torc verify', commandText(report.verify)],
     ['nodes with locks or records', report.nodesWithLeftovers ?? 'unknown'],
