@@ -160,7 +160,7 @@ describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
     const pages = await until('the command is counted', waitMs, async () => {
       const both = await Promise.all(ring.nodes.map((node) => scrape(node)));
       const counts = both.map((page) => metricValueOf(page, 'torc_cross_slot_commands_total{outcome="committed"}'));
-      return counts.sort().join() === '0,1' && both;
+      return counts.includes(0) && counts.includes(1) && both;
     });
     for (const page of pages) {
       assert.equal(metricValueOf(page, 'torc_cross_slot_keys_in_doubt'), 0);
