@@ -147,6 +147,7 @@ export const PLANTED_BUGS = [
   'older-waits',
   'long-run-survives',
   'merge-ignores-intent',
+  'queues-with-locks',
   'flush-ignores-intents',
   'transactions-ignore-absent-member',
   'resolve-ranks-now',

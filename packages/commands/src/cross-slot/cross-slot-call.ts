@@ -158,7 +158,7 @@ export class CrossSlotCall implements CrossSlotCommand {
     const vacancy = this.#call.node.keyLocks.waitForVacancy(isExclusive, this.#hasWaitedForVacancy);
     if (vacancy === undefined) return;
     this.#hasWaitedForVacancy = true;
-    transaction.abort();
+    if (!this.#call.node.probe.planted('queues-with-locks')) transaction.abort();
     await vacancy;
     throw TRANSACTION_ABORTED;
   }

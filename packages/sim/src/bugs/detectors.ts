@@ -520,6 +520,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'older-waits': acrossSlots('two commands lock in opposite orders'),
   'long-run-survives': acrossSlots('a long run has read a prepared key'),
   'merge-ignores-intent': acrossSlots('a restored replica has a prepared key'),
+  'queues-with-locks': acrossSlots('all workers wait for a command that needs one'),
   'flush-ignores-intents': acrossSlots('a database with an intent is flushed'),
   'transactions-ignore-absent-member': {
     name: 'upgrade run: one slot only',

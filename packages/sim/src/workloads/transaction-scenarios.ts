@@ -4,6 +4,7 @@
  */
 import { InvariantError } from '@torc/base/assert';
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { MAX_KEY_LOCKS } from '@torc/node/store/key-locks';
 import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { readFromJointSnapshot } from '../cluster/transactions/joint-snapshot-reader.ts';
@@ -48,6 +49,7 @@ export type TransactionScenarioName =
   | 'a prepared key is due for eviction'
   | 'a hint replaces a head that an intent renames'
   | 'a restored replica has a prepared key'
+  | 'all workers wait for a command that needs one'
   | 'a database with an intent is flushed';
 
 const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
@@ -276,6 +278,17 @@ const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
     await ring.release();
     await world.pass(FAILOVER_MS);
     ring.expect('the result', await ring.read(x, y), '1 1');
+  },
+
+  async 'all workers wait for a command that needs one'(ring, { x, y, z }) {
+    const script = `redis.call('KEYS', 'none') return redis.call('INCR', '${y}')`;
+    ring.hold('acquire', z);
+    await ring.begin(ring.bystander, ['EVAL', script, '3', x, y, z]);
+    for (let n = 0; n < MAX_KEY_LOCKS; n += 1) ring.send(ring.bystander, ['EVAL', script, '1', `${x}${n}`]);
+    await ring.world.pass(500);
+    await ring.release();
+    await ring.world.pass(1000);
+    ring.expect('the number of finished scripts', await ring.read(y), String(MAX_KEY_LOCKS + 1));
   },
 
   async 'a database with an intent is flushed'(ring, { x }) {
