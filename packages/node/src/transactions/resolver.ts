@@ -38,6 +38,8 @@ export class Resolver {
   readonly #silentMs = new WeakMap<SlotLock, number>();
   /** The transactions whose status has been requested. */
   readonly #asked = new Set<string>();
+  /** The commit records to delete. Deleting each at once would cost a sync, which delays the client's next command. */
+  #applied: StoredRecord[] = [];
 
   constructor(deps: ResolverDeps) {
     this.#deps = deps;
@@ -59,13 +61,13 @@ export class Resolver {
         async () => (await this.#send(slot, { type: 'resolve', id, isCommitted: true })).type === 'ok',
       );
     if ((await Promise.all(participants.map(resolveIn))).includes(false)) return false;
-    const deleteRecord = (): boolean => node.backgroundWriter.write(record.partition, () => records.delete(record));
-    void runInBackground(node.ports.clock, this.#repeat(record, deleteRecord));
+    this.#applied.push(record);
     return true;
   }
 
-  /** Call every `CHECK_INTERVAL_MS` while there are locks. */
+  /** Call every `CHECK_INTERVAL_MS` while there are locks or stored records. */
   check(): void {
+    this.#deleteApplied();
     const { ports, recordStore } = this.#deps.node;
     const { table } = recordStore.slotLocks;
     const due: SlotLock[] = [];
@@ -81,6 +83,16 @@ export class Resolver {
     }
     for (const locks of groupBy(due, ({ transaction }) => transaction.id).values()) {
       void runInBackground(ports.clock, this.#ask(locks));
+    }
+  }
+
+  #deleteApplied(): void {
+    const { node, records } = this.#deps;
+    const applied = this.#applied.filter((record) => this.#isCurrent(record));
+    this.#applied = [];
+    for (const [partition, due] of groupBy(applied, (record) => record.partition)) {
+      const deleteAll = (): void => due.forEach((record) => records.delete(record));
+      if (!node.backgroundWriter.write(partition, deleteAll)) this.#applied.push(...due);
     }
   }
 
@@ -104,14 +116,19 @@ export class Resolver {
   }
 
   /** Repeats `step` until it succeeds. Resolves to false if the term in which the record was known ends first. */
-  async #repeat(record: StoredRecord, step: () => boolean | Promise<boolean>): Promise<boolean> {
-    const { node, records } = this.#deps;
-    const { unloaded } = node.recordStore.slotLocks;
-    while (records.find(record.slot, record.content.transaction.id) === record && !unloaded.has(record.partition)) {
+  async #repeat(record: StoredRecord, step: () => Promise<boolean>): Promise<boolean> {
+    while (this.#isCurrent(record)) {
       if (await step()) return true;
-      await sleep(node.ports.clock, CHECK_INTERVAL_MS);
+      await sleep(this.#deps.node.ports.clock, CHECK_INTERVAL_MS);
     }
     return false;
+  }
+
+  /** Whether the term in which the record was stored or loaded has lasted. */
+  #isCurrent(record: StoredRecord): boolean {
+    const { node, records } = this.#deps;
+    const isLoaded = !node.recordStore.slotLocks.unloaded.has(record.partition);
+    return isLoaded && records.find(record.slot, record.content.transaction.id) === record;
   }
 
   #send(slot: SlotId, request: TransactionRequest): Promise<TransactionResponse> {
