@@ -5,12 +5,28 @@ import { type ConnectionOpener, keyNameOf, valueForKey } from '../load/load-conn
 
 type Commands = readonly (readonly string[])[];
 
+export const ACCOUNTS = 1_000_000;
+const LOADING_CLIENTS = 600;
+
 /** Moves 1 from the given account to a random other one. */
 export function transferConnectionOpener(accounts: number): ConnectionOpener {
   return connectionOpener((from) => {
     const to = (from + 1 + Math.floor(Math.random() * (accounts - 1))) % accounts;
     return [['MULTI'], ['DECRBY', `account:${from}`, '1'], ['INCRBY', `account:${to}`, '1'], ['EXEC']];
   });
+}
+
+/** Runs this many transfers among a million accounts, with enough clients to share most syncs. */
+export async function runTransfers(ports: readonly number[], count: number): Promise<void> {
+  const open = transferConnectionOpener(ACCOUNTS);
+  let left = count;
+  const run = async (port: number): Promise<void> => {
+    const connection = await open(port, 0);
+    while (left > 0) await connection.exchange('SET', [(left -= 1) % ACCOUNTS]);
+    connection.close();
+  };
+  const clients = Math.min(count, LOADING_CLIENTS);
+  await Promise.all(Array.from({ length: clients }, (_, n) => run(ports[n % ports.length] as number)));
 }
 
 /** Renames one string again and again. Its connections must be used one at a time. */

@@ -9,7 +9,7 @@ import { mainFileOf, profileFlags, ringNodeCommands, ringText } from '../ring.ts
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { minMedianMaxOf, ratioMinMedianMax } from '../statistics.ts';
 import { machineText, minMedianMaxText, renderTable } from '../text.ts';
-import { renameConnectionOpener, transferConnectionOpener } from './connections.ts';
+import { ACCOUNTS, renameConnectionOpener, transferConnectionOpener } from './connections.ts';
 import type { CROSS_SLOT_ROWS, CrossSlotBenchOptions } from './options.ts';
 
 interface Workload {
@@ -25,14 +25,13 @@ interface Row {
 }
 
 const RING = { sharded: true };
-const KEYS = 1_000_000;
 const HOT_KEYS = 10;
 
 const HOT = { open: transferConnectionOpener(HOT_KEYS), keys: HOT_KEYS };
 
 const WORKLOADS: Readonly<Record<(typeof CROSS_SLOT_ROWS)[number], Workload>> = {
-  rename: { open: renameConnectionOpener(VALUE_BYTES), keys: KEYS, connections: 1 },
-  transfer: { open: transferConnectionOpener(KEYS), keys: KEYS, connections: 50 },
+  rename: { open: renameConnectionOpener(VALUE_BYTES), keys: ACCOUNTS, connections: 1 },
+  transfer: { open: transferConnectionOpener(ACCOUNTS), keys: ACCOUNTS, connections: 50 },
   'hot-1': { ...HOT, connections: 1 },
   'hot-10': { ...HOT, connections: 10 },
   'hot-50': { ...HOT, connections: 50 },
@@ -44,7 +43,7 @@ export async function benchCrossSlot(options: CrossSlotBenchOptions): Promise<vo
   const ring = await startRing(
     await ringNodeCommands(dataRoot, mainFileOf(), RING, profileFlags(options.profileFolder)),
   );
-  const setOf = ({ connections }: Workload): Workload => ({ open: ring.open, keys: KEYS, connections });
+  const setOf = ({ connections }: Workload): Workload => ({ open: ring.open, keys: ACCOUNTS, connections });
   await measure(ring, setOf(WORKLOADS.transfer), options.warmSeconds / 4);
   await measure(ring, WORKLOADS.transfer, options.warmSeconds);
   const rows: Row[] = [];

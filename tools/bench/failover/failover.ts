@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Progress } from '../../cli/progress.ts';
+import { runTransfers } from '../cross-slot/connections.ts';
 import { keysByLeader } from '../load/leaders.ts';
 import { describeMachine } from '../machine.ts';
 import { ringText, mainFileOf, ringNodeCommands } from '../ring.ts';
@@ -26,6 +27,7 @@ export async function benchFailover(options: FailoverBenchOptions): Promise<void
   const programs = await ringNodeCommands(dataRoot, mainFileOf(), options);
   const nodes = await Promise.all(programs.map((program) => startServer(program)));
   const ports = nodes.map(({ port }) => port);
+  await runTransfers(ports, options.transfers);
   const keys = Array.from({ length: options.clients }, (_, n) => `counter-${n}`);
   const counters = keys.map((key) => new IncrementingClient(key));
   const progress = new Progress('failover', options.kills);

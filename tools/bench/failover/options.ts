@@ -13,6 +13,7 @@ export const FAILOVER_COMMAND = defineCommand({
   flags: {
     kills: flag('--kills <n>', 'number of kills', integer(1, 10_000), '50'),
     clients: flag('--clients <n>', 'number of clients', integer(1, 1000), '12'),
+    transfers: flag('--transfers <n>', 'commands across slots to run before the first kill', integer(0), '0'),
     sharded: SHARDED_FLAG,
     ...outputFlags('failover'),
   },

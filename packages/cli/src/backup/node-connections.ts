@@ -1,4 +1,5 @@
 /** The connections of a backup or a restore: to the node that the user named, and directly to leaders if possible. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { connectionSetupOf } from '@torc/client/connection/setup';
@@ -22,6 +23,9 @@ const READ_BYTES: number = 512 * 1024;
 const KEEP_ALIVE_INTERVAL_MS = 15_000;
 /** Keep-alives stop after this time. It is longer than the time limit for retrying an S3 request. */
 const MAX_KEEP_ALIVE_MS = 900_000;
+
+/** A failed read of a joint snapshot restarts the whole backup, so it is first repeated. */
+const JOINT_READ = { attempts: 4, delayMs: 500 };
 
 /** The errors that a retry cannot fix. */
 const PERMANENT = /^(ERR|NOPERM|NOAUTH|DISKFULL|SIBLINGS) /;
@@ -87,6 +91,20 @@ export class NodeConnections {
    * before. If the leader's address leads to another ring from here, that ring does not know the snapshot.
    */
   async read(share: BackupPlanPartition, words: Words): Promise<Reply> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await this.#readOnce(share, words);
+      } catch (error) {
+        const mayRepeat = share.snapshot !== undefined && attempt < JOINT_READ.attempts;
+        if (!(error instanceof TransientBackupError) || !mayRepeat) throw error;
+      }
+      await sleep(JOINT_READ.delayMs);
+      // Only the node that has taken the snapshot can answer after a change of leader.
+      if (share.leader) this.#failed.delete(formatHostPort(share.leader.host, share.leader.port));
+    }
+  }
+
+  async #readOnce(share: BackupPlanPartition, words: Words): Promise<Reply> {
     this.throwIfCancelled();
     const address = this.#directTo(share);
     let reply: Reply | undefined;
@@ -134,7 +152,7 @@ export class NodeConnections {
     }
   }
 
-  /** Like `keepAliveDuring`, without a time limit. The caller must clear the interval. */
+  /** Sends `words` periodically as by `read`, and ignores errors. The caller must clear the interval. */
   keepAlive(words: Words, share: BackupPlanPartition): NodeJS.Timeout {
     return setInterval(() => void Promise.allSettled([this.read(share, words)]), this.#keepAliveIntervalMs);
   }

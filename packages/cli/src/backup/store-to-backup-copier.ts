@@ -32,7 +32,7 @@ import { findDamage } from './verify.ts';
 const SHARES_AT_ONCE = 4;
 /** A layout change has up to two switches. */
 const MAX_RESTARTS = 4;
-const MAX_JOINT_SNAPSHOTS = 5;
+const MAX_JOINT_ATTEMPTS = 5;
 
 export interface StoreToBackupCopierDependencies extends PartitionCopierDependencies {
   readonly verifies: boolean;
@@ -87,7 +87,7 @@ export class StoreToBackupCopier {
         return this.#copyJoint(shares);
       });
       if (!(copy instanceof TransientBackupError)) return copy;
-      if (count === MAX_JOINT_SNAPSHOTS) throw copy;
+      if (count === MAX_JOINT_ATTEMPTS) throw copy;
       this.#ports.note(`${copy.message}: starting the backup again`);
     }
   }

@@ -10,7 +10,8 @@ import { until } from '@torc/testkit/until';
 import { BackupArchive } from '../../src/backup/archive.ts';
 import { BackupCreator } from '../../src/backup/create.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
-import { NodeConnections } from '../../src/backup/node-connections.ts';
+import { TransientBackupError } from '../../src/backup/backup-error.ts';
+import { NodeConnections, type Words } from '../../src/backup/node-connections.ts';
 import { BackupRestorer } from '../../src/backup/restore.ts';
 import { sumBy } from '../../src/sum-by.ts';
 import { arrayOf, sendCommands } from './contents.ts';
@@ -103,6 +104,22 @@ describe('torc backup during commands across slots', { timeout: 300_000 }, () =>
       assert.ok(base !== null && pauseMs > 0, text);
       await assertRestoredTotal(acknowledged);
     }
+  });
+
+  test('a failed request is repeated without a new snapshot', async () => {
+    let failures = 0;
+    const link = new (class extends NodeConnections {
+      override read(...[share, words]: Parameters<Read>): ReturnType<Read> {
+        const { leader: _, ...throughNamedNode } = share;
+        return super.read(throughNamedNode, words);
+      }
+      override ask(words: Words): ReturnType<Read> {
+        const fails = words[1] === 'SHARE' && (failures += 1) === 1;
+        return fails ? Promise.reject(new TransientBackupError('connection reset')) : super.ask(words);
+      }
+    })({ host: '127.0.0.1', port: ring.node(1).port, credentials: {} });
+    await new BackupCreator(link, archive, { note: (line) => assert.fail(line) }).run().finally(() => link.close());
+    assert.ok(failures > 1);
   });
 
   test('a backup starts again if a node dies that holds a part of its snapshot', async () => {

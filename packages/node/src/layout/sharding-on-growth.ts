@@ -10,6 +10,7 @@ import {
 } from '@torc/cluster/layout/shard-on-growth';
 import { replicationFactorOf } from '@torc/cluster/topology/replication-factor';
 import type { Topology } from '@torc/cluster/topology/topology';
+import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
 import { assessShardingSafety } from './sharding-safety.ts';
 import { obstacleToSharding } from '../databases/multi-slot-usage-record.ts';
 import type { RingMember } from '../member.ts';
@@ -26,6 +27,9 @@ export const DECISION_NOT_TO_SHARD: ShardOnGrowthDecision = { shards: false, not
 
 const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Transactions and scripts whose keys are in several hash slots then become slower. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
 
+const ONE_WAY =
+  'from then on the ring runs commands across slots, so it cannot return to release 0.3, and torc backup create needs release 0.4';
+
 const NOT_SPREAD = `database ${DB} stays unsharded, so some nodes hold none of its keys: torc db shows whether torc db shard ${DB} is safe`;
 
 /** The members that the ring is about to gain. */
@@ -35,7 +39,8 @@ export async function decideShardOnGrowth(member: RingMember, added: Joiners): P
   if (!exceedsReplicaCount(member.ring.topology, added)) return DECISION_NOT_TO_SHARD;
   const { warnings } = await assessShardingSafety(member.node, DB);
   const obstacle = obstacleOf(member);
-  if (obstacle === undefined) return { shards: true, notes: [SHARDS, ...warnings] };
+  const isOneWay = growthNeedsTransactions(member.node) && !allowsTransactions(member.ring.topology);
+  if (obstacle === undefined) return { shards: true, notes: [SHARDS, ...(isOneWay ? [ONE_WAY] : []), ...warnings] };
   const stays = `database ${DB} stays unsharded, and gains nothing from the new node: ${obstacle}. You can shard it later with torc db shard ${DB}`;
   return { shards: false, notes: [stays, ...warnings] };
 }

@@ -4,6 +4,7 @@
  */
 import { SLOT_COUNT } from '@torc/base/position';
 import { wallMsFromStamp } from '@torc/base/record/dot';
+import type { SlotLock } from '@torc/cluster/transactions/lock-table';
 import { databaseOfSlot, firstPositionOfSlot, type TransactionInfo } from '@torc/cluster/transactions/messages';
 import type { RingMember } from '../member.ts';
 import type { TransactionCounts } from '../transactions/primary-run.ts';
@@ -29,6 +30,7 @@ export interface CrossSlotStatus {
   readonly keysInDoubt: number;
   /** Partitions whose intents cannot be read from the disk. All their keys are in doubt, beyond `keysInDoubt`. */
   readonly partitionsInDoubt: number;
+  /** The oldest of those in doubt, if there are any. */
   readonly oldestIntent: OldestIntent | null;
 }
 
@@ -37,12 +39,12 @@ export function crossSlotStatus(member: RingMember): CrossSlotStatus {
   const { node, queue, records, commandCount } = state;
   const { table, unloaded } = node.recordStore.slotLocks;
   let [intents, keysInDoubt, commitRecords] = [0, 0, 0];
-  let oldest: TransactionInfo | undefined;
-  for (const { transaction, written, keys, queue: waiters } of table.all) {
-    if (written === undefined) continue;
+  let oldest: SlotLock | undefined;
+  for (const lock of table.all) {
+    if (lock.written === undefined) continue;
     intents += 1;
-    if (waiters.isInDoubt) keysInDoubt += keys.size;
-    if (oldest === undefined || transaction.stamp < oldest.stamp) oldest = transaction;
+    if (lock.queue.isInDoubt) keysInDoubt += lock.keys.size;
+    if (oldest === undefined || isMoreUrgent(lock, oldest)) oldest = lock;
   }
   for (const { content } of records.all()) if (content.type === 'commit') commitRecords += 1;
   return {
@@ -55,7 +57,7 @@ export function crossSlotStatus(member: RingMember): CrossSlotStatus {
     commitRecords,
     keysInDoubt,
     partitionsInDoubt: [...unloaded.values()].filter(({ isInDoubt }) => isInDoubt).length,
-    oldestIntent: oldest === undefined ? null : describeIntent(member, oldest),
+    oldestIntent: oldest === undefined ? null : describeIntent(member, oldest.transaction),
   };
 }
 
@@ -64,6 +66,10 @@ export function hasCrossSlotActivity(status: CrossSlotStatus): boolean {
   const { totals, running, waiting, locks, intents, commitRecords, partitionsInDoubt } = status;
   const figures = [...Object.values(totals), running, waiting, locks, intents, commitRecords, partitionsInDoubt];
   return figures.some((figure) => figure > 0);
+}
+
+function isMoreUrgent({ queue, transaction }: SlotLock, other: SlotLock): boolean {
+  return queue.isInDoubt === other.queue.isInDoubt ? transaction.stamp < other.transaction.stamp : queue.isInDoubt;
 }
 
 function describeIntent(

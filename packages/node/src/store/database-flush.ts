@@ -84,10 +84,17 @@ export class DatabaseFlush {
     );
   }
 
+  async #drain(db: number): Promise<void> {
+    const { slotLocks } = this.#deps.recordStore;
+    const place = { bucket: db, position: 0 };
+    slotLocks.endLocks(place);
+    const drained = slotLocks.drain(place);
+    if ((await drained) === 'in-doubt') throw new KeyConflict(() => drained);
+  }
+
   async #flush(db: number): Promise<boolean> {
-    const { engine, recordStore } = this.#deps;
-    const drained = this.#isLocked(db) ? recordStore.slotLocks.drain({ bucket: db, position: 0 }) : undefined;
-    if (drained !== undefined && (await drained) === 'in-doubt') throw new KeyConflict(() => drained);
+    const { engine } = this.#deps;
+    if (this.#isLocked(db)) await this.#drain(db);
     const snapshot = engine.snapshots.take();
     try {
       const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));

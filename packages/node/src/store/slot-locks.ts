@@ -5,7 +5,7 @@
  * 2. A background writer asks `isLocked` or `isPrepared` before it writes.
  * 3. Every write to a locked key ends the lock. A write under an intent would be lost, and breaks an invariant.
  * 4. A new leader treats all keys of the partition as prepared, until it has loaded the stored intents.
- * 5. A command on all keys of a slot *drains* it: it ends the locks, and grants none until the intents are resolved.
+ * 5. A command on all keys of a slot *drains* it: no lock is granted there until the intents are resolved.
  */
 import { assert } from '@torc/base/assert';
 import { latin1Text } from '@torc/base/bytes';
@@ -114,7 +114,13 @@ export class SlotLocks {
     const locks = this.table.locksIn(this.slotOf(place));
     const older = locks.find(({ transaction, written }) => written === undefined && transaction.stamp < age);
     if (older !== undefined) return this.#conflict(older.queue);
-    return this.#endLocksAt(place) && new KeyConflict(() => this.drain(place));
+    this.endLocks(place);
+    return this.#intentAt(place) && new KeyConflict(() => this.drain(place));
+  }
+
+  /** Ends the locks in a slot that are not prepared. */
+  endLocks(place: RingPlace): void {
+    for (const lock of this.table.locksIn(this.slotOf(place))) if (lock.written === undefined) this.table.end(lock);
   }
 
   /** Whether a slot has, or may have, a lock or an intent. */
@@ -122,7 +128,7 @@ export class SlotLocks {
     return this.table.in(this.slotOf(place)) !== undefined || this.#unloadedQueueOf(place) !== undefined;
   }
 
-  /** Resolves to `changed` when the slot has no lock or intent. */
+  /** Resolves to `changed` when the slot has no intent. It waits for no lock, so it cannot deadlock. */
   drain(place: RingPlace): Promise<WaitOutcome> {
     const slot = this.slotOf(place);
     const drained = this.#drains.get(slot) ?? this.#awaitIntentsAt(place).finally(() => this.#drains.delete(slot));
@@ -154,16 +160,15 @@ export class SlotLocks {
   }
 
   async #awaitIntentsAt(place: RingPlace): Promise<WaitOutcome> {
-    for (let intent = this.#endLocksAt(place); intent !== undefined; intent = this.#endLocksAt(place)) {
+    for (let intent = this.#intentAt(place); intent !== undefined; intent = this.#intentAt(place)) {
       if ((await intent.wait(0)) === 'in-doubt') return 'in-doubt';
     }
     return 'changed';
   }
 
-  /** Returns the queue of an intent that remains in the slot, or that may. */
-  #endLocksAt(place: RingPlace): WaitQueue | undefined {
+  /** Returns the queue of an intent that the slot has, or may have. */
+  #intentAt(place: RingPlace): WaitQueue | undefined {
     const locks = this.table.locksIn(this.slotOf(place));
-    for (const lock of locks) if (lock.written === undefined) this.table.end(lock);
     return this.#unloadedQueueOf(place) ?? locks.find(({ written }) => written !== undefined)?.queue;
   }
 

@@ -87,6 +87,18 @@ test('commands on all keys in a transaction wait for an intent in their database
   assert.equal(await ring.ask(ring.bystander, 'SELECT 1', 'EXISTS moved'), '0');
 });
 
+test('DBSIZE waits for an intent without ending the locks of other commands', async () => {
+  const ring = await startWithPendingMove();
+  const { bystander, keys } = ring;
+  const script = "redis.call('SELECT', 1) while true do redis.call('GET', 'n') end";
+  const running = await ring.begin(bystander, ['EVAL', script, '1', keys.x]);
+  const count = await ring.begin(bystander, 'SELECT 1', 'DBSIZE');
+  await ring.release();
+  assert.equal(count.text, '1');
+  assert.equal(running.text, undefined);
+  assert.equal(ring.leaderOf(keys.x).running.transactions.counts.conflicts, 0);
+});
+
 test('FLUSHDB fails while an intent in its database is in doubt', async () => {
   const ring = await startWithPendingMove();
   assert.match(await ring.ask(ring.bystander, 'SELECT 1', 'FLUSHDB'), /^UNAVAILABLE .* in doubt/);
