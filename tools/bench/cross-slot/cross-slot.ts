@@ -1,4 +1,9 @@
 /** `npm run bench -- cross-slot`: the rate and the CPU time of commands across slots, as multiples of those of SET. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { MAX_JOINT_SNAPSHOTS } from '@torc/node/backup/held-snapshots';
+import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import type { Cluster } from '../contenders/contender.ts';
 import { startRing } from '../contenders/torc.ts';
 import { openLoadConnections, runClusterLoad, VALUE_BYTES } from '../load/closed-loop.ts';
@@ -55,17 +60,36 @@ export async function benchCrossSlot(options: CrossSlotBenchOptions): Promise<vo
     }
     rows.push(row);
   }
+  const pausesMs = await measureBackupPauses(ring, options);
   await Promise.all(ring.servers.map((server) => server.stop()));
   const heading = ['row', 'per second', 'SETs per second', 'SET / this', 'CPU time in µs', 'of SET'];
   process.stdout.write(machineText(machine, `Node ${process.version}, ${ringText(RING)}`));
   process.stdout.write(renderTable(heading, rows.map(cellsOf)));
-  writeResult(options.jsonFile, { bench: 'cross-slot', machine, rows });
+  console.log(`A backup's pause beside ten clients, in ms: ${minMedianMaxText(minMedianMaxOf(pausesMs), String)}`);
+  writeResult(options.jsonFile, { bench: 'cross-slot', machine, rows, pausesMs });
 }
 
 async function measure(ring: Cluster, workload: Workload, seconds: number): Promise<Measurement> {
   const clients = workload.connections === 1 ? 'single' : 'any-node';
   const shares = await openLoadConnections({ ports: ring.ports, open: workload.open }, clients, workload);
   return measureWithCpuTime(ring, () => runClusterLoad(shares, { command: 'SET', pipeline: 1, seconds }));
+}
+
+/** The snapshots are left to expire. */
+async function measureBackupPauses(ring: Cluster, { rounds, seconds }: CrossSlotBenchOptions): Promise<number[]> {
+  using client = await RawRespClient.connect(ring.ports[0] as number);
+  const takeSnapshot = async (): Promise<number> => {
+    await sleep(seconds * 750);
+    const reply = await client.command('TORC.BACKUP', 'SNAPSHOT');
+    if (reply instanceof ErrorReply) throw new Error(`the server answered ${reply.message}`);
+    return (JSON.parse((reply as Buffer).toString()) as JointSnapshotPlan).pauseMs;
+  };
+  const pausesMs: number[] = [];
+  for (let round = 0; round < Math.min(rounds, MAX_JOINT_SNAPSHOTS); round += 1) {
+    const [pauseMs] = await Promise.all([takeSnapshot(), measure(ring, WORKLOADS['hot-10'], seconds)]);
+    pausesMs.push(pauseMs);
+  }
+  return pausesMs;
 }
 
 function cellsOf({ name, crossSlot, set }: Row): string[] {

@@ -11,7 +11,7 @@ export const CROSS_SLOT_COMMAND = defineCommand({
     'Runs commands across slots on a sharded ring of three, in rounds that alternate with SET from as many clients. ' +
     'In "rename", one client renames a string. In "transfer", 50 clients send MULTI with DECRBY and INCRBY of two ' +
     'among a million keys. In "hot-N", N clients do so among ten keys. The clients are spread over the nodes, and ' +
-    'any error ends the run.',
+    'any error ends the run. Last, it measures how long a backup pauses such commands.',
   flags: {
     rows: subsetFlag('--rows <list>', 'workloads', CROSS_SLOT_ROWS),
     rounds: roundsFlag(5),

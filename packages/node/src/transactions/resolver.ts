@@ -47,7 +47,7 @@ export class Resolver {
 
   /** Resolves to true when the command is applied everywhere, or to false if this node's term ends before that. */
   async complete(record: StoredRecord): Promise<boolean> {
-    const { node, records } = this.#deps;
+    const { node } = this.#deps;
     const { participants, transaction } = record.content as CommitRecord;
     const { id } = transaction;
     const isCommitted = async (): Promise<boolean> => {
