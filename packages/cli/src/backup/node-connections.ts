@@ -171,7 +171,9 @@ export class NodeConnections {
     if (this.#isCancelled) throw new BackupError('stopped by a signal');
   }
 
+  /** Also cancels, so that a repeated keep-alive cannot open a connection that keeps the process running. */
   close(): void {
+    this.cancel();
     for (const pipeline of this.#pipelines.values()) pipeline.close();
   }
 

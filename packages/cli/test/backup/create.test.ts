@@ -1,7 +1,8 @@
-/** Tests which store id the first backup of a store records. */
+/** Tests the store id of a first backup, and the end of a backup's connections. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { BackupArchive } from '../../src/backup/archive.ts';
+import { BackupError, TransientBackupError } from '../../src/backup/backup-error.ts';
 import { BackupCreator } from '../../src/backup/create.ts';
 import { NodeConnections } from '../../src/backup/node-connections.ts';
 import { MemoryTarget } from './memory-target.ts';
@@ -23,6 +24,15 @@ async function firstBackup(context: TestContext, storeIds: number[]): Promise<{ 
 
 test('a first backup uses the store id that a concurrent backup has already assigned', async (context) => {
   assert.deepEqual(await firstBackup(context, [4711]), { storeId: 4711, notes: [] });
+});
+
+test('a closed link opens no new connection', async () => {
+  const link = new NodeConnections({ host: '127.0.0.1', port: 0, credentials: {} });
+  link.close();
+  await assert.rejects(
+    link.plan(),
+    (error) => error instanceof BackupError && !(error instanceof TransientBackupError),
+  );
 });
 
 test('a first backup warns that the next needs --take-over if no node saved the new store id', async (context) => {

@@ -1,5 +1,7 @@
 /** Starts a long run (`long-running-command.ts`) as soon as the node has room for its lock. */
+import type { LockedKeySet } from '@torc/node/store/key-lock';
 import { MAX_KEY_LOCKS } from '@torc/node/store/key-locks';
+import type { KeyConflict } from '@torc/node/store/slot-locks';
 import { copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandWork, CommandPreparationResult } from '../command.ts';
@@ -29,8 +31,7 @@ export function startLongRunningCommand(
     node.keyLocks.waitForVacancy(isExclusive, hasWaited) ??
     sharedLocksOnCommandKeys(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited)?.waited;
   if (wait !== undefined) return wait.then(() => RETRY_AS_LONG_RUNNING);
-  const conflict =
-    isExclusive && node.slotLocks.any ? node.slotLocks.claimSlot(placeOfScript(call, command)) : undefined;
+  const conflict = work.scope !== undefined && node.slotLocks.any ? claimSlots(call, work.scope) : undefined;
   if (conflict !== undefined) return Promise.reject(conflict);
   const run = new LongRunningCommand(call, work);
   // Other runs that are woken in this turn must already find the keys locked.
@@ -38,10 +39,14 @@ export function startLongRunningCommand(
   return node.whileOpen(run.complete());
 }
 
-function placeOfScript(call: Call, command: Command): { readonly bucket: number; readonly position: number } {
-  const { bucket = call.session.transaction?.queue[0]?.db ?? call.db } =
-    commandKeysUpToLimit(command, call, 1)[0] ?? {};
-  return { bucket, position: call.origin.scriptContext?.position ?? 0 };
+/** Databases that share a partition also share the lock of a long run, so the slot is claimed in each of them. */
+function claimSlots({ node, origin }: Call, scope: LockedKeySet): KeyConflict | undefined {
+  const position = origin.scriptContext?.position ?? 0;
+  for (const { db } of node.buckets) {
+    const conflict = scope.covers(db, position) ? node.slotLocks.claimSlot({ bucket: db, position }) : undefined;
+    if (conflict !== undefined) return conflict;
+  }
+  return undefined;
 }
 
 export function longWorkOf(outer: Call, command: Command): LongRunningCommandWork {

@@ -146,9 +146,9 @@ export class EngineReplicaStore implements ReplicaStore {
     return this.#parts.engine.openBatch;
   }
 
-  begin(sentStamp = 0): void {
+  begin(sentStamp = 0, age: number = sentStamp): void {
     this.#state.beforeLocalWrite();
-    this.#parts.recordStore.running.begin(sentStamp);
+    this.#parts.recordStore.running.begin(sentStamp, age);
   }
 
   /**

@@ -46,6 +46,8 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   /** The runner recognizes a command that it has suspended by this array, so a retry adopts the earlier attempt's. */
   body: Uint8Array;
   withinMs: number;
+  /** The timestamp that decides lock conflicts. A read gets one when it first waits, so that it cannot starve. */
+  age: number;
   /** Whether the command is a write that its sender may turn into a hint. Determined when first needed. */
   mayBecomeHint: boolean | undefined = undefined;
   /**
@@ -80,6 +82,7 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
     this.attempt = command.attempt;
     this.partition = partition;
     this.firstSentStamp = command.firstSentStamp;
+    this.age = command.firstSentStamp;
     this.withinMs = command.withinMs;
     this.level = command.level;
     this.writes = command.writes;

@@ -295,13 +295,14 @@ export class LeaderExecutor implements TransactionExecutor {
     const { store, appends, node } = this.#deps;
     const { body, partition } = request;
     node.recordStore.warnOfStall(body.length);
-    store.begin(request.firstSentStamp);
+    store.begin(request.firstSentStamp, request.age);
     this.runningRequest = request;
     const result = body.length === 0 ? undefined : this.#deps.runner().run(body, partition, nowMs);
     this.runningRequest = undefined;
     const { expired } = node.recordStore.running;
     const changes = store.written();
     if (result instanceof Promise) {
+      if (node.recordStore.slotLocks.any) request.age ||= node.stamps.advance();
       this.#executeAfter(result, request);
       return nowMs;
     }

@@ -28,7 +28,7 @@ export class KeyConflict extends Error {
 
 type RingPlace = Pick<EngineKey, 'bucket' | 'position'>;
 
-/** A command without a timestamp, such as a read, counts as the youngest in a lock conflict. */
+/** A read has no timestamp until it has waited once, and counts as the youngest in a lock conflict. */
 const YOUNGEST: number = Number.MAX_SAFE_INTEGER;
 
 export function keyNameOf({ bytes, start, end }: Pick<EngineKey, 'bytes' | 'start' | 'end'>): string {
@@ -106,16 +106,17 @@ export class SlotLocks {
   }
 
   /**
-   * Ends the locks in the slot of a long script, because each `prepare` would restart it. Returns a conflict if the
-   * script must wait instead.
+   * Ends the locks in the slot of a long run, because each `prepare` would restart it. Returns a conflict if the run
+   * must wait instead. It does not wait for an intent in doubt, whose keys it may never use.
    */
   claimSlot(place: RingPlace): KeyConflict | undefined {
-    const { age } = this.#running;
+    const stamp = this.#commandStamp();
     const locks = this.table.locksIn(this.slotOf(place));
-    const older = locks.find(({ transaction, written }) => written === undefined && transaction.stamp < age);
+    const older = locks.find(({ transaction, written }) => written === undefined && transaction.stamp < stamp);
     if (older !== undefined) return this.#conflict(older.queue);
     this.endLocks(place);
-    return this.#intentAt(place) && new KeyConflict(() => this.drain(place));
+    if (this.#intentAt(place)?.isInDoubt !== false) return undefined;
+    return new KeyConflict(() => this.drain(place).then(() => 'changed'));
   }
 
   /** Ends the locks in a slot that are not prepared. */

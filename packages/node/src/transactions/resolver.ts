@@ -17,6 +17,7 @@ import type {
 } from '@torc/cluster/transactions/messages';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
+import type { Partitions } from '../replication/partitions.ts';
 import { sleep } from '../time/sleep.ts';
 import { CHECK_INTERVAL_MS, DEADLINE_MS } from './limits.ts';
 import type { SlotMessenger } from './slot-messenger.ts';
@@ -30,6 +31,7 @@ export interface ResolverDeps {
   readonly node: NodeParts;
   readonly messenger: SlotMessenger;
   readonly records: StoredRecords;
+  partitions(): Partitions;
 }
 
 export class Resolver {
@@ -62,6 +64,8 @@ export class Resolver {
       );
     if ((await Promise.all(participants.map(resolveIn))).includes(false)) return false;
     this.#applied.push(record);
+    // A layout switch freezes the partition soon after the reply, and then waits until it has no records.
+    if (this.#deps.partitions().isSwitching(record.partition)) this.#deleteApplied();
     return true;
   }
 

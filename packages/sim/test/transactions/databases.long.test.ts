@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { DatabaseApi } from '@torc/node/layout/database-api';
+import { isUnsharded } from '@torc/node/request';
 import { SimRing } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { checkStoredCollections } from '../../src/cluster/collections/stored-trees.ts';
@@ -70,8 +71,8 @@ test('commands from another database continue while their second database change
 });
 
 /** The key has left database 0, and exists only in an intent. */
-async function startWithPendingMove() {
-  const ring = await new TransactionRing(1, []).start();
+async function startWithPendingMove(always: readonly string[] = []) {
+  const ring = await new TransactionRing(1, [], always).start();
   await ring.ask(ring.bystander, 'SET moved v');
   ring.hold('resolve', UNSHARDED_DB);
   await ring.begin(ring.bystander, `MOVE moved ${UNSHARDED_DB}`);
@@ -118,4 +119,41 @@ test('commands from another database do not restart a long run on all keys', asy
   await ring.world.pass(20);
   assert.deepEqual((await pipeline('MULTI', 'KEYS other0', 'EXEC')).at(-1), [['other0']]);
   assert.equal(ring.probe.counts.get('script: runs in a worker'), 1);
+});
+
+test('a read-only long run waits for an older lock', async () => {
+  const ring = await new TransactionRing(1, [], ['tiny-slices', 'command-runs-long']).start();
+  const { bystander, keys } = ring;
+  await ring.ask(bystander, 'SELECT 1', `MSET ${Array.from({ length: 600 }, (_, n) => `other${n} v`).join(' ')}`);
+  await ring.ask(bystander, `SET ${keys.y} v`);
+  ring.hold('prepare', UNSHARDED_DB);
+  const move = await ring.begin(bystander, `MOVE ${keys.y} 1`);
+  const listing = await ring.begin(bystander, 'SELECT 1', 'MULTI', 'KEYS other0', 'EXEC');
+  await ring.release();
+  assert.deepEqual([await ring.replyOf(move), await ring.replyOf(listing)], ['1', 'other0']);
+  assert.equal(ring.leaderOf(keys.y).running.transactions.counts.conflicts, 0);
+});
+
+test('a long script on other keys runs while an intent in its database is in doubt', async () => {
+  const ring = await startWithPendingMove(['script-runs-long']);
+  const script = (key: string) => ['EVAL', "return redis.call('INCR', KEYS[1])", '1', key];
+  assert.equal(await ring.ask(ring.bystander, 'SELECT 1', script('n')), '1');
+  assert.match(await ring.ask(ring.bystander, 'SELECT 1', script('moved')), /^UNAVAILABLE/);
+});
+
+test('a layout change succeeds at its first attempt if a command commits while it drains', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { bystander, keys } = ring;
+  await ring.ask(bystander, 'SELECT 1', `SET ${keys.x} v`);
+  ring.hold('prepare', keys.x);
+  const move = await ring.begin(bystander, 'SELECT 1', `MOVE ${keys.x} 0`);
+  void callMembershipApi(bystander, (growth) =>
+    new DatabaseApi(bystander.running, growth, bystander.clock).changeLayout([1], 'sharded', 20_000),
+  );
+  const { leaders } = bystander.running;
+  while (leaders.partitions.attempt === undefined) await ring.world.pass(1);
+  await ring.world.pass(10);
+  await ring.release();
+  assert.equal(move.text, '1');
+  assert.equal(isUnsharded(leaders.partitions.at(1, 0) as number), false);
 });
