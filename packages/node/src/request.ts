@@ -69,6 +69,8 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   role: RequestRole;
   /** See `ForwardedCommand.hintedSlots`. */
   hintedSlots: SlotRanges | undefined = undefined;
+  /** The deadline when the leader first returned the request because of `hintedSlots`. It is never extended. */
+  hintDeadlineMs: number | undefined = undefined;
   /** Deadline on the monotonic clock. It is extended while the leader reports that the command is running. */
   deadlineMs: number;
   /** Whether the deadline has been extended for a stall warning, which happens at most once. */

@@ -51,6 +51,7 @@ import {
 import { LEADER_WAIT_MS, type PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
 import {
+  BEHIND_HINTS,
   KEY_IN_DOUBT,
   lostInFailover,
   MEMBER_TOO_OLD,
@@ -487,9 +488,16 @@ export class CommandCoordinator {
     if (crossesSlots) request.mayRunLeaderless = false;
     markAsUnsent(request);
     if (request.previous !== undefined) return;
-    if ((request.hintedSlots?.length ?? 0) > 0) return void this.#behindOtherHints.push(request);
+    if ((request.hintedSlots?.length ?? 0) > 0) return this.#awaitOtherHints(request);
     this.#hold(request);
     this.retryHeld(request.partition);
+  }
+
+  /** The wait has its own deadline, because every further attempt may extend the request's. */
+  #awaitOtherHints(request: RoutedRequest): void {
+    request.hintDeadlineMs ??= request.deadlineMs;
+    if (this.#deps.clock.monotonicMs() < request.hintDeadlineMs) return void this.#behindOtherHints.push(request);
+    this.#end(request, request.mayHaveWritten ? unknownOutcome(BEHIND_HINTS) : unavailable(request, BEHIND_HINTS));
   }
 
   /** Acts as if the partition had no leader, but only for this command, and without starting an election. */

@@ -46,6 +46,21 @@ test("a command waits for its node's undelivered hints in the slots that it uses
   assert.equal(await ring.replyOf(transaction), '2 11');
 });
 
+test('a command that waits for undelivered hints times out, although its attempts report progress', async () => {
+  const { ring, world, x, y } = await start();
+  const client = ring.followerOf(y);
+  world.network.cut([client.host], [ring.leaderOf(y).host]);
+  await ring.writeHint(y, '10');
+  const script = `redis.call('INCR', KEYS[1]) return redis.call('INCR', '${y}')`;
+  const pending = ring.send(client, ['EVAL', script, '2', x, ring.keys.z]);
+  for (let round = 0; round < 60 && pending.text === undefined; round += 1) {
+    ring.hold('acquire', x);
+    await world.pass(100);
+    await ring.release();
+  }
+  assert.match(String(pending.text), /^UNAVAILABLE .* earlier writes/);
+});
+
 test('a command that lacks a majority in one slot is rejected, and keeps no other key locked', async () => {
   const { ring, world, x, y } = await start();
   for (const member of ring.replicasOf(y).filter((one) => !ring.replicasOf(x).includes(one))) member.crash('process');
