@@ -171,7 +171,7 @@ export class NodeConnections {
     if (this.#isCancelled) throw new BackupError('stopped by a signal');
   }
 
-  /** Also cancels, so that a repeated keep-alive cannot open a connection that keeps the process running. */
+  /** Also cancels further requests. A keep-alive's retry could otherwise reconnect, and keep the process running. */
   close(): void {
     this.cancel();
     for (const pipeline of this.#pipelines.values()) pipeline.close();

@@ -164,7 +164,7 @@ export type TransactionResponse =
   | { readonly type: 'snapshot'; readonly node: number; readonly id: string }
   /** `busy` is `running` with a script that has run so long that other commands no longer wait for it. */
   | { readonly type: 'status'; readonly state: 'running' | 'committed' | 'aborted' | 'busy' }
-  /** Such a script has locked one of the wanted keys. */
+  /** A busy script has locked one of the requested keys. */
   | { readonly type: 'busy' };
 
 /** A prepared lock. It is stored in its slot, so it survives a failover. */

@@ -35,7 +35,7 @@ export class Transaction {
   refusal: Refused | undefined;
   /** Whether its script has run so long that other commands no longer wait for its locks. */
   isBusy = false;
-  /** Whether it has aborted because of such a script. */
+  /** Whether the transaction has aborted because a busy script had locked one of its keys. */
   hasMetBusyScript = false;
   readonly #send: SendToSlot;
   readonly #probe: TestInstrumentationProbe;

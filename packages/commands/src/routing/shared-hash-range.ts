@@ -11,7 +11,7 @@ import { canRunAcrossSlots } from '../cross-slot/support.ts';
 /** Clients receive this text through `routingErrorReply`. */
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
 
-/** Whether a `HashRangeOfKeysFinder.problem` is one that a command across slots does not have. */
+/** Whether a `HashRangeOfKeysFinder.problem` says that the keys are in different slots or databases. */
 export function isCrossSlotProblem(problem: string | undefined): boolean {
   return problem === CROSS_SLOT || problem === CROSS_DATABASE_ERROR;
 }

@@ -47,7 +47,7 @@ export class UsagePeakTally {
   /** False once a maximum is exceeded. Further uses cannot change the decision, so their size is not measured. */
   isWithinMaximum = true;
   #unsavedCount = 0;
-  /** The saved uses of the current minute, on all members. */
+  /** The number of `slower` uses that all members together have saved for the current minute. */
   #savedCount = 0;
   #keys = 0;
   #bytes = 0;

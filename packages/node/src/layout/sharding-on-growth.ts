@@ -50,7 +50,7 @@ export function mayShardDatabaseOnNextJoin(topology: Topology, dc: string): bool
   return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, [{ dc }]);
 }
 
-/** Whether the automatic sharding of database 0 would allow commands across slots, which a new member must then run. */
+/** Whether sharding database 0 on growth would enable commands across slots. A new member must then support them. */
 export function growthNeedsTransactions({ uses }: Pick<TorcNode, 'uses'>): boolean {
   const use = uses.of(DB);
   return use.verdict === 'slower' && obstacleToSharding(use) === undefined;

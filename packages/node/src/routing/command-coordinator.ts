@@ -493,7 +493,7 @@ export class CommandCoordinator {
     this.retryHeld(request.partition);
   }
 
-  /** The wait has its own deadline, because every further attempt may extend the request's. */
+  /** Waits for hints in other slots, with a fixed deadline, because each retry may extend `deadlineMs`. */
   #awaitOtherHints(request: RoutedRequest): void {
     request.hintDeadlineMs ??= request.deadlineMs;
     if (this.#deps.clock.monotonicMs() < request.hintDeadlineMs) return void this.#behindOtherHints.push(request);

@@ -73,7 +73,7 @@ function differingKeyOf({ key, lacking }: KeyDifference): DifferingKey {
   return { db: readBucketFromKeyPrefix(key, 0), key: encodeHex(key.subarray(KEY_PREFIX_BYTES)), lacking };
 }
 
-/** A differing intent or commit record only counts among the leaves. */
+/** A differing intent or commit record is counted as a differing leaf, but is not listed as a key. */
 function isClientKey({ key }: KeyDifference): boolean {
   const bucket = readBucketFromKeyPrefix(key, 0);
   return databaseOfBucket(bucket) === bucket;

@@ -10,7 +10,7 @@ import type { RingMember } from '../member.ts';
 import type { TransactionCounts } from '../transactions/primary-run.ts';
 
 export interface OldestIntent {
-  /** The time since its command was first sent. */
+  /** The time since the command that created the intent was first sent. */
   readonly ageMs: number;
   /** The slot that decides the outcome; 0 in an unsharded database. `leader` is null if it is not known. */
   readonly primary: { readonly db: number; readonly slot: number; readonly leader: string | null };
@@ -28,9 +28,9 @@ export interface CrossSlotStatus {
   readonly intents: number;
   readonly commitRecords: number;
   readonly keysInDoubt: number;
-  /** Partitions whose intents cannot be read from the disk. All their keys are in doubt, beyond `keysInDoubt`. */
+  /** Partitions whose intents cannot be read from disk. All their keys are in doubt, but not in `keysInDoubt`. */
   readonly partitionsInDoubt: number;
-  /** The oldest of those in doubt, if there are any. */
+  /** The oldest intent in doubt, or the oldest intent if none is in doubt. */
   readonly oldestIntent: OldestIntent | null;
 }
 

@@ -38,7 +38,7 @@ interface Pause {
 }
 
 interface Attempt {
-  /** By partition. Once the attempt has resumed, only the pauses that its snapshot covers remain. */
+  /** The pauses by partition. After the snapshot, it has only the partitions that the snapshot covers. */
   readonly pauses: Map<number, Pause>;
   readonly forgetTimer: Timer;
   snapshotId?: string;

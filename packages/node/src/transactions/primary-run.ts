@@ -76,7 +76,7 @@ export class PrimaryRun {
   readonly #pending = new Set<RoutedRequest>();
   #records: AcquiredRecords | undefined;
   #beganMs: number;
-  /** The memory for which it has queued. It keeps that, or its next transaction would have to queue again. */
+  /** The memory that the command has queued for. It stays reserved, so that a restart need not queue again. */
   #claimedBytes = 0;
   #mustQueue = true;
   #isPaused = false;
@@ -216,7 +216,7 @@ export class PrimaryRun {
     const { reply: result, effects, isInterrupted } = await this.#command.run(records);
     const writtenSlots = effects?.writtenSlots ?? [];
     const reply = OUTCOME_ENCODING.encode({ type: 'ran', writtenSlots, result });
-    // This reply is not confirmed by a majority, so it cannot deny that an earlier leader has committed the command.
+    // No majority has confirmed this leader, so an earlier leader may have committed the retried command.
     if (isInterrupted && this.request.isRetry && this.request.writes) return this.#end('unknown');
     if (isInterrupted) return this.#end('answered', reply);
     if (effects === undefined || writtenSlots.length === 0) {

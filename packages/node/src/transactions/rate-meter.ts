@@ -17,7 +17,7 @@ export class TransactionRateMeter {
     this.#counts = counts;
   }
 
-  /** Call it soon after the counters have changed. The change is attributed to this time. */
+  /** Records the current counter values. Call it regularly: increases since the last call are counted at `nowMs`. */
   sample(nowMs: number): void {
     const window = Math.floor(nowMs / WINDOW_MS);
     if (window !== this.#window) {

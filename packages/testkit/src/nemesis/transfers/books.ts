@@ -53,7 +53,7 @@ export interface Expectation {
   readonly transfers: ReadonlyMap<string, Transfer>;
   /** The transfers that were acknowledged before the books were read or copied. */
   readonly required: readonly string[];
-  /** For each client, the lowest and the highest number that its session may have. */
+  /** For each client, the valid range of the number in its session key, which each rename increments. */
   readonly sessions: readonly (readonly [min: number, max: number])[];
 }
 

@@ -140,7 +140,7 @@ export class TransferLoad {
     const { client, random } = teller;
     while (this.#isRunning) {
       const outcome = await (random.below(6) === 0 ? this.#rename(teller) : this.#transfer(teller));
-      // A new connection drops watched keys. It also keeps the clients from gathering on nodes that never failed.
+      // Reconnect after a failure, to clear WATCH, and at random, to spread the clients over the nodes again.
       if (outcome.kind !== 'answered' || random.below(100) === 0) client.close();
       await sleep(random.fraction() * 2 * this.#options.thinkMs + (outcome.kind === 'answered' ? 0 : REST_MS));
     }
