@@ -59,7 +59,7 @@ import { RingScan } from './scan/ring-scan.ts';
 import { SentinelMaster } from './sentinel/sentinel-master.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { type DiskHistoryListener, StaleDiskCheck } from './membership/stale-disk-check.ts';
-import { TransactionSupportUpgrade } from './membership/transaction-support-upgrade.ts';
+import { DataFormatUpgrade } from './membership/data-format-upgrade.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
 import { markIfOldShardingLayoutKeysRemain } from './replication/stray-keys.ts';
 import { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
@@ -125,7 +125,7 @@ export interface RingMember {
   readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly transactions: TransactionHost;
-  readonly transactionSupport: TransactionSupportUpgrade;
+  readonly formatUpgrade: DataFormatUpgrade;
   readonly scans: RingScan;
   readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
@@ -183,7 +183,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const exchanges = exchangesOf(shared, membership);
   const [scripts, reports] = [new ScriptBroadcast(shared), new PeerDashboardReports(shared)];
   const mover = moverOf(opened, { ...core, gossip }, membership);
-  const { transactions, transactionSupport } = transactionsOf(opened, { ...core, gossip, mover });
+  const { transactions, formatUpgrade } = transactionsOf(opened, { ...core, gossip, mover });
   const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
@@ -210,24 +210,25 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   };
   const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
   const state = { peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
-  return { ...core, ...services, ...state, transactions, transactionSupport, sentinelMaster, node, begin, leave };
+  return { ...core, ...services, ...state, transactions, formatUpgrade, sentinelMaster, node, begin, leave };
 }
 
 function transactionsOf(
   { node, parts, start }: Opened,
   member: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders' | 'mover' | 'router'>,
-): Pick<RingMember, 'transactions' | 'transactionSupport'> {
+): Pick<RingMember, 'transactions' | 'formatUpgrade'> {
   const { leaders, mover, router } = member;
-  const upgrade = new TransactionSupportUpgrade({
+  const upgrade = new DataFormatUpgrade({
     ...member,
     ...parts.ports,
     mayMoveReplicas: () => mover.mayAllowMoves(),
   });
+  upgrade.guard(parts.recordStore.formatGate, parts.engine);
   const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions, upgrade };
   const transactions = router.handleTransactions(
     (routing) => new TransactionHost({ ...deps, ...routing, load: (keys) => node.load(keys) }),
   );
-  return { transactions, transactionSupport: upgrade };
+  return { transactions, formatUpgrade: upgrade };
 }
 
 function warnPeersOfStalls({ engine, recordStore }: NodeParts, { stallWarnings }: Peers): void {

@@ -34,6 +34,7 @@ import { StoredCollections, type StoredCollectionsDeps } from './collections/sto
 import { StoredPages } from './collections/stored-pages.ts';
 import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
 import { ExpiredKeyAccessReporter } from './expired-key-access-reporter.ts';
+import { FormatGate } from './format-gate.ts';
 import { KeyWriteSignal } from './key-write-signal.ts';
 import { RecordMerger } from './record-merger.ts';
 import { RecordPublisher } from './record-publisher.ts';
@@ -73,6 +74,7 @@ export class RecordStore {
   readonly expiries: ExpiredKeyAccessReporter;
   readonly pages: StoredPages;
   readonly gate: CollectionFeatureGate = new CollectionFeatureGate();
+  readonly formatGate: FormatGate = new FormatGate();
   readonly garbage: GarbageQueue = new GarbageQueue();
   readonly stampAliases: WatchStampAliases = new WatchStampAliases();
   readonly collections: StoredCollections;

@@ -17,7 +17,7 @@ import {
   type TransactionResponse,
 } from '@torc/cluster/transactions/messages';
 import { Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
-import type { TransactionSupportUpgrade } from '../membership/transaction-support-upgrade.ts';
+import type { DataFormatUpgrade } from '../membership/data-format-upgrade.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { RoutedRequest } from '../request.ts';
@@ -60,7 +60,7 @@ export interface PrimaryRunDeps {
   /** The ids of the transactions that have been started here, and have not ended. */
   readonly open: Map<string, Transaction>;
   readonly queue: RunQueue<PrimaryRun>;
-  readonly upgrade: Pick<TransactionSupportUpgrade, 'attempt' | 'isDone' | 'obstacle'>;
+  readonly upgrade: Pick<DataFormatUpgrade, 'attempt' | 'isDone' | 'obstacle'>;
   partitions(): Partitions;
   pauseOf(db: number): Promise<undefined> | undefined;
   uniqueId(): string;

@@ -27,6 +27,7 @@ import type { RingApi } from '@torc/node/ring-api';
 import { growthNeedsTransactions, mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
 import { isDefaultReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {
@@ -196,10 +197,12 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const changesLayouts = formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShard;
     const crossesSlots =
       formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS || (mayShard && growthNeedsTransactions(this.#deps.settings.node));
+    // A founder can have the new forms before the ring has their format number.
+    const hasNewForms = this.#deps.settings.node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
     if (
       (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
       (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES)) ||
-      (crossesSlots && lacks(FEATURE_TRANSACTIONS))
+      ((crossesSlots || hasNewForms) && lacks(FEATURE_TRANSACTIONS))
     )
       return outdatedJoinerRefusal(node);
     return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;

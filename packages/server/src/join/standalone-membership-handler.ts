@@ -26,6 +26,7 @@ import {
   type ReplicationFactor,
   unknownDcProblem,
 } from '@torc/node/membership/initial-replicas';
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from '../settings/database-list.ts';
@@ -168,8 +169,11 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
       initialShardingLayouts({ ...pins, replicas }, members, node.buckets);
     const ring = { ...layoutsOf(own), replicas };
     const mayShard = ring.shardsOnGrowth && !layoutsOf(own, member).shardsOnGrowth;
-    const needed = growthNeedsTransactions(node) ? FEATURE_TRANSACTIONS : FEATURE_SHARDING_LAYOUT_CHANGES;
-    if (mayShard && candidate.features?.includes(needed) !== true) return outdatedJoinerRefusal(member.node);
+    const hasNewForms = node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
+    const needed =
+      hasNewForms || growthNeedsTransactions(node) ? FEATURE_TRANSACTIONS : FEATURE_SHARDING_LAYOUT_CHANGES;
+    if ((mayShard || hasNewForms) && candidate.features?.includes(needed) !== true)
+      return outdatedJoinerRefusal(member.node);
     if (member.node === name || member.hostLabel === name) {
       return {
         refused: 'invalid',

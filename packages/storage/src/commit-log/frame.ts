@@ -34,6 +34,9 @@ export const FILE_FORMAT_VERSION = 2;
  */
 export const FORMAT_VERSION_WITH_COLLECTIONS = 3;
 
+/** Likewise, the version of a directory that may hold stored forms that release 0.3 does not know. */
+export const FORMAT_VERSION_OF_RELEASE_0_4 = 4;
+
 /** 'TORCLOG1', 'TORCCKP1' and 'TORCMAN1', as two little-endian words each. */
 const MAGIC = {
   log: [0x43524f54, 0x31474f4c],
@@ -108,7 +111,7 @@ export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): DecodedFile
     return 'the magic bytes are wrong: the file is damaged or is not the expected kind of Torc file';
   if (crc32c(bytes, 0, FILE_HEADER_BYTES - 4) !== seed) return 'the checksum of the file header is wrong';
   const version = readU32(bytes, 8);
-  if (version < 1 || version > FORMAT_VERSION_WITH_COLLECTIONS)
+  if (version < 1 || version > FORMAT_VERSION_OF_RELEASE_0_4)
     return `format version ${version} is not supported by this release`;
   return {
     kind,

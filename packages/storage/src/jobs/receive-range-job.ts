@@ -6,9 +6,9 @@
  * The merge and its open table stay in the worker between slices. If the worker has lost them, the job fails.
  */
 import { readU32, writeU32 } from '@torc/base/bytes';
-import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
 import { TableMerge } from '../compaction/merge-tables.ts';
+import { formatVersionOfRecord } from '../record-format-version.ts';
 import type { KeyRange } from '../key.ts';
 import { MergeCursor } from '../read/merge-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
@@ -55,8 +55,8 @@ export interface ReceiveRangeResult {
   readonly isOutputUsed: boolean;
   /** The finished tables, under their final names. Present only after the transfer's last message. */
   readonly metas?: readonly TableMeta[];
-  /** Whether the finished tables have a typed record. */
-  readonly hasTypes?: boolean;
+  /** The version that a directory with the finished tables needs. */
+  readonly formatVersion?: number;
 }
 
 export function encodeReceiveRangeJob(job: ReceiveRangeJob, slice: Uint8Array): Uint8Array {
@@ -106,7 +106,7 @@ class IncomingTransfer {
   #job: ReceiveRangeJob;
   #table: TableWriter | undefined;
   #skipsCodec = false;
-  #hasTypes = false;
+  #formatVersion = 0;
 
   constructor(parts: TableJobResources, job: ReceiveRangeJob, sources: number) {
     this.#parts = parts;
@@ -138,7 +138,7 @@ class IncomingTransfer {
     if (!isDone) return { isOutputUsed };
     this.#finishTable();
     publishTables(disk, probe, this.#used);
-    return { isOutputUsed, metas: this.#metas, hasTypes: this.#hasTypes };
+    return { isOutputUsed, metas: this.#metas, formatVersion: this.#formatVersion };
   }
 
   add(
@@ -150,7 +150,8 @@ class IncomingTransfer {
     recordEnd: number,
   ): void {
     this.#table ??= this.#beginTable();
-    if (recordBytes[recordStart] === COLLECTION_RECORD_FORMAT_VERSION) this.#hasTypes = true;
+    const version = formatVersionOfRecord(recordBytes[recordStart] as number, recordBytes[recordStart + 1] as number);
+    this.#formatVersion = Math.max(this.#formatVersion, version);
     this.#table.skipsCodec = this.#skipsCodec;
     this.#table.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
   }

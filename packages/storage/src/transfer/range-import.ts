@@ -72,8 +72,8 @@ export class RangeImport {
    * pooled buffer (`TransferSliceBufferPool`), the caller may release that buffer afterwards.
    */
   async take(slice: Uint8Array): Promise<boolean> {
-    const { isOutputUsed, metas, hasTypes } = await this.#run(this.#step, slice);
-    if (hasTypes === true) this.#engine.allowTypes();
+    const { isOutputUsed, metas, formatVersion = 0 } = await this.#run(this.#step, slice);
+    this.#engine.raiseFormatVersion(formatVersion);
     this.#step = 'next';
     if (isOutputUsed) this.#output = this.#nextOutput();
     this.#metas = metas;

@@ -1,9 +1,11 @@
 /**
- * Has the voters allow commands across slots (`docs/internals/transactions.md`). Earlier releases would ignore intents.
+ * Has the voters allow the stored forms that release 0.3 would ignore or misread, such as intents. That is format
+ * number 8 of the topology (`docs/internals/formats/topology.md`).
  *
- * 1. No transaction begins until its primary's topology allows it.
- * 2. Only such a command asks for the change, or the sharding of a database that has recorded one. Other rings can
- *    still return to an earlier release.
+ * 1. No member writes such a form until its topology allows it.
+ * 2. Only a command that would use one asks for the change, or the sharding of a database that has recorded a command
+ *    across slots, or a member that stored such forms as a standalone node. Other rings can still return to an earlier
+ *    release.
  * 3. The change needs every member to have announced the feature, and is never undone. From then on, `Peers` refuses
  *    connections with nodes that lack the feature.
  */
@@ -11,25 +13,40 @@ import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { type Member, type Topology, usesTopologyVoting } from '@torc/cluster/topology/topology';
 import { allowsTransactions, withTransactions } from '@torc/cluster/transactions/topology-format';
+import { runInBackground } from '@torc/storage/background-errors';
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
+import type { Engine } from '@torc/storage/engine';
 import type { PickNodeDependencies } from '../shared-parts.ts';
+import type { FormatGate, FormatGatePolicy } from '../store/format-gate.ts';
 import type { GossipHost } from './gossip-host.ts';
 import type { TopologyChangeProposer } from './topology-change-proposer.ts';
 
 const PROPOSE_MS = 2000;
+/** After a failed attempt, commands that can use an older form make no other one for this long. */
+const RETRY_MS = 1000;
 
-export interface TransactionSupportUpgradeDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'peers'> {
+export interface DataFormatUpgradeDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'peers'> {
   readonly changes: TopologyChangeProposer;
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   /** Whether replicas may move, which the new format allows too. */
   mayMoveReplicas(): Promise<boolean>;
 }
 
-export class TransactionSupportUpgrade {
-  readonly #deps: TransactionSupportUpgradeDeps;
+export class DataFormatUpgrade implements FormatGatePolicy {
+  readonly #deps: DataFormatUpgradeDeps;
   #attempt: Promise<void> | undefined;
+  #retriesAtMs = 0;
 
-  constructor(deps: TransactionSupportUpgradeDeps) {
+  constructor(deps: DataFormatUpgradeDeps) {
     this.#deps = deps;
+  }
+
+  /** Closes the gate until the topology allows the new forms. */
+  guard(gate: FormatGate, engine: Pick<Engine, 'formatVersion'>): void {
+    gate.policy = this;
+    this.#deps.peers.handlers.onRound(() => {
+      if (engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4) gate.request();
+    });
   }
 
   get isDone(): boolean {
@@ -49,6 +66,14 @@ export class TransactionSupportUpgrade {
   /** Proposes the upgrade if it is possible now. Concurrent callers share one proposal. */
   attempt(): Promise<void> {
     return (this.#attempt ??= this.#propose().finally(() => (this.#attempt = undefined)));
+  }
+
+  attemptIfPossible(): Promise<void> | undefined {
+    const { clock, ring } = this.#deps;
+    if (this.#attempt !== undefined) return this.#attempt;
+    if (clock.monotonicMs() < this.#retriesAtMs || !this.#isDue(ring.topology)) return undefined;
+    const attempt = this.attempt().finally(() => (this.#retriesAtMs = clock.monotonicMs() + RETRY_MS));
+    return runInBackground(clock, attempt);
   }
 
   /** Adds the upgrade, if it is possible now, to an edit whose format already lets replicas move. */
