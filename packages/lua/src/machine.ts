@@ -11,11 +11,13 @@
  * threw. The machine stays usable after each of them. All strings that go in or come out are byte strings (Latin-1).
  */
 import { LuaClosure, type Prototype } from './compiler/closure.ts';
+import { PAUSE_COMPLETION } from './compiler/code.ts';
 import { compile } from './compiler/compile.ts';
+import { Pauser } from './compiler/pausing.ts';
 import { installLibraries } from './libraries/install.ts';
 import { Rand48 } from './libraries/math.ts';
 import { isStackOverflow } from './runtime/errors.ts';
-import { NO_UPVALUES } from './runtime/frame.ts';
+import { NO_UPVALUES, type PauseRequest } from './runtime/frame.ts';
 import { createLibrary, type LibraryMembers } from './runtime/host-function.ts';
 import type { ResourceBudget } from './runtime/meter.ts';
 import { Runtime, stackOverflowError } from './runtime/runtime.ts';
@@ -65,7 +67,12 @@ export class LuaInterpreter {
   }
 
   run(script: Script, budget: ResourceBudget): CallResults {
-    return this.call(new LuaClosure(this.runtime, script, NO_UPVALUES, undefined), NO_VALUES, budget);
+    return this.call(this.mainFunctionOf(script), NO_VALUES, budget);
+  }
+
+  /** Returns a function that runs the script. It may be called once. */
+  mainFunctionOf(script: Script): LuaFunction {
+    return new LuaClosure(this.runtime, script, NO_UPVALUES, undefined);
   }
 
   /**
@@ -79,6 +86,32 @@ export class LuaInterpreter {
       return callee.invoke(args);
     } catch (error) {
       // The depth limit is based on an estimate, so JavaScript's stack can end first if the host has used much of it.
+      if (isStackOverflow(error)) throw stackOverflowError();
+      throw error;
+    } finally {
+      this.runtime.endRun();
+    }
+  }
+
+  /**
+   * Like `call`, but yields while `request.isPauseDue`, at each place that allows it (`compiler/pausing.ts`). The
+   * machine can run nothing else until the generator has ended.
+   */
+  *callWithPauses(
+    callee: LuaFunction,
+    args: readonly Value[],
+    budget: ResourceBudget,
+    request: PauseRequest,
+  ): Generator<void, CallResults, void> {
+    if (!(callee instanceof LuaClosure)) return this.call(callee, args, budget);
+    const pauser = new Pauser(request);
+    let results: CallResults;
+    this.runtime.beginRun(budget);
+    try {
+      let completion = callee.invokeWithPauses(args, pauser, (_, returned) => (results = returned));
+      for (; completion === PAUSE_COMPLETION; completion = pauser.resume()) yield;
+      return results;
+    } catch (error) {
       if (isStackOverflow(error)) throw stackOverflowError();
       throw error;
     } finally {

@@ -39,7 +39,7 @@ export class SimScriptWorkers implements ScriptWorkers {
     let settle: (step: undefined) => void = () => {};
     return {
       next: (reply) => {
-        if (reply !== undefined) replies.push(reply);
+        if (reply !== undefined) replies.push(reply.slice());
         const step = this.#replay(invocation, replies);
         const delayMs = this.#random.fraction() * (this.#random.chance(SLOW) ? MAX_SLOW_STEP_MS : MAX_STEP_MS);
         return new Promise((resolve) => {

@@ -6,7 +6,7 @@ import { forwardScript } from './forward-script.ts';
 import { runScriptOnMainThread } from './inline-run.ts';
 import type { ScriptCommand } from './invocation.ts';
 import { keysLockedByScript } from './script-allowed-key-scope.ts';
-import { runInWorker } from './worker-run.ts';
+import { runLongScript } from './long-script.ts';
 
 const SYNTAX = { source: 'script', sha: 'sha1', function: 'function' } as const;
 
@@ -41,7 +41,7 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
         scope: keysLockedByScript(outer),
         run(run) {
           run.call.args = args;
-          return runInWorker(run, command);
+          return runLongScript(run, command);
         },
       };
     },

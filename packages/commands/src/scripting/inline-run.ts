@@ -1,6 +1,6 @@
 /**
  * Runs a script on the main thread, within one event-loop turn. Nearly all scripts end this way. `execute` buffers the
- * script's writes, and drops them if this code throws: for a limit, for a cold block, or to continue in a worker.
+ * script's writes, and drops them if this code throws: for a limit, for a cold block, or to become a long run.
  */
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import type { Call } from '../call.ts';
@@ -16,6 +16,9 @@ import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-
  * a worker, so that a busy machine never makes it fail.
  */
 const MAX_INLINE_STEPS = 2_000_000;
+
+/** If a script with this many commands becomes long, it first tries to run in slices on the main thread. */
+const MANY_COMMANDS = 128;
 
 const CANNOT_MOVE = `a transaction with commands that cannot be repeated may run at most ${MAX_INLINE_STEPS} steps of scripts`;
 
@@ -44,7 +47,7 @@ function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): 
   if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_AS_LONG_RUNNING_SIGNAL;
   const commands = new ScriptCommandRunner(call, script);
   commands.call.slicing.mayRunLong = allowance.mayMove;
-  const host = new InlineHost(commands, allowance);
+  const host = new InlineHost(commands, allowance, script);
   try {
     node.withFrozenClock(() => server.scripts.interpreter.run(scriptInvocationOf(call, script), host, commands.reply));
     reply.reserveValues(commands.reply.end);
@@ -80,14 +83,19 @@ class Allowance {
 class InlineHost implements ScriptHost {
   readonly #commands: ScriptCommandRunner;
   readonly #allowance: Allowance;
+  readonly #script: ResolvedScript;
+  #commandCount = 0;
 
-  constructor(commands: ScriptCommandRunner, allowance: Allowance) {
+  constructor(commands: ScriptCommandRunner, allowance: Allowance, script: ResolvedScript) {
+    this.#script = script;
     this.#commands = commands;
     this.#allowance = allowance;
   }
 
   serve(request: ScriptCommandRequest): Uint8Array {
     const commands = this.#commands;
+    this.#commandCount += 1;
+    if (this.#commandCount === MANY_COMMANDS) commands.call.server.scripts.callingOften.add(this.#script.program);
     this.#allowance.spend(1);
     const command = commands.begin(request);
     if (command !== undefined) {

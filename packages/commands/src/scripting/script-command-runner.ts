@@ -61,7 +61,7 @@ export class ScriptCommandRunner {
   readonly call: Call;
   /** Holds the reply of the last command. */
   readonly reply: ReplyBuffer;
-  isInWorker = false;
+  isLongRun = false;
   readonly #outer: Call;
   readonly #scope: ScriptAllowedKeyScope | undefined;
   readonly #use: ScriptCrossSlotTracker | undefined;
@@ -190,14 +190,14 @@ export class ScriptCommandRunner {
   /** A scan of the ring takes many turns, so only a script in a worker can wait for it. */
   #requireRingScan({ name, scansRing }: Command): void {
     const { call } = this;
-    const mayWait = this.isInWorker || call.slicing.mayRunLong;
+    const mayWait = this.isLongRun || call.slicing.mayRunLong;
     if (scansRing !== true || !mayWait || !supportsCrossSlotCommands(call, call.db)) {
       throw scriptLimitExceededError(
         `a script cannot run '${name}' here, because that command covers all keys or all nodes: run it in the client`,
       );
     }
     if (call.origin.crossSlot === undefined) throw RESTART_ACROSS_SLOTS_SIGNAL;
-    if (!this.isInWorker) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+    if (!this.isLongRun) throw RESTART_AS_LONG_RUNNING_SIGNAL;
   }
 }
 

@@ -25,7 +25,7 @@ export interface ScriptingOptions {
   readonly libraries?: Libraries | undefined;
 }
 
-/** A call of FCALL that is running in a worker. */
+/** A call of FCALL that has become a long run. */
 export interface RunningFunction {
   readonly args: CommandArgs;
   readonly beganMs: number;
@@ -41,6 +41,8 @@ export class ScriptingState {
   readonly runningFunctions: Set<RunningFunction> = new Set();
   /** The programs that have used several slots for this node's clients. Undefined until there is one. */
   crossingSlots: WeakSet<LuaProgramSource> | undefined;
+  /** The programs that have called many commands in one run. */
+  readonly callingOften: WeakSet<LuaProgramSource> = new WeakSet();
   readonly #clock: Clock;
   readonly #keyLocks: KeyLocks;
   #interpreter: Interpreter | undefined;

@@ -4,7 +4,7 @@ import type { Command, LongRunningCommandContext, LongRunningCommandWork } from 
 import { failsOnlyItsCommand } from '../errors.ts';
 import { replyWithFailure } from '../run-command.ts';
 import { keysLockedByScript } from '../scripting/script-allowed-key-scope.ts';
-import { runInWorker } from '../scripting/worker-run.ts';
+import { runLongScript } from '../scripting/long-script.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';
 import { admitTransaction, beginQueuedCommand, markCallAsInTransaction, endQueuedCommand } from './queued-command.ts';
@@ -53,7 +53,7 @@ async function runQueue(run: LongRunningCommandContext, transaction: Transaction
 
 async function runScript(run: LongRunningCommandContext, command: Command): Promise<void> {
   try {
-    await runInWorker(run, command);
+    await runLongScript(run, command);
   } catch (error) {
     if (!failsOnlyItsCommand(error)) throw error;
     replyWithFailure(run.call, command, error);

@@ -1,8 +1,8 @@
 /** Compiles assignments and declarations of local variables. */
 import { UpvalueBox, type Frame } from '../runtime/frame.ts';
-import type { Value } from '../runtime/values.ts';
+import { firstResultOf, resultListOf, type Value } from '../runtime/values.ts';
 import type { Assignment, Expression, VariableReference, AssignmentTarget, Variable } from '../syntax/tree.ts';
-import { ExpressionList } from './calls.ts';
+import { compileCallStatement, ExpressionList } from './calls.ts';
 import {
   NORMAL_COMPLETION,
   operationSourceLocationOf,
@@ -26,6 +26,13 @@ export function compileLocal(
   values: readonly Expression[],
 ): CompiledStatement {
   const [variable, value] = [variables[0], values[0]];
+  if (variable !== undefined && value?.kind === 'call' && values.length === 1) {
+    return compileCallStatement(compiler, value, (frame, results) => {
+      if (variables.length === 1) return declareLocal(frame, variable, firstResultOf(results));
+      const list = resultListOf(results);
+      for (let at = 0; at < variables.length; at += 1) declareLocal(frame, variables[at] as Variable, list[at]);
+    });
+  }
   if (variable !== undefined && value !== undefined && variables.length === 1 && values.length === 1) {
     const valueOf = compiler.expression(value);
     if (!isBoxedVariable(variable)) return writeSlot(variable.slot, valueOf);
@@ -55,6 +62,12 @@ export function compileAssignment(compiler: Compiler, node: Assignment): Compile
   const [target, value] = [node.targets[0], node.values[0]];
   if (target === undefined || value === undefined || node.targets.length > 1 || node.values.length > 1) {
     return compileMultipleAssignment(compiler, node);
+  }
+  if (target.kind === 'variable' && value.kind === 'call') {
+    const { write } = compilePlace(compiler, target, node.line, []);
+    return compileCallStatement(compiler, value, (frame, results) =>
+      write(frame, undefined, undefined, firstResultOf(results)),
+    );
   }
   const valueOf = compiler.expression(value);
   if (target.kind === 'variable') return writeVariable(target, valueOf);

@@ -2,7 +2,7 @@
 import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { firstResultOf, isResultList, type CallResults, type Value } from '../runtime/values.ts';
 import type { Call, Expression } from '../syntax/tree.ts';
-import { LuaClosure } from './closure.ts';
+import { LuaClosure, type ResultReceiver } from './closure.ts';
 import {
   describeExpression,
   variableOrFieldNameOf,
@@ -76,12 +76,17 @@ export function compileSingleResultCall(compiler: Compiler, node: Call): Compile
   };
 }
 
-export function compileCallStatement(compiler: Compiler, node: Call): CompiledStatement {
-  if (node.method !== undefined) return compileCallWith(compiler, node, callAsStatement);
+/** Compiles a statement that consists of a call, and passes the results to `receive`. The callee can pause. */
+export function compileCallStatement(compiler: Compiler, node: Call, receive?: ResultReceiver): CompiledStatement {
+  if (node.method !== undefined) {
+    return compileCallWith(compiler, node, (frame, site, method, values) =>
+      callAsStatement(frame, site, method, values, receive),
+    );
+  }
   const { callee, args, site } = compileCallParts(compiler, node);
   return (frame) => {
-    call(frame, site, callee.code === undefined ? callee.read(frame) : callee.code(frame), args.evaluate(frame));
-    return NORMAL_COMPLETION;
+    const value = callee.code === undefined ? callee.read(frame) : callee.code(frame);
+    return callAsStatement(frame, site, value, args.evaluate(frame), receive);
   };
 }
 
@@ -160,10 +165,17 @@ function callAsStatement(
   site: OperationSourceLocation,
   callee: Value,
   args: Value[],
+  receive: ResultReceiver | undefined,
 ): StatementCompletionCode {
-  call(frame, site, callee, args);
+  frame.site = site;
+  const isLua = callee instanceof LuaClosure;
+  if (isLua && frame.pauser !== undefined) return callee.invokeWithPauses(args, frame.pauser, receive ?? ignoreResults);
+  const results = isLua ? callee.invoke(args) : frame.runtime.callAtSite(callee, args);
+  receive?.(frame, results);
   return NORMAL_COMPLETION;
 }
+
+function ignoreResults(): void {}
 
 function tailCall(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): StatementCompletionCode {
   if (callee instanceof LuaClosure) {

@@ -7,11 +7,14 @@ import { LuaFunction, NO_VALUES, type CallResults, type Value } from '../runtime
 import type { FunctionDefinition, LocalFunction, Statement } from '../syntax/tree.ts';
 import {
   NORMAL_COMPLETION,
+  PAUSE_COMPLETION,
   TAIL_CALL_COMPLETION,
   type Compiler,
   type CompiledExpression,
   type CompiledStatement,
+  type StatementCompletionCode,
 } from './code.ts';
+import { pauseWith } from './pausing.ts';
 import { compileUpvalueBoxLookup, declareLocal, isBoxedVariable } from './variables.ts';
 
 /** The compiled code of a function. It refers to no machine, so any machine can run it. */
@@ -31,6 +34,9 @@ const CLOSURE_BYTES = 96;
 const UPVALUE_BYTES = 48;
 /** Arguments are not counted as memory, so their number must be bounded. */
 const MAX_VARARGS = 10_000;
+
+/** Takes the results of a call that is part of a statement. `frame` is the caller's. */
+export type ResultReceiver = (frame: Frame, results: CallResults) => void;
 
 export class LuaClosure extends LuaFunction {
   readonly #runtime: Runtime;
@@ -61,6 +67,32 @@ export class LuaClosure extends LuaFunction {
     }
     runtime.frame = caller;
     return frame.results;
+  }
+
+  /** Like `invoke`, but the function can pause. Returns the completion of the calling statement. */
+  invokeWithPauses(args: readonly Value[], pauser: Frame['pauser'], receive: ResultReceiver): StatementCompletionCode {
+    const frame = this.#enter(this.#runtime.frame, args);
+    frame.pauser = pauser;
+    return LuaClosure.#conclude(frame, this.#code.execute(frame), receive);
+  }
+
+  /** Finishes a call whose body has ended or paused with the completion `first`. */
+  static #conclude(entered: Frame, first: StatementCompletionCode, receive: ResultReceiver): StatementCompletionCode {
+    const caller = entered.parent as Frame;
+    let frame = entered;
+    let completion = first;
+    while (completion === TAIL_CALL_COMPLETION) {
+      const callee = frame.tailCallee as LuaClosure;
+      frame = callee.#enter(caller, frame.results as readonly Value[]);
+      frame.isTailCall = true;
+      frame.pauser = entered.pauser;
+      completion = callee.#code.execute(frame);
+    }
+    if (completion === PAUSE_COMPLETION)
+      return pauseWith(frame, (after) => LuaClosure.#conclude(frame, after, receive));
+    frame.runtime.frame = caller;
+    receive(caller, frame.results);
+    return NORMAL_COMPLETION;
   }
 
   #enter(caller: Frame, args: readonly Value[]): Frame {

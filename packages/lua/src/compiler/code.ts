@@ -15,11 +15,14 @@ export const BREAK_COMPLETION = 1;
 export const RETURN_COMPLETION = 2;
 /** The function continues as `frame.tailCallee`, with `frame.results` as the arguments. */
 export const TAIL_CALL_COMPLETION = 3;
+/** The statement has paused, and has left continuations for the rest of its work (`pausing.ts`). */
+export const PAUSE_COMPLETION = 4;
 export type StatementCompletionCode =
   | typeof NORMAL_COMPLETION
   | typeof BREAK_COMPLETION
   | typeof RETURN_COMPLETION
-  | typeof TAIL_CALL_COMPLETION;
+  | typeof TAIL_CALL_COMPLETION
+  | typeof PAUSE_COMPLETION;
 
 /** Executes a statement or a block. */
 export type CompiledStatement = (frame: Frame) => StatementCompletionCode;

@@ -1,17 +1,19 @@
-/** Compiles blocks, conditionals and loops. Every iteration of a loop spends steps. */
+/** Compiles blocks, conditionals and loops. Every iteration of a loop spends steps, and may end with a pause. */
 import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { toNumber } from '../runtime/operators.ts';
 import { isTruthy, resultListOf, type Value } from '../runtime/values.ts';
 import type { Block, IfClause, Expression, GenericFor, NumericFor, Variable } from '../syntax/tree.ts';
 import { ExpressionList } from './calls.ts';
 import {
-  BREAK_COMPLETION,
   NORMAL_COMPLETION,
   operationSourceLocationOf,
+  PAUSE_COMPLETION,
   type Compiler,
   type CompiledStatement,
+  type StatementCompletionCode,
 } from './code.ts';
 import { Condition } from './condition.ts';
+import { isPauseDue, leaveLoop, pauseBlock } from './pausing.ts';
 import { declareLocal } from './variables.ts';
 
 export function sequenceStatements(statements: readonly CompiledStatement[]): CompiledStatement {
@@ -21,16 +23,19 @@ export function sequenceStatements(statements: readonly CompiledStatement[]): Co
   if (third === undefined) {
     return (frame) => {
       const completion = first(frame);
-      return completion === NORMAL_COMPLETION ? second(frame) : completion;
+      if (completion === NORMAL_COMPLETION) return second(frame);
+      return completion === PAUSE_COMPLETION ? pauseBlock(frame, second, undefined) : completion;
     };
   }
-  return (frame) => {
-    for (let at = 0; at < statements.length; at += 1) {
+  const block = (frame: Frame, from = 0): StatementCompletionCode => {
+    for (let at = from; at < statements.length; at += 1) {
       const completion = (statements[at] as CompiledStatement)(frame);
-      if (completion !== NORMAL_COMPLETION) return completion;
+      if (completion === NORMAL_COMPLETION) continue;
+      return completion === PAUSE_COMPLETION ? pauseBlock(frame, block, at + 1) : completion;
     }
     return NORMAL_COMPLETION;
   };
+  return block;
 }
 
 export function compileIf(compiler: Compiler, clauses: readonly IfClause[]): CompiledStatement {
@@ -61,28 +66,31 @@ export function compileWhile(compiler: Compiler, condition: Expression, body: Bl
   const test = compiler.expression(condition);
   const execute = compiler.block(body);
   const { steps } = body;
-  return (frame) => {
+  const loop: CompiledStatement = (frame) => {
     while (isTruthy(test(frame))) {
       frame.runtime.spend(steps);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION || isPauseDue(frame)) return leaveLoop(frame, completion, loop, undefined);
     }
     return NORMAL_COMPLETION;
   };
+  return loop;
 }
 
 export function compileRepeat(compiler: Compiler, condition: Expression, body: Block): CompiledStatement {
   const test = compiler.expression(condition);
   const execute = compiler.block(body);
   const { steps } = body;
-  return (frame) => {
+  const rest: CompiledStatement = (frame) => (isTruthy(test(frame)) ? NORMAL_COMPLETION : loop(frame));
+  const loop: CompiledStatement = (frame) => {
     do {
       frame.runtime.spend(steps);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION || isPauseDue(frame)) return leaveLoop(frame, completion, rest, undefined);
     } while (!isTruthy(test(frame)));
     return NORMAL_COMPLETION;
   };
+  return loop;
 }
 
 export function compileNumericFor(compiler: Compiler, node: NumericFor): CompiledStatement {
@@ -93,22 +101,27 @@ export function compileNumericFor(compiler: Compiler, node: NumericFor): Compile
   const site = operationSourceLocationOf(compiler, node.line, []);
   const { variable } = node;
   const { steps } = node.body;
-  return (frame) => {
-    const startValue = startOf(frame);
-    const limitValue = limitOf(frame);
-    const stepValue = stepOf(frame);
+  // The loop resumes through a parameter, because a second function would take stack at each level of nesting.
+  const loop = (frame: Frame, resumed?: readonly [number, number, number]): StatementCompletionCode => {
+    const startValue = resumed === undefined ? startOf(frame) : resumed[0];
+    const limitValue = resumed === undefined ? limitOf(frame) : resumed[1];
+    const stepValue = resumed === undefined ? stepOf(frame) : resumed[2];
     const start = loopNumber(frame, site, startValue, 'initial value');
     const limit = loopNumber(frame, site, limitValue, 'limit');
     const step = loopNumber(frame, site, stepValue, 'step');
     // Lua subtracts the step before the first iteration adds it, which can round the initial value.
-    for (let value = start - step + step; step > 0 ? value <= limit : value >= limit; value += step) {
+    const previous = resumed === undefined ? start - step : start;
+    for (let value = previous + step; step > 0 ? value <= limit : value >= limit; value += step) {
       frame.runtime.spend(steps);
       declareLocal(frame, variable, value);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION || isPauseDue(frame)) {
+        return leaveLoop(frame, completion, loop, [value, limit, step] as const);
+      }
     }
     return NORMAL_COMPLETION;
   };
+  return loop;
 }
 
 function loopNumber(frame: Frame, site: OperationSourceLocation, value: Value, role: string): number {
@@ -129,9 +142,9 @@ export function compileGenericFor(
     calleeName: '(for generator)',
   };
   const steps = body.steps + (variables.length >>> 2);
-  return (frame) => {
+  const loop = (frame: Frame, resumed?: readonly Value[]): StatementCompletionCode => {
     const { runtime } = frame;
-    const initial = expressions.evaluate(frame);
+    const initial = resumed ?? expressions.evaluate(frame);
     let control = initial[2];
     for (;;) {
       runtime.spend(steps);
@@ -141,7 +154,10 @@ export function compileGenericFor(
       if (control === undefined) return NORMAL_COMPLETION;
       for (let at = 0; at < variables.length; at += 1) declareLocal(frame, variables[at] as Variable, results[at]);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION || isPauseDue(frame)) {
+        return leaveLoop(frame, completion, loop, [initial[0], initial[1], control]);
+      }
     }
   };
+  return loop;
 }

@@ -29,6 +29,11 @@ export const NO_UPVALUES: readonly UpvalueBox[] = [];
 /** Never modified. */
 export const NO_SLOTS: Slots = [];
 
+/** The host of a run that can pause. It must clear the flag before it resumes the run. */
+export interface PauseRequest {
+  readonly isPauseDue: boolean;
+}
+
 export class Frame {
   readonly runtime: Runtime;
   readonly parent: Frame | undefined;
@@ -47,6 +52,8 @@ export class Frame {
   tailCallee: Value = undefined;
   /** Whether this call replaced the frame of its caller. */
   isTailCall = false;
+  /** Set if the function can pause (`compiler/pausing.ts`). */
+  pauser: { readonly request: PauseRequest } | undefined = undefined;
 
   constructor(
     runtime: Runtime,

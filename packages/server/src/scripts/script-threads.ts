@@ -1,21 +1,27 @@
 /**
- * Runs long scripts in worker threads. A thread runs one script at a time. It posts each command to the main thread,
- * and blocks until the reply has been posted back. Stopping a script terminates its thread.
+ * Runs long scripts in worker threads. A thread runs one script at a time. It passes each command to the main thread
+ * through a mailbox (`script-mailbox.ts`), and waits for the reply. Stopping a script terminates its thread.
  *
  * Threads are started on demand. One idle thread is kept for a while, because starting a thread takes far longer than a
  * typical long script.
  */
+import { performance } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers/promises';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type {
-  ScriptCommandRequest,
   ScriptInvocation,
   ScriptOutcome,
+  ScriptStep,
   ScriptWorkers,
   WorkerScriptExecution,
 } from '@torc/commands/scripting/lua/bridge';
 import { siblingModuleUrl, workerEntryUrl } from '../ports/executor-worker.ts';
+import { MainMailbox, newMailboxBuffer } from './script-mailbox.ts';
 
 const IDLE_MS = 30_000;
+
+/** The time in one event-loop turn after which a script gets no further reply. It includes the waits for the script. */
+const TURN_MS = 2;
 
 /** A backstop for the interpreter's own memory limit, which counts estimated sizes. */
 const HEAP_MIB = 512;
@@ -26,13 +32,10 @@ const MAX_DEPTH = 200_000;
 
 export interface ScriptThreadSettings {
   readonly maxDepth: number;
-  /** The port on which the replies to the script's commands arrive. */
+  /** The port for the replies that do not fit into the mailbox. */
   readonly replies: MessagePort;
-  /** Its only element is set to 1 when a reply has been posted. */
-  readonly signal: Int32Array;
+  readonly mailboxBuffer: SharedArrayBuffer;
 }
-
-type Step = ScriptCommandRequest | ScriptOutcome;
 
 export class ScriptThreads implements ScriptWorkers {
   #idle: { readonly thread: Thread; readonly timer: NodeJS.Timeout } | undefined;
@@ -41,13 +44,17 @@ export class ScriptThreads implements ScriptWorkers {
     const idle = this.#takeIdle();
     const thread = idle?.isAlive === true ? idle : new Thread();
     let isOver = false;
+    const settle = (step: ScriptStep): ScriptStep | undefined => {
+      if (isOver) return undefined;
+      isOver = step.kind === 'reply' || step.kind === 'limit';
+      if (isOver) this.#keep(thread);
+      return step;
+    };
     return {
-      next: async (reply) => {
-        const step = isOver ? undefined : await thread.exchange(reply ?? invocation);
+      next: (reply) => {
         if (isOver) return undefined;
-        isOver = step?.kind === 'reply' || step?.kind === 'limit';
-        if (isOver) this.#keep(thread);
-        return step;
+        const step = reply === undefined ? thread.start(invocation) : thread.answer(reply);
+        return step instanceof Promise ? step.then(settle) : settle(step);
       },
       stop: () => {
         if (!isOver) thread.terminate();
@@ -76,20 +83,23 @@ export class ScriptThreads implements ScriptWorkers {
 class Thread {
   readonly #worker: Worker;
   readonly #replies: MessagePort;
-  readonly #signal = new Int32Array(new SharedArrayBuffer(4));
-  #onStep: (step: Step | undefined) => void = () => {};
+  readonly #mailbox: MainMailbox;
+  #onStep: (step: ScriptStep) => void = () => {};
   #failure: ScriptOutcome | undefined;
+  /** Set if the script has got a reply in this event-loop turn. */
+  #turn: { readonly deadlineMs: number; readonly ended: Promise<void> } | undefined;
 
   constructor() {
     const { port1, port2 } = new MessageChannel();
-    const workerData: ScriptThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, signal: this.#signal };
+    const workerData: ScriptThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, mailboxBuffer: newMailboxBuffer() };
     this.#replies = port1;
+    this.#mailbox = new MainMailbox(workerData.mailboxBuffer, port1);
     this.#worker = new Worker(workerEntryUrl(siblingModuleUrl(import.meta.url, 'script-thread-entry')), {
       workerData,
       transferList: [port2],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB, stackSizeMb: STACK_MIB },
     });
-    this.#worker.on('message', (step: Step) => this.#onStep(step));
+    this.#worker.on('message', (step: ScriptStep) => this.#onStep(step));
     this.#worker.on('error', (error: unknown) => this.#fail(error instanceof Error ? error.message : String(error)));
     this.#worker.on('exit', (code) => this.#fail(`exit code ${code}`));
     this.#worker.unref();
@@ -99,20 +109,33 @@ class Thread {
     return this.#failure === undefined;
   }
 
-  /** Starts a script, or answers its last request. Resolves with what the script does next. */
-  exchange(message: ScriptInvocation | Uint8Array): Promise<Step | undefined> {
-    if (this.#failure !== undefined) return Promise.resolve(this.#failure);
-    if (message instanceof Uint8Array) {
-      this.#replies.postMessage(message);
-      Atomics.store(this.#signal, 0, 1);
-      Atomics.notify(this.#signal, 0);
-    } else this.#worker.postMessage(message);
-    return new Promise((resolve) => (this.#onStep = resolve));
+  start(invocation: ScriptInvocation): Promise<ScriptStep> {
+    this.#mailbox.reset();
+    this.#worker.postMessage(invocation);
+    return this.#nextMessage();
+  }
+
+  /** Answers the script's last request, and returns what the script does next. */
+  answer(reply: Uint8Array): ScriptStep | Promise<ScriptStep> {
+    if (this.#failure !== undefined) return this.#failure;
+    const nowMs = performance.now();
+    this.#turn ??= { deadlineMs: nowMs + TURN_MS, ended: this.#endOfTurn() };
+    if (nowMs > this.#turn.deadlineMs) return this.#turn.ended.then(() => this.answer(reply));
+    return this.#mailbox.exchange(reply) ?? this.#nextMessage();
   }
 
   terminate(): void {
-    this.#onStep(undefined);
+    this.#fail('terminated');
     void this.#worker.terminate();
+  }
+
+  async #endOfTurn(): Promise<void> {
+    await setImmediate();
+    this.#turn = undefined;
+  }
+
+  #nextMessage(): Promise<ScriptStep> {
+    return new Promise((resolve) => (this.#onStep = resolve));
   }
 
   #fail(reason: string): void {

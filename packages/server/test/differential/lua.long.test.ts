@@ -8,7 +8,7 @@ import { LuaClosure } from '@torc/lua/compiler/closure';
 import { LuaInterpreter } from '@torc/lua/machine';
 import { LuaError } from '@torc/lua/runtime/errors';
 import { LuaTable } from '@torc/lua/runtime/table';
-import { firstResultOf } from '@torc/lua/runtime/values';
+import { type CallResults, firstResultOf, LuaFunction } from '@torc/lua/runtime/values';
 import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -150,3 +150,46 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
     });
   }
 });
+
+test('generated programs have the same outcome if they pause at every opportunity', () => {
+  const random = new SeededRandom(SEED);
+  let pauses = 0;
+  const outcomeOf = (source: string, mayPause: boolean): string => {
+    const machine = new LuaInterpreter();
+    const main = machine.mainFunctionOf(machine.compile(source, 'case'));
+    let results: CallResults;
+    try {
+      if (!mayPause) results = machine.call(main, [], {});
+      else {
+        const run = machine.callWithPauses(main, [], {}, { isPauseDue: true });
+        let step = run.next();
+        for (; step.done !== true; step = run.next()) pauses += 1;
+        results = step.value;
+      }
+    } catch (error) {
+      if (!(error instanceof LuaError)) throw error;
+      results = [error.value, error.position?.line];
+    }
+    machine.setGlobal('ARGV', new LuaTable(['', new HostResults(results)]));
+    return normalize(firstResultOf(machine.run(machine.compile(HARNESS, 'user_script'), {})) as string);
+  };
+  for (let n = 0; n < caseCount / 4; n += 1) {
+    const source = new ProgramGenerator(random).program();
+    assert.equal(outcomeOf(source, true), outcomeOf(source, false), `seed ${SEED}\n${source}`);
+  }
+  assert.ok(pauses > caseCount / 4, `only ${pauses} pauses`);
+});
+
+/** A function that returns fixed values, so that the harness can describe them. */
+class HostResults extends LuaFunction {
+  readonly #results: CallResults;
+
+  constructor(results: CallResults) {
+    super();
+    this.#results = results;
+  }
+
+  override invoke(): CallResults {
+    return this.#results;
+  }
+}

@@ -24,6 +24,7 @@ async function ask({ port }: TorcProcess, ...command: string[]): Promise<string>
 const ENDLESS = [
   'while true do end',
   "while true do pcall(redis.call, 'GET', 'k') end",
+  "pcall(function() while true do redis.call('EXISTS', 'k') end end)",
   "return string.find(string.rep('a', 60), string.rep('a*', 30) .. 'b')",
 ];
 
@@ -86,6 +87,8 @@ test('a script may recurse deeply, and create more garbage than the memory limit
   assert.deepEqual([await ask(node, 'EVAL', recursion, '0'), await ask(node, 'GET', 'n')], ['15000', '1']);
   const garbage = "local s for i = 1, 2e5 do s = ('x'):rep(1000) .. i end return #s";
   assert.equal(await ask(node, 'EVAL', garbage, '0'), '1006');
+  const withCommands = "for i = 1, 400 do redis.call('INCR', 'm') local s = ('x'):rep(2^18) end return 1";
+  assert.deepEqual([await ask(node, 'EVAL', withCommands, '0'), await ask(node, 'GET', 'm')], ['1', '400']);
   // The second string reaches the limit on the main thread, before the script has run long.
   assert.equal(await ask(node, 'EVAL', "string.rep('x', 2^22) return #string.rep('x', 61 * 2^20)", '0'), '63963136');
   const wait = 'local began = os.clock() while os.clock() - began < 0.2 do end return 1';

@@ -35,9 +35,9 @@ test('redis.acl_check_cmd does not take a missing argument from the previous com
   assert.deepEqual([afterAllowed, afterDenied], ['1', '1']);
 });
 
-for (const always of [[], ['script-runs-long']]) {
+for (const always of [[], ['script-runs-long'], ['script-runs-long', 'script-in-slices', 'script-pauses-often']]) {
   const options: RespWorldOptions = { always };
-  describe(always.length === 0 ? 'on the main thread' : 'in a worker', () => {
+  describe(['on the main thread', 'in a worker'][always.length] ?? 'in slices', () => {
     test('a script that raises an error keeps its earlier writes, and one over a limit writes nothing', async () => {
       const world = await RespWorld.open(options);
       const limits = [

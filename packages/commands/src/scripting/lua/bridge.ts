@@ -42,10 +42,17 @@ export interface ScriptHost {
   checkpoint(steps: number): void;
 }
 
+/** The host of a script that pauses at the next opportunity while `isPauseDue` is set. */
+export interface PausingScriptHost extends ScriptHost {
+  readonly isPauseDue: boolean;
+}
+
 /** How a script in a worker ended: with its RESP reply, or with the description of a limit that it exceeded. */
 export type ScriptOutcome =
   | { readonly kind: 'reply'; readonly reply: Uint8Array }
   | { readonly kind: 'limit'; readonly problem: string };
+
+export type ScriptStep = ScriptCommandRequest | ScriptOutcome;
 
 /** The port for running long scripts off the main thread. */
 export interface ScriptWorkers {
@@ -56,10 +63,11 @@ export interface ScriptWorkers {
 
 export interface WorkerScriptExecution {
   /**
-   * Resolves with the script's next request, or with its end. `reply` answers the previous request. Resolves with
-   * `undefined` after `stop`. It never rejects.
+   * Returns the script's next request, or its end: at once if the script gets there quickly, and otherwise as a promise
+   * that never rejects. The result is `undefined` after `stop`. `reply` answers the previous request, and must not
+   * change until the result is known.
    */
-  next(reply?: Uint8Array): Promise<ScriptCommandRequest | ScriptOutcome | undefined>;
+  next(reply?: Uint8Array): ScriptStep | undefined | Promise<ScriptStep | undefined>;
   /** Ends the script, whatever it is doing. Does nothing if the script has ended. */
   stop(): void;
 }

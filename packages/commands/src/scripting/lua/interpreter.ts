@@ -1,5 +1,5 @@
 /**
- * Compiles and runs scripts and functions. A thread needs only one instance.
+ * Compiles and runs scripts and functions. A thread needs one instance, and a fork of it for each paused script.
  *
  * A run keeps no state for the next one, because a script may be abandoned and run again, or run on another node. For
  * that reason the body of a library runs again before each call of one of its functions.
@@ -9,9 +9,9 @@ import { ResourceLimitError, LuaError } from '@torc/lua/runtime/errors';
 import type { ResourceBudget } from '@torc/lua/runtime/meter';
 import { toText } from '@torc/lua/runtime/operators';
 import { LuaTable } from '@torc/lua/runtime/table';
-import { firstResultOf, NO_VALUES, type CallResults, typeName, type Value } from '@torc/lua/runtime/values';
+import { firstResultOf, NO_VALUES, type LuaFunction, typeName, type Value } from '@torc/lua/runtime/values';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { ScriptInvocation, LuaProgramSource, ScriptOutcome, ScriptHost } from './bridge.ts';
+import type { ScriptInvocation, LuaProgramSource, PausingScriptHost, ScriptOutcome, ScriptHost } from './bridge.ts';
 import { redisLuaError, redisLibrary, type RunningScriptState } from './redis-library.ts';
 import { type FunctionInfo, registerFunction, type RegisteredLuaFunction } from './registration.ts';
 import { LuaToRespWriter } from './lua-to-resp-writer.ts';
@@ -49,8 +49,7 @@ export class Interpreter {
   work = 0;
   readonly #machine = new LuaInterpreter();
   readonly #state: RunningScriptState = { host: undefined, protocol: 2 };
-  readonly #compiled = new Map<string, Compiled>();
-  #compiledBytes = 0;
+  #cache = { programs: new Map<string, Compiled>(), sizeBytes: 0 };
   /** Collects the functions of a library while its body runs. */
   #registered: Map<string, RegisteredLuaFunction> | undefined;
   readonly #budget: ResourceBudget;
@@ -75,6 +74,14 @@ export class Interpreter {
     this.#machine.setGlobal('server', library);
   }
 
+  /** Returns an interpreter with the same clock and the same compiled programs. */
+  fork(): Interpreter {
+    const { readClockMs } = this.#budget;
+    const fork = new Interpreter({ ...(readClockMs && { readClockMs }) });
+    fork.#cache = this.#cache;
+    return fork;
+  }
+
   /** Compiles a script, and returns its flags, or `undefined` if it has no shebang. Throws a `ProgramError`. */
   flagsOf(script: LuaProgramSource): readonly string[] | undefined {
     return this.#compile(script, false).flags;
@@ -91,16 +98,32 @@ export class Interpreter {
    */
   run(invocation: ScriptInvocation, host: ScriptHost, reply: ReplyBuffer): void {
     try {
-      const result = this.#resultOf(invocation, host);
-      reply.end = 0;
-      reply.protocol = invocation.protocol;
-      const writer = new LuaToRespWriter(this.#machine.runtime, reply, this.#state.protocol);
-      if (result instanceof LuaError) writer.error(errorText(result) + placeOf(result, invocation));
-      else writer.write(result);
+      this.#writeReply(invocation, this.#resultOf(invocation, host), reply);
     } finally {
-      this.work += this.#machine.runtime.steps;
-      this.#state.host = undefined;
-      this.#setArguments(undefined);
+      this.#endRun();
+    }
+  }
+
+  /** Like `run`, but yields when the host asks for a pause. Nothing else may run on this interpreter meanwhile. */
+  *runWithPauses(
+    invocation: ScriptInvocation,
+    host: PausingScriptHost,
+    reply: ReplyBuffer,
+  ): Generator<void, void, void> {
+    try {
+      let result: Value | LuaError;
+      try {
+        const callee = this.#beginRun(invocation, host);
+        result = firstResultOf(
+          yield* this.#machine.callWithPauses(callee, argumentsOf(invocation), this.#budget, host),
+        );
+      } catch (error) {
+        if (!(error instanceof LuaError)) throw error;
+        result = error;
+      }
+      this.#writeReply(invocation, result, reply);
+    } finally {
+      this.#endRun();
     }
   }
 
@@ -118,22 +141,23 @@ export class Interpreter {
 
   /** Measures the heap without the programs of earlier runs, which must not count against the running script. */
   #withoutCache(measureHeap: () => number): number {
-    this.#compiled.clear();
-    this.#compiledBytes = 0;
+    this.#cache.programs.clear();
+    this.#cache.sizeBytes = 0;
     return measureHeap();
   }
 
   #resultOf(invocation: ScriptInvocation, host: ScriptHost): Value | LuaError {
     try {
-      return firstResultOf(this.#invoke(invocation, host));
+      return firstResultOf(this.#machine.call(this.#beginRun(invocation, host), argumentsOf(invocation), this.#budget));
     } catch (error) {
       if (!(error instanceof LuaError)) throw error;
       return error;
     }
   }
 
-  #invoke(invocation: ScriptInvocation, host: ScriptHost): CallResults {
-    const { program, functionName, keys, args } = invocation;
+  /** Returns the function to call. */
+  #beginRun(invocation: ScriptInvocation, host: ScriptHost): LuaFunction {
+    const { program, functionName } = invocation;
     const { script } = this.#compile(program, functionName !== undefined);
     this.#machine.setRandomState(invocation.randomState);
     const called = functionName === undefined ? undefined : this.#runLibrary(script).get(functionName.toLowerCase());
@@ -141,11 +165,23 @@ export class Interpreter {
     if (functionName !== undefined && called === undefined) throw new LuaError('Function not found');
     this.#state.host = host;
     this.#state.protocol = 2;
-    if (called !== undefined) {
-      return this.#machine.call(called.callback, [new LuaTable(keys), new LuaTable(args)], this.#budget);
-    }
+    if (called !== undefined) return called.callback;
     this.#setArguments(invocation);
-    return this.#machine.run(script, this.#budget);
+    return this.#machine.mainFunctionOf(script);
+  }
+
+  #writeReply(invocation: ScriptInvocation, result: Value | LuaError, reply: ReplyBuffer): void {
+    reply.end = 0;
+    reply.protocol = invocation.protocol;
+    const writer = new LuaToRespWriter(this.#machine.runtime, reply, this.#state.protocol);
+    if (result instanceof LuaError) writer.error(errorText(result) + placeOf(result, invocation));
+    else writer.write(result);
+  }
+
+  #endRun(): void {
+    this.work += this.#machine.runtime.steps;
+    this.#state.host = undefined;
+    this.#setArguments(undefined);
   }
 
   #setArguments(invocation: ScriptInvocation | undefined): void {
@@ -166,18 +202,18 @@ export class Interpreter {
   }
 
   #compile({ sha, source }: LuaProgramSource, isLibrary: boolean): Compiled {
-    const known = this.#compiled.get(sha);
+    const known = this.#cache.programs.get(sha);
     if (known !== undefined && isLibrary === (known.functions !== undefined)) return known;
     this.work += STEPS_PER_SOURCE_BYTE * source.length;
     // No source is valid both as a script and as a library, so a program that is known as the other kind fails here.
     const compiled = isLibrary ? this.#compileLibrary(source) : this.#compileScript(source);
-    this.#compiledBytes += compiled.sizeBytes;
-    for (const [oldest, { sizeBytes }] of this.#compiled) {
-      if (this.#compiledBytes <= MAX_COMPILED_BYTES) break;
-      this.#compiled.delete(oldest);
-      this.#compiledBytes -= sizeBytes;
+    this.#cache.sizeBytes += compiled.sizeBytes;
+    for (const [oldest, { sizeBytes }] of this.#cache.programs) {
+      if (this.#cache.sizeBytes <= MAX_COMPILED_BYTES) break;
+      this.#cache.programs.delete(oldest);
+      this.#cache.sizeBytes -= sizeBytes;
     }
-    this.#compiled.set(sha, compiled);
+    this.#cache.programs.set(sha, compiled);
     return compiled;
   }
 
@@ -201,6 +237,11 @@ export class Interpreter {
     const sizeBytes = ENTRY_BYTES + codeBytes + this.#machine.runtime.allocatedBytes;
     return { script, sizeBytes, flags: undefined, functions };
   }
+}
+
+/** A function gets the keys and arguments as parameters, and a script as globals. */
+function argumentsOf({ functionName, keys, args }: ScriptInvocation): readonly Value[] {
+  return functionName === undefined ? NO_VALUES : [new LuaTable(keys), new LuaTable(args)];
 }
 
 /** Runs `work`, and converts an error of the Lua machine to a `ProgramError`. */

@@ -1,29 +1,46 @@
 /**
- * Runs a script as part of a long run (`slicing/long-running-command.ts`). The Lua code runs in a worker, and the main
- * thread runs each of its commands on the locked keys.
+ * Runs a script as part of a long run (`slicing/long-running-command.ts`). A script with many commands first tries
+ * the main thread (`sliced-run.ts`). Otherwise the Lua code runs in a worker, and the main thread runs each of its
+ * commands on the locked keys.
  */
 import { assert } from '@torc/base/assert';
 import type { LongRunningCommandContext } from '../command.ts';
-import { scriptInvocationOf, resolveScript, type ScriptCommand } from './invocation.ts';
+import { scriptInvocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { WorkerScriptExecution } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
+import { tryInSlices } from './sliced-run.ts';
 
 /**
  * Runs the script whose arguments are in `run.call`, and appends its reply. Once the script has started, any exception
  * fails the whole run, so no savepoint is needed.
  */
-export async function runInWorker(run: LongRunningCommandContext, command: ScriptCommand): Promise<void> {
-  const { call, lock } = run;
-  const { runningFunctions, workers } = call.server.scripts;
-  assert(workers !== undefined, 'only a node with workers runs long scripts');
+export async function runLongScript(run: LongRunningCommandContext, command: ScriptCommand): Promise<void> {
+  const { call } = run;
+  const { callingOften, runningFunctions } = call.server.scripts;
   run.requireLock();
   const script = resolveScript(call, command);
-  const commands = new ScriptCommandRunner(call, script);
-  commands.isInWorker = true;
-  const worker = workers.start(scriptInvocationOf(call, script));
-  lock.onEnd = () => worker.stop();
   const running = { args: call.args, beganMs: call.server.clock.monotonicMs() };
   if (script.functionName !== undefined) runningFunctions.add(running);
+  try {
+    // Across slots, a command may have to wait for its records.
+    const triesSlices =
+      call.origin.crossSlot === undefined &&
+      (callingOften.has(script.program) || call.node.probe.cruel('script-in-slices'));
+    if (!(triesSlices && (await tryInSlices(run, script)))) await runInWorker(run, script);
+  } finally {
+    runningFunctions.delete(running);
+  }
+}
+
+async function runInWorker(run: LongRunningCommandContext, script: ResolvedScript): Promise<void> {
+  const { call, lock } = run;
+  const { workers } = call.server.scripts;
+  assert(workers !== undefined, 'only a node with workers runs long scripts');
+  run.requireLock();
+  const commands = new ScriptCommandRunner(call, script);
+  commands.isLongRun = true;
+  const worker = workers.start(scriptInvocationOf(call, script));
+  lock.onEnd = () => worker.stop();
   try {
     const reply = await serve(run, worker, commands);
     call.reply.reserveValues(reply.length);
@@ -31,7 +48,6 @@ export async function runInWorker(run: LongRunningCommandContext, command: Scrip
     commands.finish();
   } finally {
     lock.onEnd = () => {};
-    runningFunctions.delete(running);
     worker.stop();
     commands.close();
   }
@@ -43,7 +59,7 @@ async function serve(
   commands: ScriptCommandRunner,
 ): Promise<Uint8Array> {
   const { reply } = commands;
-  for (let step = await worker.next(); ; step = await worker.next(reply.bytes.slice(0, reply.end))) {
+  for (let step = await worker.next(); ; step = await worker.next(reply.bytes.subarray(0, reply.end))) {
     run.requireLock();
     assert(step !== undefined, 'a worker is stopped only when its key lock ends');
     if (step.kind === 'reply') return step.reply;
