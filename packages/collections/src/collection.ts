@@ -1,6 +1,6 @@
 /**
- * A hash, list, set, sorted set or stream, opened for one command. It consists of some fixed-size fields and some
- * trees, whose meaning its type defines.
+ * A hash, list, set, sorted set, stream or paged string, opened for one command. It consists of some fixed-size fields
+ * and some trees, whose meaning its type defines.
  *
  * Every collection has one more tree than its type uses. This last tree lists the subtrees that `trim` has detached,
  * until `freeDetached` has freed their pages. Its keys are empty, and each value is:
@@ -13,6 +13,7 @@ import type { ByteRange } from '@torc/base/byte-range';
 import { allocateSlabByteRange } from '@torc/base/slab';
 import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
 import { TYPE_METADATA_OFFSET, CollectionHeadRecord, readPageNumber, writePageNumber } from './pages/head.ts';
+import { pagesInMap } from './pages/page-map.ts';
 import { COLLECTION_OWNER_KEY_PAGE_NUMBER, type PageStore } from './pages/page-store.ts';
 import { EMPTY_SPAN, ByteSpan } from './pages/span.ts';
 import { verifyAndListPages } from './tree/check.ts';
@@ -129,6 +130,10 @@ export class Collection {
    * way. Throws a `DamagedCollectionError` at the first fault.
    */
   *pages(): Generator<number> {
+    for (const number of this.head.hasPageMap ? pagesInMap(this.head) : []) {
+      this.head.readPage(number);
+      yield number;
+    }
     for (let index = 0; index < this.head.treeCount; index += 1) {
       yield* verifyAndListPages(new Node(this.tree(index).root).openRoot());
     }

@@ -33,7 +33,10 @@ const TREE_COUNT_AT = 2;
 export function verifyCollectionHeadRecord(collection: Collection, type: CollectionType): void {
   const { head } = collection;
   const { words, start, length } = head.content();
-  if (words.getUint16(start + TREE_COUNT_AT) !== SHAPES[type].emptyHead.words.getUint16(TREE_COUNT_AT)) {
+  if (
+    words.getUint16(start + TREE_COUNT_AT) !== SHAPES[type].emptyHead.words.getUint16(TREE_COUNT_AT) ||
+    head.hasPageMap
+  ) {
     throw new DamagedCollectionError('the head belongs to another type');
   }
   if (head.identity === undefined ? head.isHashed : head.identity.stamp === 0) {

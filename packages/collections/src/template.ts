@@ -1,10 +1,10 @@
 /** Describes how a type of collection uses its head. */
 import type { ByteRange } from '@torc/base/byte-range';
-import type { CollectionType } from '@torc/base/record/value-type';
+import type { CollectionType, HeadType } from '@torc/base/record/value-type';
 import { emptyCollectionHead } from './pages/head.ts';
 
 export interface EmptyCollectionTemplate {
-  readonly type: CollectionType;
+  readonly type: HeadType;
   /** The head from which a new collection starts. */
   readonly emptyHead: ByteRange;
   /** The expiry of a new collection. Default: none. */

@@ -1,4 +1,4 @@
-/** Checks the worked examples of `docs/internals/formats/collection.md` against the code. */
+/** Checks the worked examples in `docs/internals/formats` against the code. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -7,13 +7,13 @@ import { FieldValueMap } from '../src/field-value-map.ts';
 import { ByteSpan } from '../src/pages/span.ts';
 import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '../src/pages/tree-size-limits.ts';
 import { emptyCollectionTemplateOf } from '../src/template.ts';
+import { PagedString, pagedStringTemplate } from '../src/types/paged-string.ts';
 import { MemoryStore } from './memory-store.ts';
 
-const PAGE = new URL('../../../docs/internals/formats/collection.md', import.meta.url);
-
 /** Returns the bytes of each example in hex, and checks the offsets at the start of its lines. */
-function documented(): string[] {
-  const blocks = readFileSync(PAGE, 'utf8').match(/^0000 {2}[^`]*?\n(?=\n|```)/gm) ?? [];
+function documented(name: string): string[] {
+  const page = new URL(`../../../docs/internals/formats/${name}.md`, import.meta.url);
+  const blocks = readFileSync(page, 'utf8').match(/^0000 {2}[^`]*?\n(?=\n|```)/gm) ?? [];
   return blocks.map((block) => {
     let hex = '';
     for (const [, offset = '', bytes = ''] of block.matchAll(/^(\w{4}) ((?: [\da-f]{2}(?= |$))+)/gm)) {
@@ -40,7 +40,21 @@ test('the tree pages of a field-value map match the example bytes in the format 
   const pages = [...store.pages].filter(([number]) => number > 0).sort(([a], [b]) => a - b);
   const written = [small, store.head, ...pages.map(([, page]) => page)];
   assert.deepEqual(
-    documented(),
+    documented('collection'),
     written.map((range) => Buffer.from(range.view()).toString('hex')),
+  );
+});
+
+test('a paged string matches the example bytes in the format documentation', () => {
+  const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS, pagedStringTemplate(2048, 0));
+  store.run((collection) => {
+    const value = new PagedString(collection);
+    value.extendTo(40_001);
+    value.write(40_000, spanOf('x'));
+  });
+  assert.deepEqual([...store.pages.keys()], [0, 20]);
+  assert.deepEqual(
+    documented('paged-string'),
+    [store.head, store.pages.get(20)].map((range) => Buffer.from(range?.view() ?? []).toString('hex')),
   );
 });

@@ -100,6 +100,8 @@ interface TransactionMode {
   readonly isRepeatable: boolean;
   /** The steps of its scripts on the main thread so far. Together they have the limit of a single script. */
   scriptSteps: number;
+  /** The last result of `Keyspace.dropReplacedWrites`. */
+  keptBytes: number;
   /** The slot to which a sharded database confines its scripts. Undefined if it has none. */
   readonly scriptSlot: number | undefined;
   /** Whether a sharded database could run it across slots. */

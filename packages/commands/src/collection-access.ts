@@ -43,7 +43,7 @@ export function openCollection(call: Call, arg: number, template: EmptyCollectio
   return collection;
 }
 
-/** Returns `undefined` if the key has no value, or is a string. `call.view` has the type and the expiry. */
+/** Returns `undefined` if the key has no value, or is a string without pages. `call.view` has the type and expiry. */
 export function openCollectionOfAnyType(call: Call, arg: number, db: number = call.db): Collection | undefined {
   const { args, keyspace, view } = call;
   const collection = keyspace.openCollection(

@@ -14,6 +14,7 @@
  *    (`slicing/long-running-command.ts`). Conflicting commands wait meanwhile.
  * 6. A command that meets the lock or intent of a command across slots is abandoned too, and runs again after that.
  */
+import { keysOfPageRange } from '@torc/node/store/collections/page-key';
 import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
@@ -21,7 +22,7 @@ import type { Call } from './call.ts';
 import type { Command, CommandPreparationResult } from './command.ts';
 import { CommandAborted, errorReplyOfException } from './errors.ts';
 import { conflictingKeyLock, SCRIPT_BUSY_ERROR } from './locked-keys.ts';
-import { loadKeysFromDisk } from './load-keys.ts';
+import { loadKeysFromDisk, mayReadStringPages } from './load-keys.ts';
 import {
   RESTART_ON_LOCKED_KEY_SIGNAL,
   MUST_FORWARD_TO_LEADER,
@@ -32,6 +33,7 @@ import {
   KEY_IS_IN_DOUBT,
   MUST_RUN_ACROSS_SLOTS,
   RESTART_ACROSS_SLOTS_SIGNAL,
+  RESTART_AFTER_FORMAT_UPGRADE_SIGNAL,
 } from './restart.ts';
 import { replyWithDiscarded, runCommand } from './run-command.ts';
 import { startLongRunningCommand } from './slicing/start-long-running-command.ts';
@@ -72,18 +74,21 @@ export function execute(
   }
 }
 
-/** Loads the keys of a command that has needed a disk read, and the page that it was looking for, if any. */
+/** Loads the keys of a command that has needed a disk read, and the pages that it was looking for, if any. */
 function loadFor(
   call: Call,
   command: Command,
   pageLoads: number,
   keysAhead?: () => readonly EngineKey[],
 ): Promise<CommandPreparationResult> {
+  const pages = keysOfPageRange(call.node.takeMissedStringPages());
   const page = call.node.takeMissedPage();
+  if (page !== undefined) pages.push(page);
   // A transaction with many keys gets here only if it cannot run in slices.
   const keys = command.runsQueue === true ? commandKeys(command, call) : commandKeysUpToLimit(command, call);
-  const loading = loadKeysFromDisk(call, page === undefined ? keys : [...keys, page], keysAhead);
-  const mayLoadAgain = command.opensCollections === true && pageLoads < MAX_PAGE_LOADS;
+  const loading = loadKeysFromDisk(call, pages.length === 0 ? keys : [...keys, ...pages], keysAhead);
+  const mayLoadAgain =
+    (command.opensCollections === true || mayReadStringPages(call, command)) && pageLoads < MAX_PAGE_LOADS;
   return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
 }
 
@@ -126,6 +131,8 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
     );
   }
   if (error === RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL) return workBudget.nextTurn().then(() => RETRY_COMMAND_AFTER_WAIT);
+  if (error === RESTART_AFTER_FORMAT_UPGRADE_SIGNAL)
+    return Promise.resolve(call.node.formatGate.opening()).then(() => RETRY_COMMAND_AFTER_WAIT);
   if (error !== RESTART_AS_LONG_RUNNING_SIGNAL) throw error;
   return runLong(call, command, false);
 }

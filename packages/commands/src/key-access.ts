@@ -2,12 +2,13 @@
  * Functions that read and write the key named by a command argument. They also record which storage write batch the
  * command's result depends on, so that the reply is held until that batch is committed.
  */
-import { STRING } from '@torc/base/record/value-type';
+import { PAGED_STRING, STRING } from '@torc/base/record/value-type';
 import { type ConditionalWrite, CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY } from '@torc/node/store/keyspace';
 import type { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from './pubsub/notify.ts';
+import { loadWholeString, stringLengthOf } from './values/paged-string-reads.ts';
 
 export { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY };
 
@@ -34,7 +35,7 @@ export function readKey(call: Call, arg: number, db: number = call.db): boolean 
   const { args, view } = call;
   const found = call.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
   holdReplyUntilReadValueCommits(call);
-  if (call.inputSize !== undefined && found) call.inputSize.addInput(view.valueEnd - view.valueStart);
+  if (call.inputSize !== undefined && found) call.inputSize.addInput(stringLengthOf(view));
   return found;
 }
 
@@ -85,22 +86,38 @@ export function inspectKey(call: Call, arg: number): boolean {
 }
 
 /** Aborts the command with WRONGTYPE if the key that was read into `view` holds a collection. */
-export function requireStringType(view: KeyReadResultView): void {
-  if (view.live && view.type !== STRING) throw new CommandAborted(WRONG_TYPE);
+export function requireStringType({ live, type }: KeyReadResultView): void {
+  if (live && type !== STRING && type !== PAGED_STRING) throw new CommandAborted(WRONG_TYPE);
 }
 
-/** Like `readKey`, for a command that works only on strings. */
+/** Like `readKey`, for a command that works only on strings. `call.view` then shows the whole string. */
 export function readString(call: Call, arg: number): boolean {
   const found = readKey(call, arg);
+  if (call.view.type !== STRING) requireWholeString(call, arg);
+  return found;
+}
+
+/** Like `readString`, and counts a hit or a miss for INFO. */
+export function lookUpString(call: Call, arg: number): boolean {
+  const found = readKey(call, arg);
+  // Reading the pages may abandon the command, so it precedes the count.
+  if (call.view.type === PAGED_STRING) loadWholeString(call, arg);
+  countHitOrMiss(call, arg, found);
   requireStringType(call.view);
   return found;
 }
 
-/** Like `lookUpKey`, for a command that works only on strings. */
-export function lookUpString(call: Call, arg: number): boolean {
+/** Like `lookUpString`, but `call.view` shows only the head of a paged string (`values/paged-string-reads.ts`). */
+export function lookUpStringOrHead(call: Call, arg: number): boolean {
   const found = lookUpKey(call, arg);
   requireStringType(call.view);
   return found;
+}
+
+/** Like `requireStringType` for `call.view`, which then shows the whole string. */
+export function requireWholeString(call: Call, arg: number): void {
+  requireStringType(call.view);
+  loadWholeString(call, arg);
 }
 
 export function lastWriteStampOfKey(call: Call, arg: number): number {

@@ -1,7 +1,8 @@
 /** Loads keys from disk, for a command that is then run again. */
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from './call.ts';
-import type { CommandPreparationResult } from './command.ts';
+import type { Command, CommandPreparationResult } from './command.ts';
 import { errorReplyOfException } from './errors.ts';
 
 export function loadKeysFromDisk(
@@ -10,6 +11,12 @@ export function loadKeysFromDisk(
   keysAhead?: () => readonly EngineKey[],
 ): Promise<CommandPreparationResult> {
   return node.load(keys, keysAhead).then(loaded, loadFailed);
+}
+
+/** Whether a command may find, once its keys are loaded, that it needs the pages of a string too. */
+export function mayReadStringPages({ node }: Call, { group }: Command): boolean {
+  const readsStrings = group === 'string' || group === 'bitmap' || group === 'hyperloglog';
+  return readsStrings && node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
 }
 
 function loaded(): CommandPreparationResult {

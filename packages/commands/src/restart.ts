@@ -27,6 +27,11 @@ export const RESTART_ACROSS_SLOTS_SIGNAL: CommandRestartSignal = new CommandRest
   'the command must run again across slots',
 );
 
+/** Thrown if a command would write a new stored form, and the ring is about to allow that. */
+export const RESTART_AFTER_FORMAT_UPGRADE_SIGNAL: CommandRestartSignal = new CommandRestartSignal(
+  'the command must run again when the ring has agreed on a new format',
+);
+
 /** Says that the command has only waited, and must be executed from the start. */
 export const RETRY_COMMAND_AFTER_WAIT: CommandPreparationResult = {};
 

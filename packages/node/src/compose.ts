@@ -255,6 +255,7 @@ function blockingParts(
 }
 
 function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZE_LIMITS }: NodeOptions): TreeSizeLimits {
+  if (probe.planted('string-page-changes-without-head')) return { ...treeSizes, skipsStringHead: true };
   return probe.planted('detached-member-found-in-index') ? { ...treeSizes, trustsIndex: true } : treeSizes;
 }
 

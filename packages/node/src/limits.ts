@@ -15,8 +15,8 @@ export interface NodeLimits {
   /** The memory of the collection pages that a command or transaction changes. */
   readonly pageDraftBytes: number;
   /**
-   * The keys and values that a transaction buffers, including overwritten ones. The size of its request is no bound,
-   * because a short command such as SETRANGE can write a large value.
+   * The keys and values that a transaction buffers. The size of its request is no bound, because a short command such
+   * as COPY can write a large value.
    */
   readonly writeSetBytes: number;
   readonly replyBytes: number;

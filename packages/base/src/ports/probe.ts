@@ -114,6 +114,7 @@ export const PLANTED_BUGS = [
   'leaderless-read-stays-cached',
   'build-sets-head-early',
   'page-changes-without-head',
+  'string-page-changes-without-head',
   'head-and-pages-in-two-entries',
   'dropped-write-set-leaves-write',
   'detached-member-found-in-index',

@@ -18,7 +18,7 @@ import {
 } from './vector-codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
-import { COLLECTION_PAGE_VALUE_TYPE, STRING, type ValueType } from './value-type.ts';
+import { PAGED_STRING, STRING, type ValueType } from './value-type.ts';
 import { allocateSlabBytes, copyToSlab } from '../slab.ts';
 
 export const STRING_RECORD_FORMAT_VERSION = 1;
@@ -189,7 +189,7 @@ class RecordReader {
     const tombstone = (flags & FLAG_TOMBSTONE) !== 0;
     this.#require(!tombstone || valueLength === 0, 'a tombstone has a value');
     const type = flags >>> VALUE_TYPE_SHIFT;
-    this.#require(type <= (tombstone ? STRING : COLLECTION_PAGE_VALUE_TYPE), 'unknown flags');
+    this.#require(type <= (tombstone ? STRING : PAGED_STRING), 'unknown flags');
     const valueAt = this.#take(valueLength);
     // Assign the fields one by one: this is a hot path, and a literal with conditional spreads is ten times slower.
     const sibling: Writable<Sibling> = { dot, value: copyToSlab(bytes, valueAt, valueAt + valueLength) };

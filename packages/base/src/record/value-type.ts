@@ -10,9 +10,18 @@ export const SORTED_SET = 4;
 export const STREAM = 5;
 /** A page of a collection. Pages are stored in buckets that clients cannot select. */
 export const COLLECTION_PAGE_VALUE_TYPE = 6;
+/** A large string that is stored like a collection (`docs/internals/paged-strings.md`). Clients see a string. */
+export const PAGED_STRING = 7;
 
 export type CollectionType = typeof HASH | typeof LIST | typeof SET | typeof SORTED_SET | typeof STREAM;
-export type ValueType = typeof STRING | CollectionType | typeof COLLECTION_PAGE_VALUE_TYPE;
+/** The types whose value is a head. */
+export type HeadType = CollectionType | typeof PAGED_STRING;
+export type ValueType = typeof STRING | HeadType | typeof COLLECTION_PAGE_VALUE_TYPE;
 
 /** The names that TYPE returns, indexed by type. */
-export const TYPE_NAMES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'page'] as const;
+export const TYPE_NAMES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'page', 'string'] as const;
+
+/** Returns the type as clients see it. */
+export function visibleTypeOf(type: ValueType): ValueType {
+  return type === PAGED_STRING ? STRING : type;
+}

@@ -5,6 +5,7 @@
  *     fields     defined by the collection's type
  *     identity   only if the flag `PAGED` is set: u32 position | u32 actor | u53 stamp | u64 seed | u48 next page
  *     trees      each: u32 number of entries | u16 length of the root | root node
+ *     page map   only if the flag `HAS_PAGE_MAP` is set (`page-map.ts`); the trees are then empty
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
@@ -23,11 +24,13 @@ import {
   PAGE_USED_AFTER_RELEASE_MESSAGE,
 } from './page-store.ts';
 import type { ByteSpan } from './span.ts';
+import { SPARSE_HEADER_BYTES } from './sparse-bytes.ts';
 
 const ENCODING = 1;
 const PAGED = 1;
 /** The collection's field map is ordered by hash values (`field-value-map.ts`). */
 const HASHED = 2;
+const HAS_PAGE_MAP = 4;
 
 export const TYPE_METADATA_OFFSET = 4;
 export const TREE_HEADER_BYTES = 6;
@@ -44,6 +47,15 @@ export function emptyCollectionHead(treeCount: number, fieldBytes: number): Byte
   head.bytes.set([ENCODING, 0, treeCount, fieldBytes]);
   for (let at = TYPE_METADATA_OFFSET + fieldBytes; at < head.end; at += treeBytes)
     head.bytes[at + 4] = EMPTY_ROOT_BYTES;
+  return head;
+}
+
+/** Returns a head with an empty page map, whose fields are zero. */
+export function emptyHeadWithPageMap(fieldBytes: number): ByteRange {
+  const { bytes } = emptyCollectionHead(1, fieldBytes);
+  const head = ByteRange.of(new Uint8Array(bytes.length + SPARSE_HEADER_BYTES));
+  head.bytes.set(bytes);
+  head.bytes[1] = HAS_PAGE_MAP;
   return head;
 }
 
@@ -111,6 +123,8 @@ export class CollectionHeadRecord {
     this.#identityAt = TYPE_METADATA_OFFSET + (bytes[start + 3] as number);
     this.treesAt = this.#identityAt + ((this.#flags & PAGED) === 0 ? 0 : IDENTITY_BYTES);
     if (start + this.treesAt > end) throw new DamagedCollectionError('the head is truncated');
+    if (this.hasPageMap && start + this.pageMapAt + SPARSE_HEADER_BYTES > end)
+      throw new DamagedCollectionError('the page map is truncated');
     if ((this.#flags & PAGED) === 0) return;
     const at = start + this.#identityAt;
     this.identity = {
@@ -151,12 +165,20 @@ export class CollectionHeadRecord {
     return (this.#draft ??= this.store.editHead(this.#opened)).splice(offset, removedBytes, insertedBytes);
   }
 
+  get hasPageMap(): boolean {
+    return (this.#flags & HAS_PAGE_MAP) !== 0;
+  }
+
+  get pageMapAt(): number {
+    return this.treesAt + this.treeCount * (TREE_HEADER_BYTES + EMPTY_ROOT_BYTES);
+  }
+
   get isHashed(): boolean {
     return (this.#flags & HASHED) !== 0;
   }
 
   setHashed(): void {
-    this.#ensureIdentity();
+    this.ensureIdentity();
     this.#setFlag(HASHED);
   }
 
@@ -173,7 +195,7 @@ export class CollectionHeadRecord {
 
   /** Adds a page, and returns its buffer, which the caller must fill. Its number is `nextPage - 1` afterwards. */
   createPage(sizeBytes: number): ByteRange {
-    const page = this.store.create(this.#ensureIdentity(), this.#nextPage, sizeBytes);
+    const page = this.store.create(this.ensureIdentity(), this.#nextPage, sizeBytes);
     this.#nextPage += 1;
     const at = this.splice(this.#identityAt + NEXT_PAGE_AT, PAGE_NUMBER_BYTES, PAGE_NUMBER_BYTES);
     writePageNumber(this.journal.words, at, this.#nextPage);
@@ -207,7 +229,7 @@ export class CollectionHeadRecord {
     this.identity = identity;
   }
 
-  #ensureIdentity(): CollectionIdAndHashSeed {
+  ensureIdentity(): CollectionIdAndHashSeed {
     if (this.identity !== undefined) return this.identity;
     this.#setFlag(PAGED);
     const identity = this.store.identify();

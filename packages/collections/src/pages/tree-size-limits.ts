@@ -9,8 +9,14 @@ export interface TreeSizeLimits {
   readonly inlineBytes: number;
   /** A range of more entries is detached instead of being removed entry by entry. */
   readonly directRemovals: number;
+  /** A string of at least this length moves into pages when a part of it changes. It must exceed 44. */
+  readonly pagedStringBytes: number;
+  /** The part of such a string that one page holds. It must be at least 64, or the page map could not be spliced. */
+  readonly stringPageBytes: number;
   /** Injects a bug: a sorted set trusts its index even while members are detached. */
   readonly trustsIndex?: boolean;
+  /** Injects another bug: a change within a page of a string leaves the head as it is. */
+  readonly skipsStringHead?: boolean;
 }
 
 export const DEFAULT_TREE_SIZE_LIMITS: TreeSizeLimits = {
@@ -19,6 +25,8 @@ export const DEFAULT_TREE_SIZE_LIMITS: TreeSizeLimits = {
   rootBytes: 2048,
   inlineBytes: 512,
   directRemovals: 1024,
+  pagedStringBytes: 32 * 1024,
+  stringPageBytes: 2048,
 };
 
 /** Sizes for tests, with which a few dozen entries make a tree of three levels. */
@@ -28,4 +36,6 @@ export const TINY_TREE_SIZE_LIMITS_FOR_TESTS: TreeSizeLimits = {
   rootBytes: 72,
   inlineBytes: 40,
   directRemovals: 6,
+  pagedStringBytes: 48,
+  stringPageBytes: 64,
 };

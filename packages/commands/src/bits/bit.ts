@@ -1,10 +1,13 @@
 /** GETBIT, SETBIT, BITCOUNT and BITPOS. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
-import { countWrite, lookUpString } from '../key-access.ts';
+import { countWrite, lookUpStringOrHead } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { shouldEditInPages } from '../values/paged-string-edits.ts';
+import { isPagedString, stringLengthOf } from '../values/paged-string-reads.ts';
 import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
 import { parseBitOrByteRangeArgs, bitAt, parseBitOffsetArg, bitRange, countBits, findBit } from './bit-strings.ts';
+import { countPagedBits, findPagedBit, getPagedBit, setPagedBit } from './paged-bits.ts';
 
 const getbit: CommandTableRow = {
   name: 'getbit',
@@ -17,7 +20,9 @@ const getbit: CommandTableRow = {
     const { reply, view } = call;
     const bit = parseBitOffsetArg(call, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
-    reply.integer(lookUpString(call, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
+    if (!lookUpStringOrHead(call, 1)) return reply.integer(0);
+    if (isPagedString(view)) return getPagedBit(call, bit);
+    reply.integer(bitAt(view.bytes, view.valueStart, view.valueEnd, bit));
   },
 };
 
@@ -38,13 +43,16 @@ const setbit: CommandTableRow = {
     if (on !== 0 && on !== 1) return reply.error('ERR bit is not an integer or out of range');
     const at = Math.floor(bit / 8);
     const before = readValueLength(call);
+    const length = Math.max(before, at + 1);
+    if (isPagedString(view)) return setPagedBit(call, bit, on, length);
     const old = at < before ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0;
     // If the bit is unchanged, skip the write, so that it is not logged and does not trigger WATCH.
     if (at < before && old === on) {
       countWrite(call, 1, call.db);
       return reply.integer(old);
     }
-    const value = zeroPaddedValue(call, Math.max(before, at + 1));
+    if (shouldEditInPages(call, length, 1)) return setPagedBit(call, bit, on, length);
+    const value = zeroPaddedValue(call, length);
     if (old !== on) value[at] = (value[at] as number) ^ (0x80 >>> (bit % 8));
     replaceValueKeepingType(call, value);
     notifyKeyspaceEvent(call, 'setbit', 1);
@@ -65,14 +73,16 @@ const bitcount: CommandTableRow = {
   run(call): void {
     const { args, reply, view } = call;
     // If the key does not exist, reply 0 without validating the remaining arguments, as Redis does.
-    if (!lookUpString(call, 1)) return reply.integer(0);
+    if (!lookUpStringOrHead(call, 1)) return reply.integer(0);
     if (args.count === 3) return reply.error(SYNTAX_ERROR);
     const asked = args.count === 2 ? ALL : parseBitOrByteRangeArgs(call, 2, false);
     if (typeof asked === 'string') return reply.error(asked);
     const { start, end } = asked;
     if (start < 0 && end < 0 && start > end) return reply.integer(0);
-    const range = bitRange(view.valueEnd - view.valueStart, asked);
-    reply.integer(range === undefined ? 0 : countBits(view.bytes, view.valueStart, range.first, range.last));
+    const range = bitRange(stringLengthOf(view), asked);
+    if (range === undefined) return reply.integer(0);
+    if (isPagedString(view)) return countPagedBits(call, range);
+    reply.integer(countBits(view.bytes, view.valueStart, range.first, range.last));
   },
 };
 
@@ -89,15 +99,17 @@ const bitpos: CommandTableRow = {
     const bit = call.int64(2);
     if (bit === undefined) return reply.error(NOT_AN_INTEGER);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
-    if (!lookUpString(call, 1)) return reply.integer(bit === 1 ? -1 : 0);
+    if (!lookUpStringOrHead(call, 1)) return reply.integer(bit === 1 ? -1 : 0);
     const asked = args.count === 3 ? ALL : parseBitOrByteRangeArgs(call, 3, true);
     if (typeof asked === 'string') return reply.error(asked);
-    const bytes = view.valueEnd - view.valueStart;
+    const bytes = stringLengthOf(view);
     const range = bitRange(bytes, asked);
     if (range === undefined) return reply.integer(-1);
-    const found = findBit(view.bytes, view.valueStart, range.first, range.last, bit);
     // Without an end argument, the value is treated as padded with zeros.
-    reply.integer(found < 0 && bit === 0 && args.count < 5 ? bytes * 8 : found);
+    const notFound = bit === 0 && args.count < 5 ? bytes * 8 : -1;
+    if (isPagedString(view)) return findPagedBit(call, range, bit, notFound);
+    const found = findBit(view.bytes, view.valueStart, range.first, range.last, bit);
+    reply.integer(found < 0 ? notFound : found);
   },
 };
 

@@ -1,4 +1,6 @@
 /** The integers of BITFIELD: 1 to 64 bits (63 if unsigned) at any bit offset. Bigints keep them exact. */
+import { ByteSpan } from '@torc/collections/pages/span';
+import { PagedString } from '@torc/collections/types/paged-string';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -72,29 +74,56 @@ export function byteLengthNeededForWrites(steps: readonly BitfieldOperation[]): 
 }
 
 /**
- * Applies the steps to `bytes` in order, and writes the result of each, or a null after an overflow. Returns whether
+ * Applies the steps to `value` in order, and writes the result of each, or a null after an overflow. Returns whether
  * any step changed the value.
  */
 export function* applyOperations(
   reply: ReplyBuffer,
-  bytes: Uint8Array,
+  value: Uint8Array | PagedString,
   steps: readonly BitfieldOperation[],
 ): TimeSlicedSteps<boolean> {
   let isChanged = false;
   const pace = new YieldPacer();
   reply.array(steps.length);
   for (const step of steps) {
-    const before = readField(bytes, step);
-    const after = step.kind === 'get' ? before : fit(wantedValue(before, step), step);
+    // The bytes of a field in a paged string are copied, from the offset `start` on.
+    const start = value instanceof PagedString ? Math.floor(step.offset / 8) : 0;
+    const bytes = value instanceof PagedString ? readBytesOfField(value, step) : value;
+    const before = readField(bytes, -start, step);
+    const after = valueAfter(before, step);
     if (after === undefined) reply.null();
     else reply.int64(step.kind === 'incrby' ? after : before);
     if (after !== undefined && after !== before) {
-      writeField(bytes, step, after);
+      writeField(bytes, -start, step, after);
+      if (value instanceof PagedString) value.write(start, ByteSpan.of(bytes));
       isChanged = true;
     }
     if (pace.shouldYield(0)) yield;
   }
   return isChanged;
+}
+
+/** Returns whether `applyOperations` would change these bytes. */
+export function* changesAnyField(bytes: Uint8Array, steps: readonly BitfieldOperation[]): TimeSlicedSteps<boolean> {
+  const pace = new YieldPacer();
+  for (const step of steps) {
+    const before = readField(bytes, 0, step);
+    if ((valueAfter(before, step) ?? before) !== before) return true;
+    if (pace.shouldYield(0)) yield;
+  }
+  return false;
+}
+
+function readBytesOfField(value: PagedString, { offset, width }: BitfieldOperation): Uint8Array {
+  const start = Math.floor(offset / 8);
+  const bytes = new Uint8Array(Math.ceil((offset + width) / 8) - start);
+  for (let at = 0; at < bytes.length; at += 1) bytes[at] = value.byteAt(start + at);
+  return bytes;
+}
+
+/** Returns `undefined` if the step fails. */
+function valueAfter(before: bigint, step: BitfieldOperation): bigint | undefined {
+  return step.kind === 'get' ? before : fit(wantedValue(before, step), step);
 }
 
 function wantedValue(before: bigint, { kind, signed, value }: BitfieldOperation): bigint {
@@ -103,16 +132,17 @@ function wantedValue(before: bigint, { kind, signed, value }: BitfieldOperation)
   return signed ? value : BigInt.asUintN(64, value);
 }
 
-function readField(bytes: Uint8Array, { signed, width, offset }: BitfieldOperation): bigint {
+/** Here and below, the string begins at the offset `start` of `bytes`. */
+function readField(bytes: Uint8Array, start: number, { signed, width, offset }: BitfieldOperation): bigint {
   let value = 0n;
-  for (let i = 0; i < width; i += 1) value = (value << 1n) | BigInt(bitAt(bytes, 0, bytes.length, offset + i));
+  for (let i = 0; i < width; i += 1) value = (value << 1n) | BigInt(bitAt(bytes, start, bytes.length, offset + i));
   return signed ? BigInt.asIntN(width, value) : value;
 }
 
-function writeField(bytes: Uint8Array, { width, offset }: BitfieldOperation, value: bigint): void {
+function writeField(bytes: Uint8Array, start: number, { width, offset }: BitfieldOperation, value: bigint): void {
   for (let i = 0; i < width; i += 1) {
     const bit = Number((value >> BigInt(width - 1 - i)) & 1n);
-    const at = Math.floor((offset + i) / 8);
+    const at = start + Math.floor((offset + i) / 8);
     const mask = 0x80 >>> ((offset + i) % 8);
     bytes[at] = bit === 1 ? (bytes[at] as number) | mask : (bytes[at] as number) & ~mask;
   }

@@ -2,12 +2,24 @@
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
 import type { Call } from '../call.ts';
-import { readStringCopy, countHitOrMiss, readString } from '../key-access.ts';
+import { countHitOrMiss, readKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ELEMENTS_PER_STEP } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { inWriteSet, openInPages, shouldEditInPages } from '../values/paged-string-edits.ts';
+import { isPagedString, openPagedString } from '../values/paged-string-reads.ts';
 import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
-import { applyOperations, byteLengthNeededForWrites, parseOperations } from './bitfield-operations.ts';
+import {
+  applyOperations,
+  type BitfieldOperation,
+  byteLengthNeededForWrites,
+  changesAnyField,
+  parseOperations,
+} from './bitfield-operations.ts';
+
+/** An operation has at least three arguments. */
+const MAX_ARGS_WITHOUT_YIELD: number = 3 * ELEMENTS_PER_STEP;
 
 const bitfield: CommandTableRow = {
   name: 'bitfield',
@@ -24,26 +36,58 @@ const bitfield: CommandTableRow = {
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
   keyAccess: bitfieldAccess,
-  ...timeSlicedCommandHandler((call) => runFields(call, false)),
+  run: (call) => run(call, false),
 };
 
-function* runFields(call: Call, isReadOnly: boolean): TimeSlicedSteps {
-  const { reply } = call;
+/** Only a change of pages needs a write set. Without one, the first generator ends before it, and leaves `rest`. */
+function run(call: Call, isReadOnly: boolean): void {
+  const later: { rest?: TimeSlicedSteps } = {};
+  runTimeSlicedSteps(call, runFields(call, isReadOnly, later));
+  const { rest } = later;
+  if (rest !== undefined) inWriteSet(call, () => runTimeSlicedSteps(call, rest));
+}
+
+function* runFields(call: Call, isReadOnly: boolean, later: { rest?: TimeSlicedSteps }): TimeSlicedSteps {
+  const { reply, view } = call;
   const steps = yield* parseOperations(call, isReadOnly);
   if (typeof steps === 'string') return reply.error(steps);
-  const length = byteLengthNeededForWrites(steps);
-  if (length === 0) {
-    const stored = readStringCopy(call, 1);
-    yield* applyOperations(reply, stored ?? new Uint8Array(0), steps);
-    // The lookup is counted last, because the command may be started again at a yield.
-    return countHitOrMiss(call, 1, stored !== undefined);
-  }
+  const neededBytes = byteLengthNeededForWrites(steps);
   const before = readValueLength(call);
-  const value = zeroPaddedValue(call, Math.max(before, length));
-  if (!(yield* applyOperations(reply, value, steps)) && length <= before) return;
-  readString(call, 1);
-  replaceValueKeepingType(call, value);
-  notifyKeyspaceEvent(call, 'setbit', 1);
+  const length = Math.max(before, neededBytes);
+  if (neededBytes === 0) {
+    const { live } = view;
+    yield* applyOperations(reply, isPagedString(view) ? openPagedString(call, 1, call.db) : wholeString(call), steps);
+    // The lookup is counted last, because the command may be started again at a yield.
+    return countHitOrMiss(call, 1, live);
+  }
+  if (!isPagedString(view) && !shouldEditInPages(call, length, 0)) {
+    const value = zeroPaddedValue(call, length);
+    if (!(yield* applyOperations(reply, value, steps)) && length === before) return;
+    readKey(call, 1);
+    replaceValueKeepingType(call, value);
+    return notifyKeyspaceEvent(call, 'setbit', 1);
+  }
+  if (call.keyspace.isAtomic) yield* editFieldsInPages(call, steps, length);
+  else later.rest = editFieldsInPages(call, steps, length);
+}
+
+function* editFieldsInPages(call: Call, steps: readonly BitfieldOperation[], length: number): TimeSlicedSteps {
+  const grows = length > readValueLength(call);
+  if (!grows && !isPagedString(call.view)) {
+    // Moving the string into pages is a write, which a call that changes nothing must not make.
+    const bytes = wholeString(call);
+    if (!(yield* changesAnyField(bytes, steps))) return void (yield* applyOperations(call.reply, bytes, steps));
+    readKey(call, 1);
+  }
+  const isChanged = yield* applyOperations(call.reply, yield* openInPages(call, length), steps);
+  if (isChanged || grows) notifyKeyspaceEvent(call, 'setbit', 1);
+}
+
+/** Returns the string that was just read, for reading only. It is a copy if the call has enough operations to yield. */
+function wholeString({ args, view }: Call): Uint8Array {
+  if (!view.live) return new Uint8Array(0);
+  const bytes = view.bytes.subarray(view.valueStart, view.valueEnd);
+  return args.count <= MAX_ARGS_WITHOUT_YIELD ? bytes : new Uint8Array(bytes);
 }
 
 const bitfieldRo: CommandTableRow = {
@@ -53,7 +97,7 @@ const bitfieldRo: CommandTableRow = {
   since: '6.0.0',
   summary: 'Reads integers of any width in a value.',
   syntax: 'key [{GET encoding offset:integer} ...]',
-  ...timeSlicedCommandHandler((call) => runFields(call, true)),
+  run: (call) => run(call, true),
 };
 
 /**

@@ -1,11 +1,12 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { lookUpString, removeKey, writeKey } from '../key-access.ts';
+import { lookUpStringOrHead, removeKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { isPagedString, openPagedString, readPagedStringInSteps } from '../values/paged-string-reads.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
 type Operation = (typeof OPERATIONS)[number];
@@ -49,12 +50,12 @@ export const bitop: CommandTableRow = {
 
 /** Shorter sources are padded with zeros to the length of the longest. At most two values are in memory at a time. */
 function* combineSources(call: Call, operation: Operation): TimeSlicedSteps<Uint8Array> {
-  let result = copySource(call, 3);
+  let result = yield* copySource(call, 3);
   let { length } = result;
   if (operation === 'not') yield* combine(operation, result, result);
   const pace = new YieldPacer();
   for (let arg = 4; arg < call.args.count; arg += 1) {
-    const source = copySource(call, arg);
+    const source = yield* copySource(call, arg);
     const [shorter, longer] = source.length < result.length ? [source, result] : [result, source];
     length = Math.max(length, source.length);
     // Beyond the shorter value, AND yields zeros, and the other operations yield the longer value.
@@ -68,9 +69,11 @@ function* combineSources(call: Call, operation: Operation): TimeSlicedSteps<Uint
   return padded;
 }
 
-function copySource(call: Call, arg: number): Uint8Array {
+function* copySource(call: Call, arg: number): TimeSlicedSteps<Uint8Array> {
   const { view } = call;
-  return lookUpString(call, arg) ? new Uint8Array(view.bytes.subarray(view.valueStart, view.valueEnd)) : NOTHING;
+  if (!lookUpStringOrHead(call, arg)) return NOTHING;
+  if (isPagedString(view)) return yield* readPagedStringInSteps(openPagedString(call, arg, call.db));
+  return new Uint8Array(view.bytes.subarray(view.valueStart, view.valueEnd));
 }
 
 /** Changes `into`, as far as both values reach. */

@@ -69,7 +69,7 @@ export function* writeRdbUpToSizeLimit(
         out.end = startBytes;
         return sectionStart + index;
       }
-      if (++steps % ENTRIES_PER_YIELD === 0 || out.end - startBytes > STEP_BYTES) yield;
+      if (++steps % ENTRIES_PER_YIELD === 0 || out.end - startBytes >= STEP_BYTES) yield;
     }
     sectionStart += count;
     if (++steps % ENTRIES_PER_YIELD === 0) yield;

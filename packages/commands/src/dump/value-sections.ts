@@ -1,8 +1,9 @@
 /** Serializes values in the RDB encodings that list their elements one by one. Redis packs small ones as it loads. */
-import { HASH, LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
+import { HASH, LIST, PAGED_STRING, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { earliestFieldExpiry, Hash } from '@torc/collections/types/hash';
 import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
+import { PagedString } from '@torc/collections/types/paged-string';
 import { SetCollection } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream } from '@torc/collections/types/stream';
@@ -19,18 +20,23 @@ export interface DumpOptions {
 
 const STRING_ITEM_BYTES: number = 64 * 1024;
 
-export function* stringToRdbSections(value: Uint8Array): RdbValueSections {
+export function* stringToRdbSections(value: Uint8Array | PagedString): RdbValueSections {
   yield header(RDB_VALUE_TYPE.string, value.length);
   yield {
     count: Math.ceil(value.length / STRING_ITEM_BYTES),
     from(first) {
       let at = first * STRING_ITEM_BYTES;
-      return (out) => out.raw(value.subarray(at, (at += STRING_ITEM_BYTES)));
+      return (out) => {
+        const end = Math.min(value.length, at + STRING_ITEM_BYTES);
+        out.raw(value instanceof PagedString ? value.read(at, end) : value.subarray(at, end));
+        at = end;
+      };
     },
   };
 }
 
 export function collectionToRdbSections(collection: Collection, type: number, options: DumpOptions): RdbValueSections {
+  if (type === PAGED_STRING) return stringToRdbSections(new PagedString(collection));
   if (type === LIST) return listSections(collection);
   if (type === SET) return setSections(new SetCollection(collection));
   if (type === SORTED_SET) return sortedSetSections(new SortedSet(collection));

@@ -3,7 +3,7 @@
  * nothing, so they return every key that exists throughout, but are no snapshot.
  */
 import { latin1Text } from '@torc/base/bytes';
-import type { ValueType } from '@torc/base/record/value-type';
+import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Call } from '../call.ts';
 
 export const SCAN_FAILED_ERROR = "UNAVAILABLE the script could not list all of the ring's keys; nothing was written";
@@ -18,5 +18,7 @@ export function keysCreatedByOwnWrites(call: Call, type?: ValueType): Uint8Array
 }
 
 function exists({ db, keyspace, view }: Call, key: Uint8Array, type: ValueType | undefined): boolean {
-  return keyspace.readMetadata(db, key, 0, key.length, view) && (type ?? view.type) === view.type;
+  return (
+    keyspace.readMetadata(db, key, 0, key.length, view) && (type === undefined || type === visibleTypeOf(view.type))
+  );
 }

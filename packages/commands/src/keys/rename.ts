@@ -2,9 +2,10 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
 import { ringPositionOf, slotOf } from '@torc/base/position';
-import type { CollectionType } from '@torc/base/record/value-type';
+import { type HeadType, PAGED_STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { reassignPagesToKey, copyPages } from '@torc/collections/copy';
+import { PagedString } from '@torc/collections/types/paged-string';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isKeywordArg, parseNumberArgs, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -14,6 +15,7 @@ import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from '../pu
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { copyKeyArg } from '../table/keys.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
+import { readPagedStringInSteps } from '../values/paged-string-reads.ts';
 
 const rename: CommandTableRow = {
   name: 'rename',
@@ -151,13 +153,17 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs, type } = view;
   if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
-  if (source === undefined || (removes && keepsPages(call, source, from, to))) {
+  if (source !== undefined && type === PAGED_STRING && call.node.keepsSiblings(to.db)) {
+    const whole = yield* readPagedStringInSteps(new PagedString(source));
+    next.value(whole, 0, whole.length, expiresAtMs).fromStored(whole.length);
+    writeKey(call, to.arg, to.db);
+  } else if (source === undefined || (removes && keepsPages(call, source, from, to))) {
     next.value(value, 0, value.length, expiresAtMs).typed(type).fromStored(value.length);
     writeKey(call, to.arg, to.db);
   } else {
     call.node.engine.admit(false);
     if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, to.arg, to.db);
-    const template = { type: type as CollectionType, emptyHead: ByteRange.of(value), expiresAtMs };
+    const template = { type: type as HeadType, emptyHead: ByteRange.of(value), expiresAtMs };
     const [start, end] = [args.starts[to.arg] as number, args.ends[to.arg] as number];
     yield* copyPages(source, keyspace.newCollection(to.db, args.bytes, start, end, template));
   }

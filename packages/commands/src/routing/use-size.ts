@@ -4,6 +4,7 @@
  */
 import { hash32 } from '@torc/base/hash';
 import type { Collection } from '@torc/collections/collection';
+import { PagedString } from '@torc/collections/types/paged-string';
 import type { MultiSlotUsageRecord } from '@torc/node/databases/multi-slot-usage-record';
 import type { CommandArgs } from '../args.ts';
 
@@ -59,6 +60,7 @@ export class UseSize {
 
 function estimatedBytes(collection: Collection): number {
   const { head } = collection;
+  if (head.hasPageMap) return new PagedString(collection).storedBytes;
   const headBytes = head.content().length;
   if (head.identity === undefined) return headBytes;
   let [pageCount, pageBytes] = [0, 0];

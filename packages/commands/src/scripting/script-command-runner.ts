@@ -68,6 +68,11 @@ export class ScriptCommandRunner {
   readonly #isReadOnly: boolean;
   /** The size of the writes that earlier commands of the script's transaction have buffered. */
   readonly #earlierBytes: number;
+  /** The same without the replaced writes. */
+  readonly #earlierChangedBytes: number;
+  readonly #savepoint: number;
+  /** The last result of `Keyspace.dropReplacedWrites`. */
+  #keptBytes = 0;
 
   /** `outer` is the call of the script itself. */
   constructor(outer: Call, script: ResolvedScript) {
@@ -84,6 +89,8 @@ export class ScriptCommandRunner {
     this.#use = ScriptCrossSlotTracker.of(outer, script);
     this.#isReadOnly = script.isReadOnly;
     this.#earlierBytes = outer.keyspace.pendingBytes;
+    this.#earlierChangedBytes = outer.keyspace.changedBytes;
+    this.#savepoint = outer.keyspace.savepoint;
   }
 
   /**
@@ -119,9 +126,8 @@ export class ScriptCommandRunner {
   /** Throws a `TorcLimitError` if the script has written too much. */
   end(command: Command): void {
     const { call } = this;
-    const { changeBytes } = call.node.limits;
+    if (command.writes) this.#requireWithinWriteLimit();
     const writtenBytes = command.writes ? call.keyspace.pendingBytes - this.#earlierBytes : 0;
-    if (writtenBytes > changeBytes) throw scriptLimitExceededError(`the script wrote more than ${changeBytes} bytes`);
     this.#use?.addResult(call.reply.end, writtenBytes);
     // The difference is negative if the script shrinks a collection that its transaction has already changed.
     if (writtenBytes !== 0) call.session.allowsOom = true;
@@ -149,6 +155,18 @@ export class ScriptCommandRunner {
     this.call.session.outbox.truncate(0);
     (this.call.args as ScriptArgs).set(NO_WORDS);
     this.reply.discard(this.reply.end, false);
+  }
+
+  /** A key counts once. The replaced writes that must be kept, such as heads of collections, have a wider limit. */
+  #requireWithinWriteLimit(): void {
+    const { keyspace, node } = this.call;
+    const { changeBytes } = node.limits;
+    this.#keptBytes = keyspace.dropReplacedWrites(this.#savepoint, this.#keptBytes);
+    if (
+      keyspace.changedBytes - this.#earlierChangedBytes > changeBytes ||
+      keyspace.pendingBytes - this.#earlierBytes > changeBytes + node.limits.pageDraftBytes
+    )
+      throw scriptLimitExceededError(`the script wrote more than ${changeBytes} bytes`);
   }
 
   #check(command: Command | undefined): void {

@@ -20,7 +20,7 @@ import type {
 } from '../command.ts';
 import { CommandAborted, errorReplyOfException, failsOnlyItsCommand } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
-import { loadKeysFromDisk } from '../load-keys.ts';
+import { loadKeysFromDisk, mayReadStringPages } from '../load-keys.ts';
 import { RETRY_COMMAND_AFTER_WAIT } from '../restart.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { replyWithFailure, runCommandOrThrow } from '../run-command.ts';
@@ -142,7 +142,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     throw limitExceeded(records.db, `fetch at most ${MAX_FETCHES_PER_COMMAND} single pages for one command`);
   }
 
-  /** Like `execute`, the first attempt is abandoned if it needs a disk read. */
+  /** Like `execute`, an attempt is abandoned if it needs a disk read. The last one blocks instead. */
   async #attempt(call: Call, command: Command): Promise<void> {
     if (this.#slicer.isSliceOver) await this.#slicer.pause();
     const { outbox } = call.session;
@@ -150,13 +150,25 @@ export class LongRunningCommand implements LongRunningCommandContext {
     const begin = (): TimeSlicedSteps | undefined => this.#slicer.slice(() => deferredSteps(call, command));
     let rest: TimeSlicedSteps | undefined;
     try {
-      rest = begin();
-    } catch (error) {
-      if (!(error instanceof NeedsDisk)) throw error;
-      call.reply.truncate(call.replyBegin);
-      outbox.truncate(size);
-      await loadKeysFromDisk(call, commandKeysUpToLimit(command, call));
-      rest = call.node.withLoaded(begin);
+      for (let loadsLeft = mayReadStringPages(call, command) ? 2 : 1; ; ) {
+        // Pages that another command has missed are not under this lock.
+        call.node.takeMissedStringPages();
+        try {
+          rest = loadsLeft > 0 ? begin() : call.node.withLoaded(begin);
+          break;
+        } catch (error) {
+          if (!(error instanceof NeedsDisk) || loadsLeft === 0) throw error;
+        }
+        call.reply.truncate(call.replyBegin);
+        outbox.truncate(size);
+        // The pages of a string are kept, because the caches may be too small for them.
+        const range = call.node.takeMissedStringPages();
+        if (range === undefined) loadsLeft -= 1;
+        else await this.steps(this.lock.writes.keepPages(range));
+        await loadKeysFromDisk(call, commandKeysUpToLimit(command, call));
+      }
+    } finally {
+      this.lock.writes.dropKeptPages();
     }
     if (rest !== undefined) await this.steps(rest);
   }

@@ -17,7 +17,7 @@ export type TimeSlicedSteps<Result = void> = Generator<void, Result, void>;
 /** A command that reads more pages, yields more often, or buffers more changes runs in slices. */
 const MAX_INLINE_PAGES = 1024;
 const MAX_INLINE_YIELDS = 1024;
-const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
+export const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
 
 /** A command or transaction with more arguments runs long: it may have too many keys to load from disk in advance. */
 export const MAX_ARGS_BEFORE_TIME_SLICING: number = MAX_KEYS_EXTRACTED_PER_COMMAND;
@@ -40,6 +40,11 @@ export function runTimeSlicedSteps(call: Call, steps: TimeSlicedSteps): void {
   if (call.slicing.mayRunLong && mayRestart) return runWithinBudget(call, steps);
   // The total is unknown, so the stall warning to the peers grows with the work. Small work causes none.
   while (steps.next().done !== true) node.warnOfStall(YIELD_BYTES);
+}
+
+/** Whether the command may throw a `CommandRestartSignal` now. It may not in a long run, or across slots. */
+export function mayRestartCommand({ keyspace, node, slicing }: Call): boolean {
+  return slicing.mayRunLong && keyspace === node.keyspace;
 }
 
 /** Counts work of the current run. Throws a `CommandRestartSignal` if the run must not go on in this turn. */

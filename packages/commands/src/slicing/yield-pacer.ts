@@ -1,5 +1,5 @@
 /** Decides when a command that builds a collection yields. It stores pages only at a yield, so bytes count too. */
-const STEP_WORK = 64;
+export const ELEMENTS_PER_STEP = 64;
 
 /** An element counts once more for each multiple of this size. */
 const BYTES_PER_WORK = 4096;
@@ -10,7 +10,7 @@ export class YieldPacer {
   /** Counts one element, and returns whether the command should yield now. */
   shouldYield(elementBytes: number): boolean {
     this.#work += 1 + Math.floor(elementBytes / BYTES_PER_WORK);
-    if (this.#work < STEP_WORK) return false;
+    if (this.#work < ELEMENTS_PER_STEP) return false;
     this.#work = 0;
     return true;
   }

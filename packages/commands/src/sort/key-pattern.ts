@@ -17,6 +17,7 @@ import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase, withCrossSlotAdvice } from '../routing/shared-hash-range.ts';
 import { copyKeyArg } from '../table/keys.ts';
+import { loadWholeString } from '../values/paged-string-reads.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';
@@ -62,6 +63,7 @@ export class KeyPattern {
     if (call.origin.crossSlot?.request(copyKeyArg(lookup.args, call.db, 0)) === false) return undefined;
     const nowMs = call.node.wallMs();
     const collection = openCollectionOfAnyType(lookup, 0);
+    if (this.#field === undefined) loadWholeString(lookup, 0);
     const { live, type, bytes, valueStart, valueEnd } = lookup.view;
     call.waitBatch = Math.max(call.waitBatch, lookup.waitBatch);
     countHitOrMiss(lookup, 0, live);

@@ -5,8 +5,10 @@
 import { equalBytes } from '@torc/base/bytes';
 import { xxh3 } from '@torc/base/xxh3';
 import type { KeyReadResultView } from '@torc/node/store/views';
-import { argText, type CommandArgs, isKeywordArg } from '../args.ts';
+import { argLength, argText, type CommandArgs, isKeywordArg } from '../args.ts';
+import type { Call } from '../call.ts';
 import { requireStringType } from '../key-access.ts';
+import { loadWholeString, stringLengthOf } from '../values/paged-string-reads.ts';
 
 export type ValueComparisonOption = 'ifeq' | 'ifne' | 'ifdeq' | 'ifdne';
 
@@ -40,15 +42,16 @@ export function hasWrongDigestLength(
   return usesDigest(comparison) && (ends[operandArg] as number) - (starts[operandArg] as number) !== DIGEST_CHARS;
 }
 
-/** Whether the key that was read into `current` satisfies the comparison. A missing key differs from every operand. */
-export function passesValueComparison(
-  current: KeyReadResultView,
-  comparison: ValueComparisonOption,
-  args: CommandArgs,
-  operandArg: number,
-): boolean {
-  requireStringType(current);
-  const isEqual = current.live && (usesDigest(comparison) ? hasDigest : hasValue)(current, args, operandArg);
+/**
+ * Whether the key in argument 1, which was just read into `call.view`, satisfies the comparison. A missing key differs
+ * from every operand.
+ */
+export function passesValueComparison(call: Call, comparison: ValueComparisonOption, operandArg: number): boolean {
+  const { args, view } = call;
+  requireStringType(view);
+  const mayBeEqual = view.live && (usesDigest(comparison) || stringLengthOf(view) === argLength(args, operandArg));
+  if (mayBeEqual) loadWholeString(call, 1);
+  const isEqual = mayBeEqual && (usesDigest(comparison) ? hasDigest : hasValue)(view, args, operandArg);
   return isEqual === (comparison === 'ifeq' || comparison === 'ifdeq');
 }
 

@@ -5,18 +5,13 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import {
-  CONDITIONAL_WRITE_SKIP,
-  readString,
-  requireStringType,
-  updateKey,
-  CONDITIONAL_WRITE_APPLY,
-} from '../key-access.ts';
+import { CONDITIONAL_WRITE_SKIP, requireStringType, updateKey, CONDITIONAL_WRITE_APPLY } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { addInt64, type Int64, INT64_MIN, parseInt64 } from '../values/int64.ts';
-import { replaceValueKeepingType } from '../values/rewrite.ts';
-import { addLongDouble, longDoubleText, parseLongDouble } from './long-double.ts';
+import { isPagedString, loadWholeString } from '../values/paged-string-reads.ts';
+import { readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
+import { addLongDouble, longDoubleText, MAX_LONG_DOUBLE_CHARS, parseLongDouble } from './long-double.ts';
 
 /** `sign` selects increment or decrement. `amount` is the name of the step argument; without it, the step is 1. */
 function counterRow(name: string, sign: 1 | -1, amount?: string): CommandTableRow {
@@ -39,6 +34,8 @@ function counterRow(name: string, sign: 1 | -1, amount?: string): CommandTableRo
   };
 }
 
+const NOT_A_FLOAT = 'ERR value is not a valid float';
+
 const NOTHING = { mantissa: 0n, exponent: 0 };
 
 /** INCRBYFLOAT is implemented so that its results match, digit for digit, those of Redis on x86. */
@@ -49,9 +46,11 @@ const incrbyfloat: CommandTableRow = {
   syntax: 'key increment:double',
   run(call): void {
     const { args, reply, view } = call;
-    const value = readString(call, 1) ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
+    if (readValueLength(call) > MAX_LONG_DOUBLE_CHARS) return reply.error(NOT_A_FLOAT);
+    loadWholeString(call, 1);
+    const value = view.live ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
     const by = parseLongDouble(args.bytes, args.starts[2] as number, args.ends[2] as number);
-    if (value === undefined || by === undefined) return reply.error('ERR value is not a valid float');
+    if (value === undefined || by === undefined) return reply.error(NOT_A_FLOAT);
     const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
     const text = asciiBytes(longDoubleText(sum));
@@ -71,7 +70,7 @@ function addToCounter(call: Call, by: Int64): void {
   const wrote = updateKey(call, 1, (current, next) => {
     requireStringType(current);
     const { bytes, valueStart, valueEnd } = current;
-    const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
+    const value = !current.live ? 0 : isPagedString(current) ? undefined : parseInt64(bytes, valueStart, valueEnd);
     isNumber = value !== undefined;
     sum = value === undefined ? undefined : addInt64(value, by);
     if (sum === undefined) return CONDITIONAL_WRITE_SKIP;

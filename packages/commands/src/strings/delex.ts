@@ -1,5 +1,5 @@
 /** DELEX (Redis) and DELIFEQ (Valkey): commands that delete a key depending on its value. */
-import { STRING } from '@torc/base/record/value-type';
+import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
 import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -33,7 +33,8 @@ const delex: CommandTableRow = {
     if (args.count !== 4) return reply.error(wrongArity(delex));
     // As in Redis, the condition is validated only if the key exists.
     if (!readKey(call, 1)) return reply.integer(0);
-    if (call.view.type !== STRING) return reply.error('ERR Key should be of string type if conditions are specified');
+    if (visibleTypeOf(call.view.type) !== STRING)
+      return reply.error('ERR Key should be of string type if conditions are specified');
     const comparison = parseValueComparisonArg(args, 2);
     if (comparison === undefined) return reply.error('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
     if (hasWrongDigestLength(comparison, args, 3)) return reply.error(BAD_DIGEST);
@@ -62,7 +63,7 @@ const delifeq: CommandTableRow = {
 
 /** Deletes the key in argument 1, which the caller must just have read, if it satisfies the comparison. */
 function deleteIf(call: Call, comparison: ValueComparisonOption, operandArg: number): boolean {
-  if (!passesValueComparison(call.view, comparison, call.args, operandArg)) return false;
+  if (!passesValueComparison(call, comparison, operandArg)) return false;
   call.next.deletion();
   writeKey(call, 1);
   return true;

@@ -1,23 +1,27 @@
 /** GET and the other commands that return whole values, their length or their digest. */
 import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
-import { STRING } from '@torc/base/record/value-type';
+import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
-  readStringCopy,
   countHitOrMiss,
+  countWrite,
   CONDITIONAL_WRITE_SKIP,
   lookUpKey,
   lookUpString,
+  lookUpStringOrHead,
   readKey,
-  requireStringType,
+  removeKey,
+  requireWholeString,
   updateKey,
   CONDITIONAL_WRITE_APPLY,
 } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { setKeyExpiry } from '../values/key-expiry.ts';
+import { replyWithPagedRange, stringLengthOf } from '../values/paged-string-reads.ts';
 import { valueDigestOf } from './comparison.ts';
 import { StringCommandOptions } from './string-command-options.ts';
 
@@ -29,11 +33,17 @@ const get: CommandTableRow = {
   summary: 'Returns the value of a key.',
   syntax: 'key',
   run(call): void {
-    const { reply, view } = call;
-    if (lookUpString(call, 1)) reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
-    else reply.null();
+    if (lookUpStringOrHead(call, 1)) replyWithString(call, 1);
+    else call.reply.null();
   },
 };
+
+/** Replies with the string that has just been looked up. */
+function replyWithString(call: Call, arg: number): void {
+  const { view } = call;
+  if (view.type === STRING) call.reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
+  else replyWithPagedRange(call, arg, 0, stringLengthOf(view));
+}
 
 const getdel: CommandTableRow = {
   name: 'getdel',
@@ -47,7 +57,7 @@ const getdel: CommandTableRow = {
     const { reply } = call;
     let old: Uint8Array | undefined;
     updateKey(call, 1, (current, next) => {
-      requireStringType(current);
+      requireWholeString(call, 1);
       if (!current.live) return CONDITIONAL_WRITE_SKIP;
       old = current.bytes.slice(current.valueStart, current.valueEnd);
       next.deletion();
@@ -75,28 +85,22 @@ const getex: CommandTableRow = {
   run(call): void {
     const { reply } = call;
     if (!options.parse(call, 2, 'getex')) return reply.error(SYNTAX_ERROR);
-    if (!lookUpString(call, 1)) return reply.null();
+    if (!lookUpStringOrHead(call, 1)) return reply.null();
     const expiresAtMs = options.expiresAtMs(call, 'getex');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
-    const changes = options.unit !== undefined || options.persists;
-    const old = readStringCopy(call, 1) as Uint8Array;
-    if (changes) renew(call, old, expiresAtMs);
-    reply.bulk(old, 0, old.length);
+    replyWithString(call, 1);
+    if (options.unit !== undefined || options.persists) renew(call, expiresAtMs);
   },
 };
 
-/** Rewrites a value with a new expiry time, or deletes the key if that time has passed. */
-function renew(call: Call, value: Uint8Array, expiresAtMs: number): void {
+/** Sets the expiry time of the key in argument 1, or deletes the key if that time has passed. */
+function renew(call: Call, expiresAtMs: number): void {
+  // Setting an expiry equal to the current one does count as a write, as it does with EXPIRE.
+  if (!readKey(call, 1) || (expiresAtMs === 0 && call.view.expiresAtMs === 0)) return countWrite(call, 1, call.db);
   const isOver = expiresAtMs !== 0 && expiresAtMs <= call.node.wallMs();
-  const wrote = updateKey(call, 1, (current, next) => {
-    // Write nothing if the key is missing, or if it has no expiry and none is being set. Setting an expiry equal to the
-    // current one does count as a write, as it does with EXPIRE.
-    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return CONDITIONAL_WRITE_SKIP;
-    if (isOver) next.deletion();
-    else next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
-    return CONDITIONAL_WRITE_APPLY;
-  });
-  if (wrote) notifyKeyspaceEvent(call, isOver ? 'del' : expiresAtMs === 0 ? 'persist' : 'expire', 1);
+  if (isOver) removeKey(call, 1);
+  else setKeyExpiry(call, expiresAtMs);
+  notifyKeyspaceEvent(call, isOver ? 'del' : expiresAtMs === 0 ? 'persist' : 'expire', 1);
 }
 
 const strlen: CommandTableRow = {
@@ -108,7 +112,7 @@ const strlen: CommandTableRow = {
   syntax: 'key',
   run(call): void {
     const { reply, view } = call;
-    reply.integer(lookUpString(call, 1) ? view.valueEnd - view.valueStart : 0);
+    reply.integer(lookUpStringOrHead(call, 1) ? stringLengthOf(view) : 0);
   },
 };
 
@@ -157,16 +161,16 @@ function replyValues(call: Call, first: number, end: number): number {
   const { reply, view } = call;
   let isSized = false;
   for (let at = first; at < end; at += 1) {
-    if (!lookUpKey(call, at) || view.type !== STRING) {
+    if (!lookUpKey(call, at) || visibleTypeOf(view.type) !== STRING) {
       reply.null();
       continue;
     }
-    if (!isSized && view.valueEnd - view.valueStart >= LARGE_BYTES) {
+    if (!isSized && stringLengthOf(view) >= LARGE_BYTES) {
       isSized = true;
       reply.reserveValues(sizeOf(call, at, end));
       readKey(call, at);
     }
-    reply.bulk(view.bytes, view.valueStart, view.valueEnd);
+    replyWithString(call, at);
   }
   return end - first;
 }
@@ -177,7 +181,7 @@ function sizeOf(call: Call, first: number, end: number): number {
   let bytes = 0;
   for (let at = first; at < end && bytes <= MAX_REPLY_BYTES; at += 1) {
     bytes += ELEMENT_BYTES;
-    if (readKey(call, at) && view.type === STRING) bytes += view.valueEnd - view.valueStart;
+    if (readKey(call, at) && visibleTypeOf(view.type) === STRING) bytes += stringLengthOf(view);
   }
   return bytes;
 }

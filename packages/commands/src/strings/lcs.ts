@@ -1,5 +1,5 @@
 /** LCS key1 key2 [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]. */
-import { STRING } from '@torc/base/record/value-type';
+import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
@@ -27,7 +27,7 @@ export const lcs: CommandTableRow = {
   run(call): void {
     const { reply } = call;
     const hasOtherType = (arg: number): boolean =>
-      call.reads === undefined ? readKey(call, arg) && call.view.type !== STRING : !call.reads.has(arg);
+      call.reads === undefined ? readKey(call, arg) && visibleTypeOf(call.view.type) !== STRING : !call.reads.has(arg);
     if (hasOtherType(1) || hasOtherType(2)) return reply.error('ERR The specified keys must contain string values');
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);

@@ -15,7 +15,7 @@ const HIGHEST = 16384;
 const LOWEST = -16445;
 
 /** Maximum length of a number's text. The limit is the same as in Redis. */
-const MAX_CHARS = 5 * 1024 - 1;
+export const MAX_LONG_DOUBLE_CHARS: number = 5 * 1024 - 1;
 
 const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
 
@@ -24,7 +24,7 @@ const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?\d+))?$/i;
 
 /** Returns `undefined` for invalid or out-of-range input, and `'infinite'` for a literal infinity. */
 export function parseLongDouble(bytes: Uint8Array, start: number, end: number): LongDouble | 'infinite' | undefined {
-  if (end - start > MAX_CHARS || end === start) return undefined;
+  if (end - start > MAX_LONG_DOUBLE_CHARS || end === start) return undefined;
   let text = '';
   for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] as number);
   if (/^[+-]?inf(inity)?$/i.test(text)) return 'infinite';
@@ -42,8 +42,8 @@ function parseDecimal(text: string): LongDouble | undefined {
   // Reject an exponent so extreme that the number is out of range whatever its digits are. This avoids building a huge
   // bigint.
   const tenPower = Number(power) - fraction;
-  if (tenPower > MAX_CHARS) return undefined;
-  if (tenPower < -2 * MAX_CHARS) return undefined;
+  if (tenPower > MAX_LONG_DOUBLE_CHARS) return undefined;
+  if (tenPower < -2 * MAX_LONG_DOUBLE_CHARS) return undefined;
   const signed = significand.startsWith('-') ? -digits : digits;
   return inRange(
     tenPower >= 0 ? rounded(signed * 10n ** BigInt(tenPower), 0) : divided(signed, 10n ** BigInt(-tenPower)),

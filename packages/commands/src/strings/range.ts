@@ -1,10 +1,15 @@
 /** GETRANGE, SETRANGE and APPEND: parts of a value. */
-import { NOT_AN_INTEGER } from '../args.ts';
+import type { ByteSpan } from '@torc/collections/pages/span';
+import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
+import { argLength, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { lookUpString } from '../key-access.ts';
+import { argBytes } from '../collection-access.ts';
+import { lookUpStringOrHead } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
+import { editInPages, shouldEditInPages, writeInSteps } from '../values/paged-string-edits.ts';
+import { isPagedString, replyWithPagedRange, stringLengthOf } from '../values/paged-string-reads.ts';
 import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
 
 const getrange: CommandTableRow = {
@@ -43,14 +48,13 @@ const setrange: CommandTableRow = {
     if (offset === undefined) return reply.error(NOT_AN_INTEGER);
     if (offset < 0) return reply.error('ERR offset is out of range');
     const at = clampToSafeInteger(offset);
-    const part = args.bytes.subarray(args.starts[3], args.ends[3]);
+    const partBytes = argLength(args, 3);
     const before = readValueLength(call);
-    if (part.length === 0) return reply.integer(before);
-    if (at + part.length > REDIS_MAX_BYTES) {
+    if (partBytes === 0) return reply.integer(before);
+    if (at + partBytes > REDIS_MAX_BYTES) {
       return reply.error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
     }
-    writePart(call, part, at, before);
-    notifyKeyspaceEvent(call, 'setrange', 1);
+    writePart(call, 3, at, before, 'setrange');
   },
 };
 
@@ -63,22 +67,32 @@ const append: CommandTableRow = {
   summary: 'Appends to a value and returns the new length.',
   syntax: 'key value',
   run(call): void {
-    const { bytes, starts, ends } = call.args;
     const before = readValueLength(call);
-    writePart(call, bytes.subarray(starts[2], ends[2]), before, before);
-    notifyKeyspaceEvent(call, 'append', 1);
+    writePart(call, 2, before, before, 'append');
   },
 };
 
 /**
- * Writes `part` at offset `at` of the value that the command has just read, and replies with the value's new length.
- * `before` is the value's length before the write.
+ * Writes argument `arg` at offset `at` of the value that the command has just read, and replies with the value's new
+ * length. `before` is the value's length before the write.
  */
-function writePart(call: Call, part: Uint8Array, at: number, before: number): void {
-  const value = zeroPaddedValue(call, Math.max(before, at + part.length));
-  value.set(part, at);
+function writePart(call: Call, arg: number, at: number, before: number, event: KeyEvent): void {
+  const part = argBytes(call, arg);
+  const length = Math.max(before, at + part.length);
+  if (shouldEditInPages(call, length, part.length)) return writePartInPages(call, part, at, length, event);
+  const value = zeroPaddedValue(call, length);
+  value.set(part.view(), at);
   replaceValueKeepingType(call, value);
-  call.reply.integer(value.length);
+  notifyKeyspaceEvent(call, event, 1);
+  call.reply.integer(length);
+}
+
+function writePartInPages(call: Call, part: ByteSpan, at: number, length: number, event: KeyEvent): void {
+  editInPages(call, length, function* (value) {
+    yield* writeInSteps(value, at, part);
+    notifyKeyspaceEvent(call, event, 1);
+    call.reply.integer(length);
+  });
 }
 
 /** Replies with the inclusive byte range in arguments 2 and 3. Negative offsets count from the end of the value. */
@@ -87,8 +101,8 @@ function answerRange(call: Call): void {
   const first = call.int64(2);
   const last = call.int64(3);
   if (first === undefined || last === undefined) return reply.error(NOT_AN_INTEGER);
-  if (!lookUpString(call, 1)) return reply.bulk(view.bytes, 0, 0);
-  const length = view.valueEnd - view.valueStart;
+  if (!lookUpStringOrHead(call, 1)) return reply.bulk(view.bytes, 0, 0);
+  const length = stringLengthOf(view);
   if (first < 0 && last < 0 && first > last) return reply.bulk(view.bytes, 0, 0);
   let from = clampToSafeInteger(first);
   let to = clampToSafeInteger(last);
@@ -96,7 +110,8 @@ function answerRange(call: Call): void {
   if (to < 0) to = Math.max(0, length + to);
   to = Math.min(to, length - 1);
   if (from > to || length === 0) return reply.bulk(view.bytes, 0, 0);
-  reply.bulk(view.bytes, view.valueStart + from, view.valueStart + to + 1);
+  if (isPagedString(view)) replyWithPagedRange(call, 1, from, to + 1);
+  else reply.bulk(view.bytes, view.valueStart + from, view.valueStart + to + 1);
 }
 
 export const STRING_RANGE_COMMANDS: readonly CommandTableRow[] = [getrange, substr, setrange, append];

@@ -68,8 +68,7 @@ function perform(call: Call, expiresAtMs: number): void {
   const old = answersOld ? lookUpValue(call, 1) : undefined;
   const wrote = updateKey(call, 1, (current, next) => {
     if (condition !== undefined && current.live !== (condition === 'present')) return CONDITIONAL_WRITE_SKIP;
-    if (comparison !== undefined && !passesValueComparison(current, comparison, args, operandArg))
-      return CONDITIONAL_WRITE_SKIP;
+    if (comparison !== undefined && !passesValueComparison(call, comparison, operandArg)) return CONDITIONAL_WRITE_SKIP;
     const kept = current.live ? keyExpiryOf(current) : 0;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, keepsExpiry ? kept : expiresAtMs);
     return CONDITIONAL_WRITE_APPLY;

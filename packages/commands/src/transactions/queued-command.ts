@@ -14,6 +14,7 @@ export function markCallAsInTransaction(call: Call, transaction: Transaction<Com
   call.transaction = {
     isRepeatable: queue.every(({ command }) => isCommandSafeToRerun(call, command)),
     scriptSteps: 0,
+    keptBytes: 0,
     scriptSlot: hasScripts ? slotOfTransaction(transaction) : undefined,
     canCrossSlots: canCrossSlots(transaction),
   };
@@ -47,6 +48,8 @@ export function endQueuedCommand(call: Call, transaction: Transaction<Command>, 
     call.server.stats.ran(command, call);
     transaction.countedCommands += 1;
   }
+  const { keyspace, transaction: mode } = call;
+  if (mode !== undefined) mode.keptBytes = keyspace.dropReplacedWrites(0, mode.keptBytes);
   transaction.useSize?.addInput(call.reply.end - call.replyBegin);
   transaction.useSize?.reach(call.keyspace.pendingBytes);
   // Integers and errors are written without a check of the limit.

@@ -2,17 +2,21 @@
 import { copyBytes } from '@torc/base/bytes';
 import { STRING } from '@torc/base/record/value-type';
 import type { Call } from '../call.ts';
-import { readString, requireKeyAndValueSizeLimits, writeKey } from '../key-access.ts';
+import { readKey, requireKeyAndValueSizeLimits, requireStringType, writeKey } from '../key-access.ts';
+import { loadWholeString, stringLengthOf } from './paged-string-reads.ts';
 
-/** Reads the key in argument 1, and returns the length of its value, or 0 if it has none. */
+/** Reads the key in argument 1, and returns the length of its string, or 0 if it has none. No page is read. */
 export function readValueLength(call: Call): number {
-  return readString(call, 1) ? storedLength(call) : 0;
+  readKey(call, 1);
+  requireStringType(call.view);
+  return stringLengthOf(call.view);
 }
 
 /** A copy of the value that was just read, padded with zeros to `length`. */
 export function zeroPaddedValue(call: Call, length: number): Uint8Array {
   const { view } = call;
-  requireKeyAndValueSizeLimits(call, 1, length, storedLength(call));
+  requireKeyAndValueSizeLimits(call, 1, length, stringLengthOf(view));
+  loadWholeString(call, 1);
   const value = new Uint8Array(length);
   if (view.live) copyBytes(view.bytes, view.valueStart, view.valueEnd, value, 0);
   return value;

@@ -133,7 +133,8 @@ class Check implements PageReader {
     const reached = new Set([COLLECTION_OWNER_KEY_PAGE_NUMBER]);
     for (const number of collection.pages()) {
       if (reached.has(number)) throw new DamagedCollectionError(`page ${number} is used twice`);
-      if (number >= head.nextPage) throw new DamagedCollectionError(`page ${number} has not been allocated`);
+      if (number >= head.nextPage && !head.hasPageMap)
+        throw new DamagedCollectionError(`page ${number} has not been allocated`);
       reached.add(number);
     }
     assert(name !== undefined || reached.size === 1, 'a collection without an id cannot read a page');

@@ -1,13 +1,25 @@
-/** The local part of a read without the leader: this node's replica, if it is complete, merged with its hints. */
+/**
+ * The local part of a read without the leader: this node's replica, if it is complete, merged with its hints. A paged
+ * string is returned whole, because its head is valid only with the pages of the same replica at the same moment.
+ */
 import { DamageError, DiskError } from '@torc/base/errors';
+import type { TorcRecord } from '@torc/base/record/record';
+import { PAGED_STRING } from '@torc/base/record/value-type';
+import { PagedString } from '@torc/collections/types/paged-string';
 import { runInBackground } from '@torc/storage/background-errors';
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import type { HintRecords } from '../replication/replica-store/hint-records.ts';
 import { ABSENT_RECORD_VERSION_DOT } from '../store/absent-record.ts';
+import { keysOfPageRange } from '../store/collections/page-key.ts';
+import { KeyReadResultView } from '../store/views.ts';
 import type { MergedReplicaAndHintRecords } from './merged-replica-and-hint-records.ts';
+
+/** The first load finds the heads of paged strings, and further ones their pages. After that, reads block. */
+const MAX_LOADS = 3;
 
 export interface LocalReplicaAndHintReaderDeps {
   readonly node: NodeParts;
@@ -32,15 +44,27 @@ export class LocalReplicaAndHintReader {
     into: MergedReplicaAndHintRecords,
     onRead: (hasCompleteReplica: boolean) => void,
   ): void {
-    const { engine, ports } = this.#deps.node;
+    const hasCompleteReplica = this.#readCached(keys, into);
+    if (hasCompleteReplica === undefined) this.#loadAndRead(keys, into, onRead, MAX_LOADS);
+    else onRead(hasCompleteReplica);
+  }
+
+  #loadAndRead(
+    keys: readonly EngineKey[],
+    into: MergedReplicaAndHintRecords,
+    onRead: (hasCompleteReplica: boolean) => void,
+    loadsLeft: number,
+  ): void {
+    const { engine, ports, recordStore } = this.#deps.node;
     const now = (): boolean | undefined => this.#readCached(keys, into);
-    const hasCompleteReplica = now();
-    if (hasCompleteReplica !== undefined) return onRead(hasCompleteReplica);
-    const loaded = engine.load(keys, new RecordView()).catch(requireReadFailure);
-    void runInBackground(
-      ports.clock,
-      loaded.then(() => onRead(engine.withLoaded(now) === true)),
-    );
+    const loaded = engine.load([...keys, ...keysOfPageRange(recordStore.pages.takeMissedRange())], new RecordView());
+    const read = (): void => {
+      const mayLoadAgain = loadsLeft > 1 && engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
+      const hasCompleteReplica = mayLoadAgain ? now() : engine.withLoaded(now) === true;
+      if (hasCompleteReplica === undefined) this.#loadAndRead(keys, into, onRead, loadsLeft - 1);
+      else onRead(hasCompleteReplica);
+    };
+    void runInBackground(ports.clock, loaded.catch(requireReadFailure).then(read));
   }
 
   /**
@@ -54,7 +78,8 @@ export class LocalReplicaAndHintReader {
     try {
       for (const key of keys) {
         const record = this.#deps.node.recordStore.record(key);
-        if (record?.siblings[0]?.dot.actor !== ABSENT_RECORD_VERSION_DOT.actor) into.add(key, record);
+        if (record?.siblings[0]?.dot.actor !== ABSENT_RECORD_VERSION_DOT.actor)
+          into.add(key, record && this.#withWholeString(key, record));
       }
       return true;
     } catch (error) {
@@ -62,6 +87,19 @@ export class LocalReplicaAndHintReader {
       requireReadFailure(error);
       return false;
     }
+  }
+
+  /** The version keeps its dot. A merge prefers the head, so the whole string never replaces it in a replica. */
+  #withWholeString(key: EngineKey, record: TorcRecord): TorcRecord {
+    const [winner, ...others] = record.siblings;
+    if (winner?.type !== PAGED_STRING) return record;
+    const { ports, recordStore } = this.#deps.node;
+    const head = new KeyReadResultView();
+    head.show(winner);
+    const { type: _, ...version } = winner;
+    const value = new PagedString(recordStore.collection(key, head)).read();
+    ports.probe.reached('string: read whole without a leader');
+    return { ...record, siblings: [{ ...version, value }, ...others] };
   }
 }
 

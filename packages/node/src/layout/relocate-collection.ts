@@ -5,7 +5,7 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { slotOf } from '@torc/base/position';
-import type { CollectionType } from '@torc/base/record/value-type';
+import type { HeadType } from '@torc/base/record/value-type';
 import { copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
@@ -55,7 +55,7 @@ function* copySteps(
   const identity = source?.head.identity;
   if (source === undefined || identity === undefined || slotOf(identity.position) === slotOf(position)) return;
   const emptyHead = ByteRange.of(view.bytes.slice(view.valueStart, view.valueEnd));
-  const template = { type: view.type as CollectionType, emptyHead, expiresAtMs: view.expiresAtMs };
+  const template = { type: view.type as HeadType, emptyHead, expiresAtMs: view.expiresAtMs };
   yield* copyPages(source, keyspace.newCollection(bucket, bytes, start, end, template));
 }
 

@@ -23,7 +23,7 @@ import type { TopologyChangeProposer } from './topology-change-proposer.ts';
 
 const PROPOSE_MS = 2000;
 /** After a failed attempt, commands that can use an older form make no other one for this long. */
-const RETRY_MS = 1000;
+const RETRY_MS = 5000;
 
 export interface DataFormatUpgradeDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'peers'> {
   readonly changes: TopologyChangeProposer;

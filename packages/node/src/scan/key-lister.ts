@@ -8,6 +8,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
+import { visibleTypeOf } from '@torc/base/record/value-type';
 import { hashRangeIdOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
@@ -170,7 +171,9 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
           return listed(firstCursorAtRingPosition(walk.key.position));
         position = walk.key.position;
         const cursor = cursors.of(walk.key);
-        const hasType = ask.kind === 'list-keys' || ask.type === winningSiblingType(walk.recordBytes, walk.recordStart);
+        const hasType =
+          ask.kind === 'list-keys' ||
+          ask.type === visibleTypeOf(winningSiblingType(walk.recordBytes, walk.recordStart));
         if (cursor >= first && cursor < page.next && hasType) {
           if (node.isLive(walk)) page.add(cursor, walk.place().key);
           else if (!ask.fromAnyReplica) deleteIfExpired(deps, walk);

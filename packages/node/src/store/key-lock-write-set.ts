@@ -1,10 +1,12 @@
 /** The write set of a `KeyLock`. It outlasts the slices that use it, and remembers the keys that they access. */
+import type { ByteRange } from '@torc/base/byte-range';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { CollectionId, CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import type { Collection } from '@torc/collections/collection';
 import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import type { EngineKey } from '@torc/storage/key';
+import type { PageRange } from './collections/page-key.ts';
 import type { RecordStore } from './record-store.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
 import { type ValueVersionToWrite, type KeyReadResultView, ValueBytesCopier } from './views.ts';
@@ -45,6 +47,8 @@ export class KeyLockWriteSet extends WriteSet {
   readonly #hashes = new HashValues();
   readonly #positions = new HashValues();
   readonly #store: RecordStore;
+  /** The results of `keepPages`, by `nameOf` their id and by number. */
+  readonly #keptPages = new Map<string, Map<number, ByteRange | undefined>>();
 
   constructor(store: RecordStore, source?: WriteSetSource, scratch: ScratchBuffer = new ScratchBuffer(store.limits)) {
     super(store, scratch, new ValueBytesCopier(), source);
@@ -69,6 +73,25 @@ export class KeyLockWriteSet extends WriteSet {
   override read(key: EngineKey, into: KeyReadResultView): boolean {
     this.access(key);
     return super.read(key, into);
+  }
+
+  override readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
+    const kept = this.#keptPages.size === 0 ? undefined : this.#keptPages.get(nameOf(id));
+    return kept?.has(number) === true ? kept.get(number) : super.readPage(db, id, number);
+  }
+
+  /** Reads pages in steps, and keeps them for a command that cannot yield. It must not change them. */
+  *keepPages({ db, id, numbers }: PageRange): Generator<void, void, void> {
+    const kept = this.#keptPages.get(nameOf(id)) ?? new Map<number, ByteRange | undefined>();
+    this.#keptPages.set(nameOf(id), kept);
+    for (const number of numbers) {
+      kept.set(number, this.readPage(db, id, number));
+      yield;
+    }
+  }
+
+  dropKeptPages(): void {
+    if (this.#keptPages.size > 0) this.#keptPages.clear();
   }
 
   override stampOf(key: EngineKey): number {
@@ -123,4 +146,8 @@ export class KeyLockWriteSet extends WriteSet {
     this.#hashes.add(hash);
     this.#positions.add(key.position);
   }
+}
+
+function nameOf({ actor, stamp }: CollectionId): string {
+  return `${actor}/${stamp}`;
 }

@@ -114,7 +114,7 @@ export class KeyLock {
     this.waited = new Promise((resolve) => (this.#wake = resolve));
   }
 
-  get writes(): Pick<KeyLockWriteSet, 'finalPages' | 'finalWrites'> {
+  get writes(): Pick<KeyLockWriteSet, 'finalPages' | 'finalWrites' | 'keepPages' | 'dropKeptPages'> {
     return this.#writes;
   }
 

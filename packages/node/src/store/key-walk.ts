@@ -6,7 +6,7 @@
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
 import { winningSiblingType } from '@torc/base/record/encoded-record';
-import type { ValueType } from '@torc/base/record/value-type';
+import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { keyRangeOfRingPositions } from './ranges.ts';
@@ -71,7 +71,8 @@ export async function walkKeys(
       const hasValue = isLive(walk);
       if (hasValue) live += 1;
       else dead += 1;
-      const wantsNoMore = hasValue && visit(walk.key, winningSiblingType(walk.recordBytes, walk.recordStart));
+      const wantsNoMore =
+        hasValue && visit(walk.key, visibleTypeOf(winningSiblingType(walk.recordBytes, walk.recordStart)));
       if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_SCAN_PAGE_OVERSHOOT_RECORDS)
         return { place: walk.place() };
       if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();

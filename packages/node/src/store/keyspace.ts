@@ -47,6 +47,12 @@ export interface RecordReadWriteAccess
   readonly mayBeStale: boolean;
   /** The size of the buffered writes, including replaced ones, if they are destined for the commit log. */
   readonly bufferedBytes?: number;
+  /** The same without the replaced writes. */
+  readonly changedBytes?: number;
+  /** Present if writes are buffered. See `WriteSet.size`. */
+  readonly size?: number;
+  hasWrite?(key: EngineKey): boolean;
+  dropReplacedWrites?(savepoint: number, keptBytes: number): number;
   writeSet(): WriteBufferingRecordAccess;
 }
 
@@ -177,6 +183,13 @@ export class Keyspace {
     return records.collection(key, into);
   }
 
+  /** Like `openCollection`, if the key's head has just been read into `view`. */
+  openHead(db: number, bytes: Uint8Array, start: number, end: number, view: KeyReadResultView): Collection {
+    const records = this.#records;
+    assert(records.collection !== undefined, 'a command without a leader must get whole strings');
+    return records.collection(this.#aim(db, bytes, start, end), view);
+  }
+
   /** Returns an empty collection, whose first edit replaces the key's value. Call it inside `atomically`. */
   newCollection(
     db: number,
@@ -284,6 +297,26 @@ export class Keyspace {
   /** The size of the transaction's buffered writes, including those that later ones have replaced. */
   get pendingBytes(): number {
     return this.#records.bufferedBytes ?? 0;
+  }
+
+  /** The size of the transaction's final changes, in which each key and page counts once. */
+  get changedBytes(): number {
+    return this.#records.changedBytes ?? 0;
+  }
+
+  /** Identifies the present state of the transaction's writes. */
+  get savepoint(): number {
+    return this.#records.size ?? 0;
+  }
+
+  /** See `WriteSet.dropReplacedWrites`. Call it between two commands of the script or transaction. */
+  dropReplacedWrites(savepoint: number, keptBytes: number): number {
+    return this.#records.dropReplacedWrites?.(savepoint, keptBytes) ?? 0;
+  }
+
+  /** Whether the transaction has written the key. */
+  hasBufferedWrite(db: number, bytes: Uint8Array, start: number, end: number): boolean {
+    return this.#records.hasWrite?.(this.#aim(db, bytes, start, end)) === true;
   }
 
   /**

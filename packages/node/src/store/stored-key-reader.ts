@@ -9,7 +9,7 @@ import {
   winningSiblingIsTombstone,
   winningSiblingType,
 } from '@torc/base/record/encoded-record';
-import type { ValueType } from '@torc/base/record/value-type';
+import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import {
   CURSOR_AT_END,
   CURSOR_AT_ENTRY,
@@ -95,5 +95,5 @@ function storedKeyAt({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }: C
   key.pointAtEncoded(new Uint8Array(keyBytes.subarray(keyStart, keyEnd)), 0, keyEnd - keyStart);
   const isDeleted = winningSiblingIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1;
   const state = isDeleted ? 'deleted' : winningSiblingIsLive(recordBytes, recordStart, wallMs) ? 'live' : 'doubtful';
-  return { key, state, type: winningSiblingType(recordBytes, recordStart) };
+  return { key, state, type: visibleTypeOf(winningSiblingType(recordBytes, recordStart)) };
 }

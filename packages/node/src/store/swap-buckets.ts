@@ -10,9 +10,10 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
 import { winningSiblingIsLive, winningSiblingValueLength } from '@torc/base/record/encoded-record';
-import { type CollectionType, STRING, type ValueType } from '@torc/base/record/value-type';
+import { type HeadType, PAGED_STRING, STRING, type ValueType } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { copyPages } from '@torc/collections/copy';
+import { PagedString } from '@torc/collections/types/paged-string';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
@@ -121,8 +122,12 @@ function exchange({ engine, recordStore }: SwapDeps, pairs: readonly Pair<Engine
     const { bytes: head, collection, expiresAtMs, type } = value;
     if (collection === undefined)
       return writes.write(key, next.value(head, 0, head.length, expiresAtMs).fromStored(head.length));
+    if (type === PAGED_STRING && recordStore.keepsSiblings(key.bucket)) {
+      const whole = new PagedString(collection).read();
+      return writes.write(key, next.value(whole, 0, whole.length, expiresAtMs).fromStored(whole.length));
+    }
     // Pages lie in the page bucket of their database, so they are copied. The write set limits their total size.
-    const template = { type: type as CollectionType, emptyHead: ByteRange.of(head), expiresAtMs };
+    const template = { type: type as HeadType, emptyHead: ByteRange.of(head), expiresAtMs };
     for (const steps = copyPages(collection, writes.newCollection(key, template)); steps.next().done !== true; );
   };
   recordStore.prepare();

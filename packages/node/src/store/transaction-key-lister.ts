@@ -4,7 +4,7 @@
  * stand still and no other command may write to the database.
  */
 import { compareBytes } from '@torc/base/bytes';
-import type { ValueType } from '@torc/base/record/value-type';
+import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import {
@@ -115,7 +115,7 @@ export class TransactionKeyLister {
   }
 
   #lookUp({ bucket, bytes, start, end }: EngineKey): ValueType | undefined {
-    return this.#keyspace.read(bucket, bytes, start, end, this.#view) ? this.#view.type : undefined;
+    return this.#keyspace.read(bucket, bytes, start, end, this.#view) ? visibleTypeOf(this.#view.type) : undefined;
   }
 }
 

@@ -11,7 +11,7 @@ import type { WriteAdmission } from './write-admission.ts';
 
 export interface WriteSetSource {
   readonly admission: Pick<WriteAdmission, 'admit' | 'measure'>;
-  readonly pages: Pick<StoredPages, 'read' | 'sizeOf'>;
+  readonly pages: Pick<StoredPages, 'read' | 'sizeOf' | 'missedPages'>;
   readonly running: Pick<RunningCommand, 'requireRoom'>;
   read(key: EngineKey, into: KeyReadResultView): boolean;
   record(key: EngineKey): TorcRecord | undefined;

@@ -45,6 +45,7 @@ import { PendingPageWrites } from './collections/pending-page-writes.ts';
 import { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { PageWrite } from './collections/stored-pages.ts';
 import type { RecordStore } from './record-store.ts';
+import { removeReplacedWrites } from './replaced-writes.ts';
 import type { WriteSetTotals } from './write-admission.ts';
 import type { ScratchBuffer } from './scratch-buffer.ts';
 import { ValueVersionToWrite, type KeyReadResultView, type ValueBytesCopier } from './views.ts';
@@ -55,15 +56,17 @@ import type { WriteSetSource } from './write-set-source.ts';
  * a million writes. The fields inherited from `WriteSetTotals` are running totals over all of the transaction's writes
  * up to and including this one.
  */
-interface PendingWrite
+export interface PendingWrite
   extends WriteSetTotals,
     Pick<ValueVersionToWrite, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes' | 'type'> {
   /** The write set's size just before this write was added. */
   readonly savepoint: number;
+  /** The number of writes up to and including this one, with those that `dropReplacedWrites` has removed. */
+  readonly count: number;
   /** This write's share of `logBytes`. */
   readonly ownLogBytes: number;
   /** The running total of the memory that replaced writes keep. */
-  readonly replacedBytes: number;
+  replacedBytes: number;
   /** The head of a collection that is being edited. It replaces the value in the shared buffer, which is then empty. */
   readonly draft: UncommittedPageDraft | undefined;
   readonly bucket: number;
@@ -73,13 +76,13 @@ interface PendingWrite
    * The offset of this write's key in the transaction's shared buffer (`ScratchBuffer`). The value follows the key,
    * from `valueStart` to `valueEnd`.
    */
-  readonly keyStart: number;
-  readonly valueStart: number;
-  readonly valueEnd: number;
+  keyStart: number;
+  valueStart: number;
+  valueEnd: number;
   /** The write of the same key that this one replaces. */
-  readonly previous: PendingWrite | undefined;
+  previous: PendingWrite | undefined;
   /** The most recent earlier write whose key has the same hash. Its key may be the same or a different one. */
-  readonly collision: PendingWrite | undefined;
+  collision: PendingWrite | undefined;
   isReplaced: boolean;
   record: TorcRecord | undefined;
 }
@@ -102,6 +105,8 @@ const MAX_PAGE_BYTES: number = MAX_VALUE_BYTES + 1024 * 1024;
 
 /** A command that builds a collection keeps about this many bytes of splices. */
 const MAX_KEPT_SPLICE_BYTES: number = 4 * 1024 * 1024;
+
+const MIN_DROPPED_BYTES: number = 1024 * 1024;
 
 /** Up to this many pending writes, a linear search for a key is cheaper than building a hash index. */
 const MAX_SEARCHED = 32;
@@ -150,7 +155,7 @@ export class WriteSet implements PageReader, PageEditor {
    * it to `truncate` later discards all changes made since.
    */
   get size(): number {
-    return this.#writes.length + (this.#pages?.all.length ?? 0) + this.#journal.end;
+    return (this.#writes.at(-1)?.count ?? 0) + (this.#pages?.all.length ?? 0) + this.#journal.end;
   }
 
   /**
@@ -164,6 +169,15 @@ export class WriteSet implements PageReader, PageEditor {
   /** The size of the buffered changes. Replaced ones count too, because a savepoint may bring them back. */
   get bufferedBytes(): number {
     return this.#logBytes() + (this.#writes.at(-1)?.replacedBytes ?? 0) + (this.#pages?.replacedBytes ?? 0);
+  }
+
+  /** The size of the changes that `apply` would store. */
+  get changedBytes(): number {
+    return this.#logBytes();
+  }
+
+  hasWrite(key: EngineKey): boolean {
+    return this.#find(key) !== undefined;
   }
 
   get keyChanges(): BufferedKeyExistenceChanges {
@@ -223,6 +237,10 @@ export class WriteSet implements PageReader, PageEditor {
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
     const pending = this.#pages?.find(id, number);
     return pending === undefined ? this.#source.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
+  }
+
+  missedPages(db: number, id: CollectionId, numbers: readonly number[], totalBytes: number): void {
+    this.#source.pages.missedPages(db, id, numbers, totalBytes);
   }
 
   editPage(db: number, id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
@@ -296,7 +314,8 @@ export class WriteSet implements PageReader, PageEditor {
   /** Returns `result`, unless the buffered changes are too large. */
   #withinLimits<T>(result: T): T {
     this.#source.running.requireRoom(this.#logBytes());
-    this.#journal.requireWithinLimit(this.bufferedBytes + this.#journal.end);
+    // The keys and values in the shared buffer have a limit of their own.
+    this.#journal.requireWithinLimit(this.bufferedBytes - (this.#writes.at(-1)?.valueEnd ?? 0) + this.#journal.end);
     return result;
   }
 
@@ -363,6 +382,7 @@ export class WriteSet implements PageReader, PageEditor {
       storedBytes,
       type,
       savepoint: this.size,
+      count: (last?.count ?? 0) + 1,
       draft,
       previous,
       collision,
@@ -406,7 +426,7 @@ export class WriteSet implements PageReader, PageEditor {
     this.#pages?.truncate(size);
     const pages = this.#pages?.all ?? [];
     const journal = this.#journal;
-    const journalEnd = size - writes.length - pages.length;
+    const journalEnd = size - (writes.at(-1)?.count ?? 0) - pages.length;
     if (journalEnd < 0 || journalEnd >= journal.end) return;
     // The journal also counts the growth of the drafts that have just been dropped, so count that of the others anew.
     let grownBytes = 0;
@@ -416,6 +436,20 @@ export class WriteSet implements PageReader, PageEditor {
     }
     journal.end = journalEnd;
     journal.grownBytes = grownBytes;
+  }
+
+  /**
+   * Frees the memory of the replaced writes that follow a savepoint, once that is worth the work. All later savepoints
+   * become invalid. Pass the result to the next call as `keptBytes`, and 0 to the first.
+   */
+  dropReplacedWrites(savepoint: number, keptBytes: number): number {
+    const last = this.#writes.at(-1);
+    const minBytes = Math.max(MIN_DROPPED_BYTES, keptBytes, (last?.logBytes ?? 0) / 2);
+    if (last === undefined || last.replacedBytes - keptBytes < minBytes) return keptBytes;
+    const latest = removeReplacedWrites(this.#writes, this.#scratch.bytes, savepoint, keptBytesOf);
+    this.#latest = this.#writes.length > MAX_SEARCHED ? latest : undefined;
+    this.#keyChanges = undefined;
+    return last.replacedBytes;
   }
 
   /**

@@ -33,6 +33,9 @@ export const RECORDS_MISSING: Error = new Error('the command needs records that 
  */
 const BYTES_PER_MISS: number = 64 * 1024;
 
+/** A read of more pages of a string fetches all of them at once. */
+const MAX_SINGLE_PAGES = 8;
+
 /** The approximate size of a record's metadata. */
 const RECORD_BYTES = 64;
 
@@ -41,6 +44,8 @@ interface Missing {
   /** A key whose omitted value is needed. */
   omittedKey?: string;
   page?: PageAddress;
+  /** Set if all pages with the id of `page` are needed. */
+  collectionBytes?: number;
 }
 
 export interface AcquiredRecordsDeps {
@@ -66,6 +71,7 @@ export class AcquiredRecords implements WriteSetSource {
   readonly pages: WriteSetSource['pages'] = {
     read: (db, id, number) => this.#readPage(db, id, number),
     sizeOf: (_db, _id, _number, estimateBytes) => estimateBytes,
+    missedPages: (db, id, numbers, totalBytes = 0) => this.#noteMissedPages(db, id, numbers.length, totalBytes),
   };
   readonly running: WriteSetSource['running'] = { requireRoom: (bytes) => this.#requireRoom(bytes) };
   readonly #deps: AcquiredRecordsDeps;
@@ -126,9 +132,10 @@ export class AcquiredRecords implements WriteSetSource {
     // Values that the command may not need get at most half of what the limit leaves.
     const valueBytes = Math.floor((MAX_TRANSACTION_BYTES - this.sizeBytes) / 2 / this.#missing.size);
     const isForScript = this.#isForScript;
-    const wanted = [...this.#missing].map(([slot, { keys, page, omittedKey }]) => {
+    const wanted = [...this.#missing].map(([slot, missing]) => {
+      const { keys, page, omittedKey } = missing;
       const needsValue = omittedKey !== undefined;
-      const collectionBytes = page === undefined ? 0 : this.#countMiss(page.collection);
+      const collectionBytes = page === undefined ? 0 : (missing.collectionBytes ?? this.#countMiss(page.collection));
       const names = needsValue ? [omittedKey, ...keys] : [...keys];
       return [slot, { keys: names, needsValue, valueBytes, isForScript, page, collectionBytes }] as const;
     });
@@ -200,6 +207,13 @@ export class AcquiredRecords implements WriteSetSource {
     if (this.#pages.has(name)) return this.#pages.get(name);
     this.#missingIn(this.slotAt(db, collection.position)).page = { collection, number };
     throw RECORDS_MISSING;
+  }
+
+  #noteMissedPages(db: number, { position }: CollectionId, count: number, totalBytes: number): void {
+    const missing = this.#missing.get(this.slotAt(db, position));
+    // The factor allows for the addresses of the pages.
+    if (missing !== undefined && count > MAX_SINGLE_PAGES)
+      missing.collectionBytes = Math.min(2 * totalBytes, MAX_SLOT_BYTES);
   }
 
   #admit(

@@ -5,7 +5,16 @@
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text, writeLatin1 } from '@torc/base/bytes';
-import { HASH, LIST, SET, SORTED_SET, STREAM, STRING, type ValueType } from '@torc/base/record/value-type';
+import {
+  HASH,
+  LIST,
+  PAGED_STRING,
+  SET,
+  SORTED_SET,
+  STREAM,
+  STRING,
+  type ValueType,
+} from '@torc/base/record/value-type';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type {
   AcquiredKey,
@@ -135,7 +144,7 @@ const address = {
   number: u53,
 };
 const page = { ...address, content: optional(bytes) };
-const valueType = oneOf<ValueType>([STRING, HASH, LIST, SET, SORTED_SET, STREAM], 'value type', 0);
+const valueType = oneOf<ValueType>([STRING, HASH, LIST, SET, SORTED_SET, STREAM, PAGED_STRING], 'value type', 0);
 const keyWrite = { key: name, value: optional(struct<Value>({ type: valueType, expiresAtMs: timeMs, bytes })) };
 const refused = { code: name, text };
 const changes = struct<SlotChanges>({

@@ -1,4 +1,4 @@
-/** Tests the limit on a write set's memory. A short command such as SETRANGE can write a large value. */
+/** Tests the limit on a write set's memory. A short command such as COPY can write a large value. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ValueVersionToWrite } from '../../src/store/views.ts';

@@ -3,6 +3,7 @@
  *
  * 1. Tombstones and expired values are omitted, and so are pages that no live head names.
  * 2. A head and its pages come from the same snapshot, so they form a valid collection.
+ *    A paged string is assembled from them, and becomes one entry like any other string.
  * 3. A batch is limited in bytes and in records visited, so it may be empty without being the last.
  * 4. Reading is paced as background work of the kind `backup`.
  */
@@ -17,9 +18,10 @@ import {
   winningSiblingValueOffset,
   winningSiblingValueLength,
 } from '@torc/base/record/encoded-record';
-import { COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE_VALUE_TYPE, PAGED_STRING, STRING } from '@torc/base/record/value-type';
 import { readCollectionId } from '@torc/collections/pages/head';
 import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { PagedStringAssembler } from '@torc/collections/types/paged-string';
 import type { TorcNode } from '@torc/node/node';
 import type { PacedSlices } from '@torc/node/pacing/background-work-pacer';
 import {
@@ -142,7 +144,9 @@ export class BatchReader {
       number: winningSiblingExpiresAtMs(recordBytes, recordStart),
     };
     const [owner, version] = [ownerAt(heads), versionAt(heads)];
-    this.#add({ kind: PAGED_COLLECTION_ENTRY_KIND, number: 0, key, value: NO_BYTES }, owner, 0);
+    const string = head.kind === PAGED_STRING ? new PagedStringAssembler(value) : undefined;
+    if (string === undefined)
+      this.#add({ kind: PAGED_COLLECTION_ENTRY_KIND, number: 0, key, value: NO_BYTES }, owner, 0);
     const firstPage = new PageKey().aim(
       owner.db,
       readCollectionId(value, 0) as CollectionId,
@@ -158,11 +162,14 @@ export class BatchReader {
           key: NO_BYTES,
           value: valueAt(walk),
         };
-        this.#add(page, owner, versionAt(walk));
+        if (string === undefined) this.#add(page, owner, versionAt(walk));
+        else string.addPage(page.number, page.value);
       }
       if (this.#countRecord()) yield* this.#pause();
     }
-    this.#add({ ...head, key, value }, owner, version);
+    const entry =
+      string === undefined ? { ...head, key, value } : { ...head, kind: STRING, key, value: string.finish() };
+    this.#add(entry, owner, version);
   }
 
   #add({ kind, number, key, value }: Omit<BackupEntry, 'db'>, owner: BackupKeyLocation, version: number): void {

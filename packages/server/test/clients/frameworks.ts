@@ -32,6 +32,7 @@ export const FRAMEWORKS = {
   Laravel: [php, 'php', 'laravel-queue.php'],
   Rails: [ruby, 'ruby', 'rails_cache.rb'],
   Redisson: [java, 'java', ...JAVA_ARGUMENTS, 'RedissonTransactions'],
+  "Redisson's Bloom filter": [java, 'java', ...JAVA_ARGUMENTS, 'RedissonBloomFilter'],
   'Spring Session': [java, 'java', ...JAVA_ARGUMENTS, 'Sessions'],
 } as const satisfies Record<string, readonly [InstalledPrograms, ...string[]]>;
 

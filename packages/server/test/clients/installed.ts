@@ -25,7 +25,7 @@ const LANGUAGES = {
     needs: 'Java 17 or newer, Maven (Debian: default-jdk-headless, maven) and Maven Central',
     steps: [
       'mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib',
-      'javac -proc:none -cp lib/* RedissonTransactions.java RestartProbe.java SentinelProbe.java Sessions.java',
+      'javac -proc:none -cp lib/* RedissonBloomFilter.java RedissonTransactions.java RestartProbe.java SentinelProbe.java Sessions.java',
     ],
   },
 } as const;

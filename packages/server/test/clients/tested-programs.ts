@@ -100,7 +100,13 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
   { ...RESTARTS, name: 'Jedis', library: 'jedis', environment: 'java' },
   { ...RESTARTS, name: 'Redisson', library: 'redisson', environment: 'java' },
   { ...CACHING_IN_RESTARTS, name: 'Redisson', library: 'redisson', environment: 'java' },
-  { ...FRAMEWORK, name: 'Redisson', library: 'redisson', environment: 'java', covers: 'transactions' },
+  {
+    ...FRAMEWORK,
+    name: 'Redisson',
+    library: 'redisson',
+    environment: 'java',
+    covers: 'transactions; a Bloom filter for ten million entries',
+  },
   { ...RESTARTS, name: 'Predis', library: 'predis', environment: 'system' },
   {
     name: 'Django',

@@ -1,4 +1,7 @@
-/** The contents of the directory `fixtures/collections-1`: a small and a paged collection of each type. */
+/**
+ * The contents of the directories `fixtures/collections-1`, with a small and a paged collection of each type, and
+ * `fixtures/paged-strings-1`.
+ */
 interface Contents {
   readonly writes: readonly string[];
   /** Commands, and their replies. */
@@ -36,3 +39,28 @@ function collectionsOf(suffix: string, count: number): Contents[] {
 }
 
 export const FIXTURE_COLLECTIONS: readonly Contents[] = [...collectionsOf('-small', 2), ...collectionsOf('-paged', 16)];
+
+export const FIXTURE_PAGED_STRINGS: readonly Contents[] = [
+  {
+    writes: [
+      `SET text ${'abc'.repeat(100)}`,
+      'APPEND text def',
+      'SETRANGE text 62 first',
+      'SETRANGE text 63 patch',
+      'PEXPIREAT text 4000000000000',
+      'APPEND text ghi',
+    ],
+    reads: [
+      ['GET text', `${'abc'.repeat(20)}abfpatchc${'abc'.repeat(77)}defghi`],
+      ['PEXPIRETIME text', '4000000000000'],
+    ],
+  },
+  {
+    writes: ['SETBIT bits 80000 1', 'SETBIT bits 40000 1', 'SETBIT bits 39990 1', 'SETBIT bits 7 1'],
+    reads: [
+      ['STRLEN bits', '10001'],
+      ['BITCOUNT bits', '4'],
+      ['BITPOS bits 1 1', '39990'],
+    ],
+  },
+];

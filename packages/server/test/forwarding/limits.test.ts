@@ -8,7 +8,8 @@ import { MemberWithClient } from '../support/member-with-client.ts';
 
 test('a transaction whose changes exceed one replication message is rejected', async () => {
   await using talk = await MemberWithClient.begin();
-  const commands = Array.from({ length: 23 }, (_, n) => `SETRANGE {t}${n} 1048575 x`);
+  await talk.ask('SETRANGE {t}zeros 1048575 x');
+  const commands = Array.from({ length: 23 }, (_, n) => `BITOP NOT {t}${n} {t}zeros`);
   const reply = (await talk.ask('MULTI', ...commands, 'EXEC')).at(-1) ?? '';
   assert.match(reply, /^-"EXECABORT .* may change at most \d+ bytes/);
   assert.deepEqual(await talk.ask('EXISTS {t}0 {t}22'), [':"0"']);

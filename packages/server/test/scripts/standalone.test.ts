@@ -44,7 +44,7 @@ for (const always of [[], ['script-runs-long'], ['script-runs-long', 'script-in-
         "return string.rep('x', 2^27)",
         'local function f() return 1 + f() end return pcall(f)',
         'local t = {} t[1] = t return t',
-        "local v = string.rep('x', 2^21) for i = 1, 12 do redis.pcall('SETRANGE', 'big', 2^21, 'x') end",
+        "local v = string.rep('x', 2^21) for i = 1, 12 do redis.pcall('SET', 'big' .. i, v) end",
       ];
       for (const source of limits) {
         const [reply, exists] = await ask(world, evalOf(`redis.call('SET', 'k', 1) ${source}`), 'EXISTS k');
@@ -65,18 +65,33 @@ for (const always of [[], ['script-runs-long'], ['script-runs-long', 'script-in-
     });
 
     test("a transaction's earlier writes do not count towards the write size limit of a script in it", async () => {
-      const large = Array<string>(22).fill('SETRANGE big 1048575 x');
+      const large = Array.from({ length: 22 }, (_, n) => `BITOP NOT big${n} zeros`);
       const script = evalOf("return redis.call('SET', 'k', 'written')");
-      const replies = await ask(await RespWorld.open(options), 'MULTI', ...large, script, 'EXEC', 'GET k');
+      const replies = await ask(
+        await RespWorld.open(options),
+        'SETRANGE zeros 1048575 x',
+        'MULTI',
+        ...large,
+        script,
+        'EXEC',
+        'GET k',
+      );
       assert.equal(replies.at(-1), 'written');
     });
 
     test('a script writes nothing if its HSET takes the transaction over the write size limit', async () => {
-      const large = Array<string>(64).fill('SETRANGE big 1048575 x');
-      const script = evalOf(
-        "redis.call('SET', 'k', 'v') redis.call('HSET', 'h', 'f', 1) redis.call('HSET', 'h', 'g', 2)",
+      // The copies leave less than a MiB of room for pages.
+      const large = Array<string>(64).fill('COPY source big REPLACE');
+      const script = evalOf("redis.call('SET', 'k', 'v') redis.call('HSET', 'h', 'f', string.rep('x', 2^20))");
+      const replies = await ask(
+        await RespWorld.open(options),
+        `RPUSH source ${'x'.repeat(1_040_000)}`,
+        'MULTI',
+        ...large,
+        script,
+        'EXEC',
+        'EXISTS k h',
       );
-      const replies = await ask(await RespWorld.open(options), 'MULTI', ...large, script, 'EXEC', 'EXISTS k h');
       assert.match(replies.at(-2) ?? '', /may change at most/);
       assert.equal(replies.at(-1), '0');
     });

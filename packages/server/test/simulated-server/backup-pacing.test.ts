@@ -15,7 +15,7 @@ async function backupMs(hasDelayedClient: boolean): Promise<number> {
     assert.ok(await scheduler.runUntil(() => client.replies.length > count, 10_000));
     return client.replies[count] as string;
   };
-  for (let n = 0; n < 40; n += 1) await ask(`SETRANGE key-${n} 62000 x`);
+  for (let n = 0; n < 40; n += 1) await ask(`SET key-${n} ${'x'.repeat(62_001)}`);
   world.clock.lagMs = () => 100;
   for (let n = 0; n < 20; n += 1) {
     await scheduler.runFor(100);

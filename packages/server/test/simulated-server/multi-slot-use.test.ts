@@ -151,7 +151,8 @@ test('a use is too large by its keys, its writes, or the values that it reads wh
   await run(
     world,
     ...Array.from({ length: 2000 }, (_, n) => `SADD big ${'x'.repeat(2000)}${n}`),
-    `SETRANGE text ${MAX_PEAKS.bytes} x`,
+    `SET text ${'x'.repeat(MAX_PEAKS.bytes)}`,
+    'APPEND text x',
     'SADD small 1 2 3',
   );
   for (const [exceeded, ...commands] of [
@@ -163,7 +164,7 @@ test('a use is too large by its keys, its writes, or the values that it reads wh
     [['bytes'], 'SINTERSTORE out big small'],
     [['bytes'], 'MULTI', 'INCR n', 'SINTERSTORE {big}out big big', 'EXEC'],
     [['bytes'], script("return(#redis.call('SMEMBERS','big'))")],
-    [['bytes'], script(`redis.call('SETRANGE','a',${MAX_PEAKS.bytes},'x')`)],
+    [['bytes'], script(`redis.call('SET','a',string.rep('x',${MAX_PEAKS.bytes + 1}))`)],
     [['keys'], `SINTER ${Array.from({ length: count }, (_, n) => `k${n}`).join(' ')}`],
   ] as const) {
     await run(world, 'TORC.DB CLEARUSES 0', ...commands);

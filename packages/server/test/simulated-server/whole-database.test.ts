@@ -164,7 +164,15 @@ test('a key written to an empty database while FLUSHALL is clearing another one 
 });
 
 test("a transaction's earlier writes do not count towards the write size limit of a FLUSHDB in it", async () => {
-  const large = Array<string>(22).fill('SETRANGE big 1048575 x');
-  const replies = await ask(await filled(1), 'MULTI', ...large, 'FLUSHDB', 'EXEC', 'DBSIZE');
+  const large = Array.from({ length: 22 }, (_, n) => `BITOP NOT big${n} zeros`);
+  const replies = await ask(
+    await filled(1),
+    'SETRANGE zeros 1048575 x',
+    'MULTI',
+    ...large,
+    'FLUSHDB',
+    'EXEC',
+    'DBSIZE',
+  );
   assert.equal(replies.at(-1), '0');
 });

@@ -489,6 +489,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'leaderless-read-stays-cached': cachingRun('lag'),
   'build-sets-head-early': copyingRun,
   'page-changes-without-head': contended('hash'),
+  'string-page-changes-without-head': contended('string'),
   // With other replicas, repair would remove the pages that a crashed leader has stored alone.
   'head-and-pages-in-two-entries': contended('list', 1, 'crash-inside'),
   'dropped-write-set-leaves-write': contended('list'),

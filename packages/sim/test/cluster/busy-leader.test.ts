@@ -17,11 +17,11 @@ const VALUE_BYTES = 1_000_000;
 /** A short transaction that writes 5 MB. Its last reply counts how often it has run. */
 const LARGE_WRITE = [
   ['MULTI'],
-  ...[1, 2, 3, 4, 5].map((n) => ['SETRANGE', `{k}${n}`, String(VALUE_BYTES - 1), 'x']),
+  ...[1, 2, 3, 4, 5].map((n) => ['COPY', '{k}source', `{k}${n}`, 'REPLACE']),
   ['INCR', 'k'],
   ['EXEC'],
 ];
-const FIRST_RUN = [...Array<number>(5).fill(VALUE_BYTES), 1];
+const FIRST_RUN = [...Array<number>(5).fill(1), 1];
 
 const MSET = ['MSET', 'k', 'v', '{k}2', 'v'];
 
@@ -45,6 +45,8 @@ async function startRing(lacks: readonly string[] = []): Promise<Ring> {
   const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'long turns', ...shape, lacks });
   const { world } = cluster;
   await world.pass(15_000);
+  await cluster.write('a1', '{k}source', 'x'.repeat(VALUE_BYTES), 'quorum');
+  await world.pass(500);
   const leader = cluster.leader('k') as string;
   const terms = (): number => world.members.reduce((sum, { member }) => sum + (member?.leaders.counts.terms ?? 0), 0);
   const settledTerms = terms();

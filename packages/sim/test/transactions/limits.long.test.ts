@@ -3,6 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRing, type SimRingOptions, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
+/** Stores a whole string of zeros, with a short command. */
+function fill(key: string, length: number): string[] {
+  return [`SETRANGE ${key} ${length - 1} x`, `BITOP OR ${key} ${key}`];
+}
+
 function start(options: SimRingOptions = {}) {
   return SimRing.start({ unsharded: [], partitionBits: 2, ...options });
 }
@@ -36,7 +41,7 @@ for (const [multiOverSlots, expected] of [
   });
 }
 
-test('only a command across slots raises the format number', async () => {
+test('a command across slots raises the format number, and one within a slot does not', async () => {
   const ring = await start();
   const pipeline = ring.pipeline('n1');
   await pipeline('MSET a 1 b 2', 'RENAME {a} {a}2', 'MULTI', 'SET a 1', 'GET b', 'EXEC');
@@ -47,14 +52,14 @@ test('only a command across slots raises the format number', async () => {
 
 test('a large value crosses slots, and a command past a limit names the cure and changes nothing', async () => {
   const pipeline = (await start()).pipeline('n1');
-  assert.deepEqual(await pipeline('SETRANGE a 999999 x', 'RENAME a b', 'STRLEN b'), [1_000_000, 'OK', 1_000_000]);
-  const large = (key: string) => `SETRANGE ${key} 15000000 x`;
+  assert.deepEqual((await pipeline(...fill('a', 1_000_000), 'RENAME a b', 'STRLEN b')).slice(2), ['OK', 1_000_000]);
+  const large = (key: string) => fill(key, 15_000_000);
   const cases = [
     [['{s}1', '{s}2'], /may change at most \d+ bytes in one slot: .* hash tag or run torc db unshard 0/],
     [['1', '2', '3', '4', '5'], /^-EXECABORT .* may change at most 67108864 bytes: /],
   ] as const;
   for (const [keys, error] of cases) {
-    assert.match(String((await pipeline('MULTI', 'DEL b', ...keys.map(large), 'EXEC')).at(-1)), error);
+    assert.match(String((await pipeline('MULTI', 'DEL b', ...keys.flatMap(large), 'EXEC')).at(-1)), error);
     assert.deepEqual(await pipeline('KEYS *'), [['b']]);
   }
 });
@@ -62,7 +67,7 @@ test('a large value crosses slots, and a command past a limit names the cure and
 test('large values that are only watched, counted or deleted do not count towards the limit', async () => {
   const pipeline = (await start()).pipeline('n1');
   const keys = 'a b c d e';
-  for (const key of keys.split(' ')) await pipeline(`SETRANGE ${key} 14000000 x`);
+  for (const key of keys.split(' ')) await pipeline(...fill(key, 14_000_000));
   assert.deepEqual((await pipeline(`WATCH ${keys}`, 'MULTI', `EXISTS ${keys}`, `DEL ${keys}`, 'EXEC')).at(-1), [5, 5]);
 });
 
@@ -70,7 +75,7 @@ test('commands that need more than a quarter of the memory take turns, and all f
   const ring = await start({ engine: { memoryBytes: 32 * 1024 * 1024 } });
   const pipeline = ring.pipeline('n1');
   const numbers = [1, 2, 3, 4, 5, 6];
-  for (const n of numbers) await pipeline(`SETRANGE {from}${n} 499999 x`);
+  for (const n of numbers) await pipeline(...fill(`{from}${n}`, 500_000));
   const replies = await pipeline(...numbers.map((n) => `RENAME {from}${n} to${n}`));
   assert.deepEqual(new Set(replies), new Set(['OK']));
   const waits = ring.probe.counts.get('transaction: waits for memory') ?? 0;

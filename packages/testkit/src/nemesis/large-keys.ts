@@ -1,5 +1,6 @@
 /**
- * The large collections of one hash tag, the transactions and scripts that use them, and the checks of their results.
+ * The large collections and the large string of one hash tag, the transactions and scripts that use them, and the
+ * checks of their results.
  *
  * 1. Every write leaves the sizes of the collections as they were, so the right reply is known whatever the outcomes of
  *    earlier writes, and a partial write is visible in the next read.
@@ -22,6 +23,11 @@ const TTL_SECONDS = '1000000';
 /** The first and the last element of the list. */
 const MARKER = 'marker';
 
+/** The string is long enough to move into pages in slices. Each call writes its id at these offsets. */
+const TEXT_BYTES = 2_500_000;
+const ID_OFFSETS = [0, 2044, TEXT_BYTES - 8];
+const NO_ID = '00000000';
+
 /** Appends a chunk unless an earlier attempt has. */
 const APPEND = `if redis.call('LLEN', KEYS[1]) == tonumber(ARGV[1]) then redis.call('RPUSH', KEYS[1], unpack(ARGV, 2)) end
 return 1`;
@@ -32,6 +38,7 @@ const COUNT_MEMBERS = `return {#redis.call('SMEMBERS', KEYS[1]), redis.call('HIN
 
 export const LARGE_COLLECTION_OPERATIONS = [
   'ZUNIONSTORE in MULTI',
+  'SETRANGE in MULTI',
   'LREM in a script',
   'SMEMBERS in a script',
   'SADD',
@@ -87,6 +94,7 @@ export class LargeCollectionChecker {
     await fill(0, size, (some) => ['ZADD', this.#key('a'), ...some.flatMap((name) => ['1', name])]);
     await fill(size / 2, size, (some) => ['ZADD', this.#key('b'), ...some.flatMap((name) => ['1', name])]);
     await fill(0, 2 * size, (some) => ['SADD', this.#key('set'), ...some]);
+    await retryUntilAnswered(client, ['SET', this.#key('text'), '0'.repeat(TEXT_BYTES)]);
     await retryUntilAnswered(client, append(0, [MARKER]));
     await fill(0, 8 * size, (some, at) => append(at + 1, some));
     await retryUntilAnswered(client, append(8 * size + 1, [MARKER]));
@@ -114,6 +122,8 @@ export class LargeCollectionChecker {
         return [await this.#addSet(client, id)];
       case 'LRANGE':
         return this.#readBurst(ports);
+      case 'SETRANGE in MULTI':
+        return [await this.#editText(client, id)];
     }
   }
 
@@ -158,6 +168,32 @@ export class LargeCollectionChecker {
       ['SET', this.#key('weight'), id],
       ['HINCRBY', this.#key('runs'), id, '1'],
     ];
+  }
+
+  /** BITOP makes the string whole without changing it, and PEXPIRE then moves it into pages again. */
+  async #editText(client: Client, id: string): Promise<CommandCallOutcome['kind']> {
+    const [text, padded] = [this.#key('text'), id.padStart(NO_ID.length, '0')];
+    this.#check('BITOP', await client.ask(['BITOP', 'OR', text, text]), TEXT_BYTES);
+    this.#check('PEXPIRE', await client.ask(['PEXPIRE', text, `${TTL_SECONDS}000`]), 1);
+    const commands = [
+      ...ID_OFFSETS.map((offset) => ['SETRANGE', text, String(offset), padded]),
+      ['SET', this.#key('text-id'), padded],
+      ['HINCRBY', this.#key('runs'), id, '1'],
+    ];
+    return this.#counted('SETRANGE in MULTI', client, id, commands, [...ID_OFFSETS.map(() => TEXT_BYTES), 'OK', 1]);
+  }
+
+  /** Like `observe`, for the string. */
+  async observeText(client: Client): Promise<boolean> {
+    const text = this.#key('text');
+    const answer = await client.askAll([
+      ['GET', this.#key('text-id')],
+      ['STRLEN', text],
+      ...ID_OFFSETS.map((offset) => ['GETRANGE', text, String(offset), String(offset + NO_ID.length - 1)]),
+    ]);
+    const id = answer.kind === 'answered' && Array.isArray(answer.reply) ? plain(answer.reply[0] ?? null) : null;
+    const right = [id, TEXT_BYTES, ...ID_OFFSETS.map(() => id ?? NO_ID)];
+    return this.#check('a concurrent read of the string', answer, right) === 'answered';
   }
 
   async #counted(

@@ -62,7 +62,10 @@ export class LargeCollectionLoad {
   /** Runs the final checks, which add to `violations`. Call it after all faults have healed. */
   async judge(): Promise<void> {
     using client = this.#client('judge', true);
-    for (const keys of this.#keys) await keys.judge(client);
+    for (const keys of this.#keys) {
+      await keys.judge(client);
+      await keys.observeText(client);
+    }
   }
 
   async #call(keys: LargeCollectionChecker, index: number): Promise<void> {
@@ -88,7 +91,8 @@ export class LargeCollectionLoad {
     const random = this.#random.fork(`reads ${index}`);
     using client = this.#client(`observer ${index}`, true);
     while (this.#isRunning) {
-      if (!(await keys.observe(client)) || random.below(20) === 0) client.close();
+      const isAnswered = (await keys.observe(client)) && (await keys.observeText(client));
+      if (!isAnswered || random.below(20) === 0) client.close();
       await sleep(random.fraction() * 2 * OBSERVE_MS);
     }
   }

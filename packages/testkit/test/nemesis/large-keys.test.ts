@@ -57,3 +57,12 @@ test('an SADD with an unknown outcome that added only some of its members is a v
   await keys.call('SADD', clientWith({ kind: 'unknown', code: 'UNKNOWN' }, answered([499, 1])), []);
   assert.match(keys.violations.join(), /was unknown, and left 499 members/);
 });
+
+test('a read that sees only some SETRANGEs of a transaction is a violation', async () => {
+  const keys = new LargeCollectionChecker('t', SIZE);
+  const id = '00000007';
+  await keys.observeText(clientWith(answered([id, 2_500_000, id, id, id])));
+  assert.deepEqual(keys.violations, []);
+  await keys.observeText(clientWith(answered([id, 2_500_000, id, '00000000', id])));
+  assert.equal(keys.violations.length, 1);
+});

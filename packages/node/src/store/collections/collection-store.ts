@@ -28,6 +28,7 @@ export interface PageReader {
   readonly treeSizes: TreeSizeLimits;
   readonly releases: PageMemoryReleaseCounter;
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined;
+  missedPages?(db: number, id: CollectionId, numbers: readonly number[], totalBytes: number): void;
 }
 
 export interface PageEditor {
@@ -67,6 +68,10 @@ export class CollectionStore implements PageStore, OpenedCollectionRecord {
 
   read(id: CollectionId, number: number): ByteRange | undefined {
     return this.#reader.readPage(this.key.bucket, id, number);
+  }
+
+  missed(id: CollectionId, numbers: readonly number[], totalBytes: number): void {
+    this.#reader.missedPages?.(this.key.bucket, id, numbers, totalBytes);
   }
 
   edit(id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {

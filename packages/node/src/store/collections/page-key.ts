@@ -94,3 +94,14 @@ export function keyRangeOfCollectionPages(db: number, id: CollectionId): KeyRang
   const first = new PageKey().aim(db, id, 0);
   return { from: encodedPageKey(first), to: keyAfterCollectionPages(first) };
 }
+
+/** The pages that hold a range of a string. */
+export interface PageRange {
+  readonly db: number;
+  readonly id: CollectionId;
+  readonly numbers: readonly number[];
+}
+
+export function keysOfPageRange(range: PageRange | undefined): EngineKey[] {
+  return range?.numbers.map((number) => new PageKey().aim(range.db, range.id, number)) ?? [];
+}

@@ -57,6 +57,10 @@ export class StoredCollections implements PageReader {
     return this.#pages.read(db, id, number, false);
   }
 
+  missedPages(db: number, id: CollectionId, numbers: readonly number[]): void {
+    this.#pages.missedPages(db, id, numbers);
+  }
+
   /** Throws a `Refusal` if the database cannot hold collections. */
   requireAllowed(db: number): void {
     this.#gate.require();

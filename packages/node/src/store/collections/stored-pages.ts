@@ -25,7 +25,7 @@ import { RecordView } from '@torc/storage/read/record-view';
 import { ABSENT_RECORD } from '../absent-record.ts';
 import type { RunningCommand } from '../running-command.ts';
 import { PageLookupCache } from './page-lookup-cache.ts';
-import { PageKey } from './page-key.ts';
+import { PageKey, type PageRange } from './page-key.ts';
 import type { InPlaceRecordPatcher } from './in-place-record-patcher.ts';
 
 /** A buffered change of one page. */
@@ -61,6 +61,7 @@ export class StoredPages {
   #slabEnd = 0;
   /** Whether the lookup of the page in `#key` has thrown. */
   #hasMissed = false;
+  #missedRange: PageRange | undefined;
 
   constructor(engine: Engine, running: RunningCommand, patcher: InPlaceRecordPatcher, actor: number) {
     this.#patcher = patcher;
@@ -116,6 +117,19 @@ export class StoredPages {
     const key = this.#hasMissed ? this.#key.copy() : undefined;
     this.#hasMissed = false;
     return key;
+  }
+
+  /** See `PageStore.missed`. */
+  missedPages(db: number, id: CollectionId, numbers: readonly number[], _totalBytes?: number): void {
+    this.#missedRange = this.#hasMissed ? { db, id, numbers } : undefined;
+  }
+
+  /** Returns the pages that `missedPages` has reported since the last call. */
+  takeMissedRange(): PageRange | undefined {
+    const range = this.#missedRange;
+    this.#missedRange = undefined;
+    if (range !== undefined) this.#hasMissed = false;
+    return range;
   }
 
   /**

@@ -64,10 +64,12 @@ export class CollectionClient {
     const { db, type, keys } = pair;
     const [key, other] = random.chance(0.8) ? keys : [keys[1], keys[0]];
     const timeoutMs = random.chance(0.05) ? HURRIED_MS : undefined;
+    // At `quorum`, a read of a string could be served without a leader, which is not linearizable.
+    const usualLevel = (): Level => (type === 'string' ? 'strict' : this.#level());
     const ask = (
       form: CommandBatch['form'],
       commands: readonly CommandArgs[],
-      level: Level = this.#level(),
+      level: Level = usualLevel(),
     ): Promise<CommandBatchResult> =>
       this.#load.transact(this.#name, connection, pair, { db, keys, level, form, commands, timeoutMs });
     const kind = random.below(100);
@@ -80,7 +82,8 @@ export class CollectionClient {
     if (kind < 12) {
       // This read may be stale, so it is not in the history. It must still find a valid tree.
       const commands = commandsToReadWholeKey(type, key);
-      return this.#load.send(this.#name, connection, { db, keys, level: 'one', form: 'alone', commands });
+      const level = type === 'string' ? random.pick(['one', 2] as const) : 'one';
+      return this.#load.send(this.#name, connection, { db, keys, level, form: 'alone', commands });
     }
     if (kind < 20) return this.#watchAndWrite(connection, pair);
     const blocking = kind < 30 ? draw.blocking(type, key, other) : undefined;
@@ -93,7 +96,7 @@ export class CollectionClient {
     if (kind < 50) commands.push(...draw.commands(type, key, other), ...draw.commands(type, other, key));
     // Without WATCH, a MULTI of reads and deletions would be split among the leaders.
     const form = this.#load.crossesSlots ? 'script' : random.pick(['multi', 'script'] as const);
-    return ask(form, commands, kind < 33 ? 'strict' : this.#level());
+    return ask(form, commands, kind < 33 ? 'strict' : usualLevel());
   }
 
   /** If the transaction runs, the watched key must still be as it was read. */

@@ -2,14 +2,18 @@
 import type { SimRandom } from '../../random.ts';
 import type { CommandArgs } from './model/keyspace.ts';
 
-export const COLLECTION_TYPES = ['list', 'hash', 'set', 'zset', 'stream'] as const;
+/** With tiny pages, the strings of this workload are stored like collections. */
+export const COLLECTION_TYPES = ['list', 'hash', 'set', 'zset', 'stream', 'string'] as const;
 export type CollectionType = (typeof COLLECTION_TYPES)[number];
 
 /** The number of different fields or members. */
 const MEMBERS = 48;
+/** The offsets in a string are below this. They span three tiny pages. */
+const STRING_BYTES = 160;
 
 /** The commands that read all of a key's data. */
 export function commandsToReadWholeKey(type: CollectionType, key: string): CommandArgs[] {
+  if (type === 'string') return [['GET', key]];
   if (type === 'list') return [['LRANGE', key, '0', '-1']];
   if (type === 'zset') return [['ZRANGE', key, '0', '-1', 'WITHSCORES']];
   if (type !== 'stream') return [[type === 'hash' ? 'HGETALL' : 'SMEMBERS', key]];
@@ -66,6 +70,7 @@ export class CommandGenerator {
     if (random.chance(0.1)) return commandsToReadWholeKey(type, key).slice(0, 1);
     if (type === 'stream') return this.#onStream(key);
     if (type === 'zset') return this.#onSortedSet(key, other);
+    if (type === 'string') return [this.#onString(key)];
     if (type === 'list') return [this.#onList(key, other)];
     return [type === 'hash' ? this.#onHash(key) : this.#onSet(key, other)];
   }
@@ -79,6 +84,20 @@ export class CommandGenerator {
       ['LSET', key, this.#number(0, 20), this.#element()],
       ['LTRIM', key, this.#number(0, 14), this.#number(-8, 0)],
       ['LINDEX', key, this.#number(-20, 20)],
+    ]);
+  }
+
+  #onString(key: string): CommandArgs {
+    const random = this.#random;
+    if (random.chance(0.4)) return ['SETRANGE', key, this.#number(0, STRING_BYTES), this.#element()];
+    const offset = random.below(STRING_BYTES);
+    return random.pick([
+      ['APPEND', key, this.#element()],
+      // The highest bit of a byte stays clear, so that the string remains ASCII.
+      ['SETBIT', key, String(8 * offset + 1 + random.below(7)), this.#number(0, 2)],
+      ['GETSET', key, this.#several(20, () => this.#element()).join('')],
+      ['GETRANGE', key, String(offset), String(offset + random.below(100))],
+      ['STRLEN', key],
     ]);
   }
 

@@ -7,11 +7,12 @@ import {
   winningSiblingValueLength,
   winningSiblingValueOffset,
 } from '@torc/base/record/encoded-record';
-import { LIST, STRING } from '@torc/base/record/value-type';
+import { LIST, PAGED_STRING, STRING } from '@torc/base/record/value-type';
 import { Collection } from '@torc/collections/collection';
 import { NO_OP_PAGE_MEMORY_RELEASE_COUNTER } from '@torc/collections/pages/page-store';
 import { DEFAULT_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
 import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
+import { PagedString } from '@torc/collections/types/paged-string';
 import { CollectionStore, type PageReader } from '@torc/node/store/collections/collection-store';
 import { PageKey } from '@torc/node/store/collections/page-key';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
@@ -61,7 +62,9 @@ function textOf(engine: Engine, snapshot: Snapshot, key: EngineKey): string {
     readPage: (db, id, number) => find(engine, snapshot, new PageKey().aim(db, id, number))?.value,
   };
   const store = new CollectionStore(pages, undefined, { key, type: LIST, expiresAtMs: 0, isNew: false });
-  const cursor = new Collection(store, found.value, false).tree(ELEMENTS_TREE_INDEX).cursor();
+  const collection = new Collection(store, found.value, false);
+  if (found.type === PAGED_STRING) return latin1Text(new PagedString(collection).read());
+  const cursor = collection.tree(ELEMENTS_TREE_INDEX).cursor();
   let text = '';
   for (let more = cursor.seekRank(0); more; more = cursor.next()) text += latin1Text(cursor.value().view());
   return text;

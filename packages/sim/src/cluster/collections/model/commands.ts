@@ -42,6 +42,35 @@ const GENERIC: Commands = {
   },
 };
 
+function overwrite(keys: ModelKeyspace, key: string | undefined, offset: number, part: string): number {
+  const old = (keys.get(key, 'string') ?? '').padEnd(offset, '\0');
+  const text = old.slice(0, offset) + part + old.slice(offset + part.length);
+  keys.set(key, 'string', text);
+  return text.length;
+}
+
+const stringAt = (keys: ModelKeyspace, key: string | undefined): string => keys.get(key, 'string') ?? '';
+
+const STRING: Commands = {
+  GET: (keys, [key]) => keys.get(key, 'string') ?? null,
+  GETRANGE: (keys, [key, first, last]) => stringAt(keys, key).slice(Number(first), Number(last) + 1),
+  STRLEN: (keys, [key]) => stringAt(keys, key).length,
+  SETRANGE: (keys, [key, offset, part = '']) => overwrite(keys, key, Number(offset), part),
+  APPEND: (keys, [key, part = '']) => overwrite(keys, key, stringAt(keys, key).length, part),
+  SETBIT(keys, [key, bit, value]) {
+    const [offset, mask] = [Math.floor(Number(bit) / 8), 0x80 >> (Number(bit) % 8)];
+    const byte = stringAt(keys, key).codePointAt(offset) ?? 0;
+    overwrite(keys, key, offset, String.fromCharCode(value === '1' ? byte | mask : byte & ~mask));
+    return Number((byte & mask) !== 0);
+  },
+  GETSET(keys, [key, text = '']) {
+    const old = keys.get(key, 'string') ?? null;
+    keys.delete(key);
+    keys.set(key, 'string', text);
+    return old;
+  },
+};
+
 const listAt = (keys: ModelKeyspace, key: string | undefined): CommandArgs => keys.get(key, 'list') ?? [];
 
 function popLeft(keys: ModelKeyspace, key: string | undefined, count: number): CommandArgs {
@@ -260,7 +289,7 @@ const STREAM: Commands = {
   XRANGE: (keys, [key]) => streamAt(keys, key).entries.map(shownEntry),
 };
 
-const COMMANDS: Commands = { ...GENERIC, ...LIST, ...HASH, ...SET, ...SORTED_SET, ...STREAM };
+const COMMANDS: Commands = { ...GENERIC, ...STRING, ...LIST, ...HASH, ...SET, ...SORTED_SET, ...STREAM };
 
 /** Runs a command on `keys`, and returns its reply. */
 export function runModelCommand(keys: ModelKeyspace, [name = '', ...args]: CommandArgs): ModelReply {
