@@ -20,6 +20,7 @@ import { DirectoryLock } from './directory/directory-lock.ts';
 import { FsDisk } from './ports/disk-fs.ts';
 import type { EngineJobSettings } from './engine-jobs.ts';
 import { siblingModuleUrl, WorkerExecutor } from './ports/executor-worker.ts';
+import { defaultCompactionThreads } from './process/memory-limit.ts';
 import { DescriptorBudget } from './process/descriptor-budget.ts';
 import { BackgroundJobMonitor } from './log/job-monitor.ts';
 import { type LockHolder, describeHolder } from './directory/lock-holder.ts';
@@ -94,13 +95,14 @@ export class NodeRuntime {
     this.options = nodeOptions(options);
     const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: lockGuard.nonce };
     const jobs = { module: siblingModuleUrl(import.meta.url, 'engine-jobs'), settings };
+    const dedicated = { kind: 'compact', threads: this.options.engine.compactionThreads };
     this.ports = {
       clock,
       random: new SystemRandom(),
       disk: this.#disk,
       probe: NO_OP_PROBE,
       compressor: new NativeCompressor(),
-      executor: new WorkerExecutor({ ...jobs, threads: 1, ended: this.jobs.ended }),
+      executor: new WorkerExecutor({ ...jobs, threads: 1, dedicated, ended: this.jobs.ended }),
     };
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {
@@ -150,7 +152,9 @@ export class NodeRuntime {
    * it allows none.
    */
   clientLimit(wanted: number): () => number {
-    const room = new DescriptorBudget({ engineFiles: () => this.#disk.openFiles, peers: () => this.peers });
+    const { compactionThreads } = this.options.engine;
+    const engineFiles = (): number => this.#disk.openFiles;
+    const room = new DescriptorBudget({ engineFiles, peers: () => this.peers, compactionThreads });
     room.requireOneClient();
     const allowed = room.maxClients();
     if (allowed < wanted) this.log.emit('fewer-clients', { allowed, wanted, openFiles: room.limit });
@@ -211,9 +215,10 @@ function nodeOptions({
 }: NodeRuntimeOptions): NodeOptions {
   const { limits } = DEFAULT_NODE_OPTIONS;
   const maxmemory = { maxBytes: maxmemoryBytes, policy: maxmemoryPolicy };
+  const compactionThreads = defaultCompactionThreads(engine.memoryBytes ?? DEFAULT_NODE_OPTIONS.engine.memoryBytes);
   return {
     ...DEFAULT_NODE_OPTIONS,
-    engine: { ...DEFAULT_NODE_OPTIONS.engine, ...engine, salvage },
+    engine: { ...DEFAULT_NODE_OPTIONS.engine, compactionThreads, ...engine, salvage },
     limits: { ...limits, valueBytes: Math.min(maxValueBytes ?? limits.valueBytes, MAX_VALUE_BYTES) },
     eventClasses,
     ...((maxmemoryBytes ?? maxmemoryPolicy) !== undefined && { maxmemory }),

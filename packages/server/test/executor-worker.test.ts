@@ -38,6 +38,16 @@ test('an executor whose threads were started in advance starts no more for its j
   executor.warm();
 });
 
+test('dedicated threads run only their kind of job, and a further one starts only when the others are busy', async () => {
+  const executor = new WorkerExecutor({ module, threads: 1, dedicated: { kind: 'sleep', threads: 2 } });
+  const sleep = async (): Promise<number | undefined> => (await executor.run('sleep', Uint8Array.of(1)))[0];
+  const alone = new Set([await sleep(), await sleep()]);
+  const together = new Set(await Promise.all([sleep(), sleep(), sleep()]));
+  assert.deepEqual([alone.size, together.size], [1, 2]);
+  assert.ok(!together.has((await executor.run('where', NOTHING))[1]));
+  await executor.close();
+});
+
 test('two threads run two jobs at the same time', async () => {
   const executor = new WorkerExecutor({ module, threads: 2 });
   await Promise.all([executor.run('where', NOTHING), executor.run('where', NOTHING)]);

@@ -33,6 +33,8 @@ const flags = [
   '64kb',
   '--tier-runs',
   '2',
+  '--compaction-threads',
+  '2',
   '--log-bytes',
   '1mb',
 ];

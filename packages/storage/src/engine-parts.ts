@@ -9,6 +9,7 @@ import { BackgroundJobControl } from './background/job-control.ts';
 import { KeyFilterLoader } from './background/key-filter-loader.ts';
 import { runInBackground } from './background-errors.ts';
 import { Scrubber } from './background/scrubber.ts';
+import { SummaryLoader } from './background/summary-loader.ts';
 import type { BackgroundContext } from './background/background-context.ts';
 import { BlockCache } from './cache/block-cache.ts';
 import { keyFilterLimits, usableMemoryBytes, MemoryBudget } from './cache/memory-budget.ts';
@@ -60,6 +61,7 @@ export interface EngineParts {
   readonly compactor: Compactor;
   readonly scrubber: Scrubber;
   readonly keyFilterLoader: KeyFilterLoader;
+  readonly summaries: SummaryLoader;
   readonly reserve: DiskReserve;
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
@@ -71,6 +73,8 @@ export interface EngineParts {
    */
   readonly tables: BackgroundContext;
   purgeRule: () => TombstonePurgeRule | Promise<TombstonePurgeRule>;
+  /** See `Engine.lendMemory`. */
+  lentBytes: number;
 }
 
 /** Callbacks from the components to the engine. */
@@ -100,35 +104,29 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const cache = new BlockCache(options.memoryBytes, { poison: ports.probe.cruel('blocks-poisoned') });
   const records = new RecordCache(options.memoryBytes);
   const budget = new MemoryBudget(usableMemoryBytes(options.memoryBytes), share, cache, records);
+  const filterLimits = keyFilterLimits(options.memoryBytes, share, () => flexibleBytes(parts) - summaries.neededBytes);
   const versionSet = new VersionSet(
     ports,
-    new GlobalKeyFilter(keyFilterLimits(options.memoryBytes, share)),
+    new GlobalKeyFilter(filterLimits),
     (number) => cache.dropTable(number),
-    (path) => control.remove([path]),
+    (paths) => control.remove(paths),
   );
   const newMemtables = (key0: number, key1: number): MemtableSet => new MemtableSet(key0, key1, new ChunkPool(share));
   const recovered = recoverEngine(ports, options, versionSet, newMemtables);
   const { manifest, memtables, counts, state } = recovered;
   const { hashKey0, hashKey1 } = manifest.contents;
   const blocks = new BlockStore(ports, cache);
-  const lookup = new PointLookup({
-    memtables,
-    versionSet,
-    records,
-    blocks,
-    hashKey0,
-    hashKey1,
-    probe: ports.probe,
-    pending: hooks.pending,
-  });
-  const control = new BackgroundJobControl(ports, manifest.contents.nextTable, (work) => {
-    void runInBackground(ports.clock, work);
-  });
+  const { probe } = ports;
+  const { pending } = hooks;
+  const lookup = new PointLookup({ memtables, versionSet, records, blocks, hashKey0, hashKey1, probe, pending });
+  const inBackground = (work: Promise<unknown>): void => void runInBackground(ports.clock, work);
+  const control = new BackgroundJobControl(ports, manifest.contents.nextTable, inBackground);
   const context = contextOf(ports, options, hooks, { manifest, memtables, versionSet, control }, () => parts);
   const flusher = new Flusher(context, highestRank(versionSet) + 1);
   const compactor = new Compactor(context, flusher);
+  const summaries: SummaryLoader = new SummaryLoader(context, () => summaryLimitBytes(parts, filterLimits.minBytes));
   const parts: EngineParts = {
-    probe: ports.probe,
+    probe,
     compressor: ports.compressor,
     manifest,
     versionSet,
@@ -144,6 +142,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     compactor,
     scrubber: new Scrubber(context, compactor),
     keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),
+    summaries,
     reserve: new DiskReserve(ports.disk, options.reserveBytes),
     state,
     counts,
@@ -151,9 +150,28 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     expiries: new ExpiryIndex(memtables, versionSet, blocks),
     tables: context,
     purgeRule: () => ({ horizon: 0, wallMs: 0 }),
+    lentBytes: 0,
   };
-  budget.setPinned(versionSet.pinnedBytes);
+  summaries.loadAtStartup();
+  budget.setPinned(pinnedBytesOf(parts));
   return { ...recovered, parts };
+}
+
+/** The memory that the budget must leave to the parts other than the memtables and the caches. */
+export function pinnedBytesOf({ versionSet, summaries, expiries, compactor, lentBytes }: EngineParts): number {
+  const tableBytes = versionSet.pinnedBytes + summaries.reservedBytes + expiries.sizeBytes;
+  return tableBytes + compactor.jobs.threadBytes + lentBytes;
+}
+
+/** The engine-wide Bloom filter keeps the memory that it has, and takes `minFilterBytes` at the first flush. */
+function summaryLimitBytes(parts: EngineParts, minFilterBytes: number): number {
+  return flexibleBytes(parts) - Math.max(parts.versionSet.current.keyFilter.sizeBytes, minFilterBytes);
+}
+
+/** The memory that the summaries and the engine-wide Bloom filter may take together. */
+function flexibleBytes(parts: EngineParts): number {
+  const takenBytes = parts.summaries.reservedBytes + parts.versionSet.current.keyFilter.sizeBytes;
+  return parts.budget.maxPinnedBytes - pinnedBytesOf(parts) + takenBytes;
 }
 
 /**

@@ -25,6 +25,11 @@ export interface EngineStats {
   readonly throttledMs: number;
   /** Sorted runs that point lookups have searched. */
   readonly runSearches: number;
+  /** Blocks that point lookups have read from disk. */
+  readonly lookupDiskReads: number;
+  /** The size of the tables' summaries that are in memory, and of all of them. */
+  readonly summaryBytes: number;
+  readonly neededSummaryBytes: number;
   readonly flushedBytes: number;
   readonly compactionSteps: number;
   readonly compactedInBytes: number;
@@ -66,6 +71,9 @@ export function engineStatsOf(engine: Engine): EngineStats {
     pressure: engine.pressure,
     throttledMs: engine.log.throttledMs,
     runSearches: engine.parts.lookup.runSearches,
+    lookupDiskReads: engine.parts.lookup.diskReads,
+    summaryBytes: engine.parts.summaries.loadedBytes,
+    neededSummaryBytes: engine.parts.summaries.neededBytes,
     flushedBytes: flusher.flushedBytes,
     compactionSteps: compactor.steps,
     compactedInBytes: compactor.bytesIn,

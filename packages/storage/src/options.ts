@@ -44,6 +44,11 @@ export interface EngineOptions {
   readonly upperShare: number;
   /** Total rate limit of merges while there are few sorted runs (`background/job-rate-limits.ts`), or 0 for none. */
   readonly compactionBytesPerSecond: number;
+  /**
+   * Number of the executor's threads that run only merges. A large merge is divided among them. With 0, merges share
+   * the thread of all other jobs.
+   */
+  readonly compactionThreads: number;
   /** Scrub rate limit. 0 disables automatic scrubbing. */
   readonly scrubBytesPerSecond: number;
   /** Open despite damage in the log or the manifest, skipping the unreadable parts and reporting each of them. */
@@ -68,6 +73,7 @@ export const DEFAULT_ENGINE_OPTIONS: EngineOptions = {
   tierRuns: 4,
   upperShare: 0.25,
   compactionBytesPerSecond: 64 * MIB,
+  compactionThreads: 0,
   scrubBytesPerSecond: 1 * MIB,
   salvage: false,
 };

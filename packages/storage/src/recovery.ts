@@ -26,7 +26,7 @@ import type { MemtableSet } from './memtable/memtable-set.ts';
 import type { Memtable } from './memtable/memtable.ts';
 import type { EngineOptions } from './options.ts';
 import { DiskReserve } from './disk-reserve.ts';
-import { tableName, tableNumbers } from './sstable/names.ts';
+import { summaryName, summaryNumbers, tableName, tableNumbers } from './sstable/names.ts';
 import { LiveKeyCounts } from './live-key-counts.ts';
 import { openTables } from './version/open-tables.ts';
 import type { VersionSet } from './version/version-set.ts';
@@ -173,6 +173,7 @@ function removeStale(
   for (const number of logSegmentNumbers(names)) if (number < firstKept) disk.remove(logSegmentFileName(number));
   for (const number of checkpointNumbers(names)) if (number < floor) disk.remove(checkpointName(number));
   for (const number of tableNumbers(names)) if (!tables.has(number)) disk.remove(tableName(number));
+  for (const number of summaryNumbers(names)) if (!tables.has(number)) disk.remove(summaryName(number));
   // Make the deletions durable. Otherwise repeated crashes could restore the files, and they would accumulate.
   disk.syncDirectory('');
 }

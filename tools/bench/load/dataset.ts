@@ -5,9 +5,11 @@
  * Commands are encoded once, and only their key and random bytes are overwritten, which allocates nothing.
  */
 import { randomBytes } from 'node:crypto';
+import type { NumberedEntries } from '@torc/testkit/backlogged-store';
 import { keyNameOf } from './load-connection.ts';
 
-const KEY_BYTES = keyNameOf(0).length;
+const FIRST_KEY = Buffer.from(keyNameOf(0));
+const KEY_BYTES = FIRST_KEY.length;
 /** Key numbers are below 2^31, so the digits before the last ten are always zero. */
 const KEY_DIGITS = 10;
 const POOL_BITS = 24;
@@ -15,8 +17,9 @@ const ZERO = 0x30;
 const SET_HEAD = `*3\r\n$3\r\nSET\r\n$${KEY_BYTES}\r\n${keyNameOf(0)}`;
 const GET_HEAD = `*2\r\n$3\r\nGET\r\n$${KEY_BYTES}\r\n${keyNameOf(0)}`;
 
-export class Dataset {
+export class Dataset implements NumberedEntries {
   readonly keys: number;
+  readonly keyBytes: number = KEY_BYTES;
   readonly valueBytes: number;
   /** An encoded SET for `patchSet` to complete. */
   readonly setTemplate: string;
@@ -46,7 +49,7 @@ export class Dataset {
   /** Turns the copy of `setTemplate` at `offset` into the SET of `key`. */
   patchSet(target: Buffer, offset: number, key: number): void {
     writeDigits(target, offset + SET_HEAD.length, key);
-    this.#writeRandomHalf(target, offset + SET_HEAD.length + 2 + this.#headerBytes, key);
+    this.writeValue(target, offset + SET_HEAD.length + 2 + this.#headerBytes, key);
   }
 
   /** Turns a copy of `getTemplate` into the GET of `key`. */
@@ -56,11 +59,17 @@ export class Dataset {
 
   /** Returns whether the first `length` bytes are the correct reply to a GET of `key`. */
   isReplyTo(key: number, bytes: Buffer, length: number): boolean {
-    this.#writeRandomHalf(this.#expectedReply, this.#headerBytes, key);
+    this.writeValue(this.#expectedReply, this.#headerBytes, key);
     return this.#expectedReply.compare(bytes, 0, length) === 0;
   }
 
-  #writeRandomHalf(target: Buffer, offset: number, key: number): void {
+  writeKey(target: Buffer, offset: number, key: number): void {
+    target.set(FIRST_KEY, offset);
+    writeDigits(target, offset + KEY_BYTES, key);
+  }
+
+  /** Writes the random half of a value. */
+  writeValue(target: Buffer, offset: number, key: number): void {
     // Fibonacci hashing puts consecutive keys far apart in the pool, so the values in one block share no bytes.
     const start = Math.imul(key, 0x9e3779b1) >>> (32 - POOL_BITS);
     this.#pool.copy(target, offset, start, start + (this.valueBytes >> 1));

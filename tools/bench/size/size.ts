@@ -7,10 +7,14 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { NodeLog } from '@torc/server/log/node-log';
+import { NodeRuntime } from '@torc/server/runtime';
+import { Engine } from '@torc/storage/engine';
+import { BACKLOGGED_RUNS, writeBackloggedStore } from '@torc/testkit/backlogged-store';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { keyNameOf } from '../load/load-connection.ts';
-import { readResidentBytes } from '../counters.ts';
+import { type Counters, increasePerOperation, readMetrics, readResidentBytes } from '../counters.ts';
 import { Dataset } from '../load/dataset.ts';
 import { FixedRateLoad, type LoadOutcome } from '../latency/fixed-rate-load.ts';
 import { outcomeText } from '../latency/report.ts';
@@ -55,7 +59,8 @@ export async function benchSize(options: SizeOptions): Promise<void> {
     const store = storeOf(name, join(dataRoot, name), options);
     mkdirSync(store.folder);
     console.log(`${name}: ${dataset.keys} keys with values of ${dataset.valueBytes} bytes`);
-    stores.push({ name, ...(await loadAndKill(store, dataset)), ...(await restartAndRead(store, dataset, options)) });
+    const loaded = options.backlog && name === 'torc' ? writeTables(store, dataset) : loadAndKill(store, dataset);
+    stores.push({ name, ...(await loaded), ...(await restartAndRead(store, dataset, options)) });
     rmSync(store.folder, { recursive: true });
     writeResult(options.jsonFile, { bench: 'size', machine, software, options, stores });
   }
@@ -102,13 +107,29 @@ async function loadAndKill(store: Store, dataset: Dataset): Promise<object> {
   return { tenths, lastOverFirst, writeAmplification, diskBytes, peakResidentBytes };
 }
 
+/** The engine has memory for the summaries of all tables, and finds no merge due. */
+async function writeTables({ folder }: Store, dataset: Dataset): Promise<object> {
+  const engine = { memoryBytes: 2 ** 33, tierRuns: 32 };
+  const runtime = await NodeRuntime.acquire({ dataDirectory: folder, engine }, new NodeLog());
+  const opened = await Engine.open(runtime.ports, runtime.options.engine, runtime.listener);
+  await writeBackloggedStore(opened, dataset);
+  const diskBytes = opened.parts.versionSet.liveBytes;
+  await opened.close();
+  await runtime.close();
+  console.log(`Wrote ${gigabytesText(diskBytes)} of tables in ${BACKLOGGED_RUNS} sorted runs`);
+  return { diskBytes };
+}
+
 async function restartAndRead(store: Store, dataset: Dataset, { seconds }: SizeOptions): Promise<object> {
+  await evictFromPageCache(store.folder);
   const beganMs = performance.now();
   const server = await store.start();
   using client = await RawRespClient.connect(server.port);
   await checkValue(client, dataset, 0);
   const firstReplyMs = performance.now() - beganMs;
-  console.log(`First reply after kill -9: ${firstReplyMs.toFixed(0)} ms`);
+  console.log(`First reply after a start with cold files: ${firstReplyMs.toFixed(0)} ms`);
+  const load = await FixedRateLoad.open([server.port], false, { ...COLD_LOAD, dataset });
+  const firstSecond = await measure('First second', server, load, 1);
   // A crash is most likely to lose the last keys.
   for (let n = 0; n < SAMPLED_KEYS; n += 1) {
     const keys = [dataset.keys - 1 - n, Math.floor(Math.random() * dataset.keys)];
@@ -121,10 +142,15 @@ async function restartAndRead(store: Store, dataset: Dataset, { seconds }: SizeO
     if (count !== String(dataset.keys)) throw new Error(`DBSIZE returned ${count} instead of ${dataset.keys}`);
     console.log(`DBSIZE is ${count}`);
   }
-  const cold = await measureCold(server, store.folder, dataset, seconds);
-  console.log(`Cold, ${COLD_LOAD.rate} requests a second, p50 / p99 / p99.9 / maximum in ms: ${outcomeText(cold)}\n`);
+  await measure('Warm-up', server, load, seconds);
+  // The server is suspended, so that no compaction deletes a file between `find` and `dd`.
+  server.signal('SIGSTOP');
+  await evictFromPageCache(store.folder);
+  server.signal('SIGCONT');
+  const cold = await measure('Cold', server, load, seconds).finally(() => load.close());
+  console.log(`Peak resident memory: ${mebibytesText(readResidentBytes(server.pid).peak)}\n`);
   await server.kill();
-  return { firstReplyMs, cold };
+  return { firstReplyMs, firstSecond, cold };
 }
 
 async function checkValue(client: RawRespClient, dataset: Dataset, key: number): Promise<void> {
@@ -135,21 +161,28 @@ async function checkValue(client: RawRespClient, dataset: Dataset, key: number):
   throw new Error(`after the restart, GET ${keyNameOf(key)} returned ${found}`);
 }
 
-/** Warms up the server's code, evicts its files from the page cache, and then measures. */
-async function measureCold(
-  server: MeasuredServer,
-  folder: string,
-  dataset: Dataset,
+async function measure(
+  title: string,
+  { metricsPort }: MeasuredServer,
+  load: FixedRateLoad,
   seconds: number,
-): Promise<LoadOutcome> {
-  const load = await FixedRateLoad.open([server.port], false, { ...COLD_LOAD, dataset });
-  const warmUp = await load.run(seconds);
-  if (warmUp.errors > 0) throw new Error(`after the restart, ${warmUp.firstError}`);
-  // The server is suspended, so that no compaction deletes a file between `find` and `dd`.
-  server.signal('SIGSTOP');
+): Promise<LoadOutcome & { readonly readsPerRequest: number | undefined }> {
+  const metrics = async (): Promise<Counters> => (metricsPort === undefined ? {} : readMetrics(metricsPort));
+  const before = await metrics();
+  const outcome = await load.run(seconds);
+  if (outcome.errors > 0) throw new Error(`after the restart, ${outcome.firstError}`);
+  const after = await metrics();
+  const readsPerRequest = increasePerOperation(before, after, COLD_LOAD.rate * seconds)['torc_block_reads_total'];
+  const rate = `${COLD_LOAD.rate} requests a second`;
+  console.log(`${title}, ${rate}, p50 / p99 / p99.9 / maximum in ms: ${outcomeText(outcome)}`);
+  if (readsPerRequest !== undefined) {
+    console.log(`  ${ratioText(readsPerRequest)} disk reads per request, with ${after['torc_runs']} sorted runs`);
+  }
+  return { ...outcome, readsPerRequest };
+}
+
+async function evictFromPageCache(folder: string): Promise<void> {
   await run('find', [folder, '-type', 'f', '-exec', 'dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none', ';']);
-  server.signal('SIGCONT');
-  return load.run(seconds).finally(() => load.close());
 }
 
 function gigabytesText(bytes: number): string {

@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
-import { defaultMemtableBytes } from '@torc/server/process/memory-limit';
+import { defaultCompactionThreads, defaultMemtableBytes } from '@torc/server/process/memory-limit';
 import { parseAdvertisedAddress } from '@torc/server/settings/node-address';
 import {
   DEFAULT_HINT_POLICY,
@@ -440,6 +440,16 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         USUAL.compactionBytesPerSecond,
         RATE,
         mapSettingToStorageEngineOption('compactionBytesPerSecond'),
+      ),
+      integerSetting(
+        'compaction-threads',
+        'threads that only merge tables, each of which takes 32mb of --memory; with 0, merges share the thread that flushes',
+        {
+          description: 'the number of cores less two, but at most one per 512mb of --memory, and at most 4',
+          from: ({ engine }) => String(defaultCompactionThreads(engine?.memoryBytes ?? USUAL.memoryBytes)),
+        },
+        [0, 16],
+        mapSettingToStorageEngineOption('compactionThreads'),
       ),
       sizeSetting(
         'scrub-rate',

@@ -30,7 +30,7 @@ describe('torc completion', { timeout: 480_000 }, () => {
     const names = program.commands.map((command) => command.name());
     assert.deepEqual(await inBash(''), [...names, '--help', '--version']);
     assert.deepEqual(await inBash('s'), ['start', 'status', 'scan']);
-    assert.deepEqual(await inBash('start', '--compa'), ['--compaction-rate']);
+    assert.deepEqual(await inBash('start', '--compa'), ['--compaction-rate', '--compaction-threads']);
     assert.deepEqual(await inBash('start', '--codec', ''), ['none', 'lz4', 'deflate']);
     assert.deepEqual(await inBash('get', '--level', 'each'), ['each_quorum']);
     assert.deepEqual(await inBash('completion', ''), ['bash', 'zsh', 'fish']);

@@ -83,6 +83,7 @@ function other(name: string, defaultValue: string | undefined): string {
     codec: 'none',
     'bottom-codec': 'deflate',
     'upper-share': '0.5',
+    'compaction-threads': '7',
     memory: '2gb',
     memtable: '32mb',
     'maxmemory-policy': 'allkeys-lru',
@@ -98,7 +99,8 @@ function other(name: string, defaultValue: string | undefined): string {
 
 test('the default settings equal the default options of the storage engine', () => {
   const { engine } = resolved({}).options;
-  assert.deepEqual({ ...DEFAULT_ENGINE_OPTIONS, ...engine }, DEFAULT_ENGINE_OPTIONS);
+  // The default number of compaction threads depends on the machine.
+  assert.deepEqual({ ...DEFAULT_ENGINE_OPTIONS, ...engine, compactionThreads: 0 }, DEFAULT_ENGINE_OPTIONS);
 });
 
 describe('every setting', () => {

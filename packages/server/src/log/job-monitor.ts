@@ -25,6 +25,7 @@ const KINDS: Readonly<Record<JobKind, true>> = {
   remove: true,
   receive: true,
   filter: true,
+  summary: true,
 };
 
 export class BackgroundJobMonitor {

@@ -73,6 +73,18 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'Sorted runs that reads and writes have searched for a key. Each search queries the Bloom filter of one table. If new keys cause more than one search each, long after a start, raise --memory.',
     read: ({ engine }) => engine.runSearches,
   },
+  torc_lookup_disk_reads_total: {
+    help: 'Table blocks read from disk to find single keys, for reads and writes. Scans are not counted. Fewer than two per key are normal, also right after a start.',
+    read: ({ engine }) => engine.lookupDiskReads,
+  },
+  torc_table_summary_bytes: {
+    help: 'Memory of the Bloom filters and block positions with which a lookup finds its block without further disk reads.',
+    read: ({ engine }) => engine.summaryBytes,
+  },
+  torc_table_summary_needed_bytes: {
+    help: 'The value that torc_table_summary_bytes has if it covers all tables. If it stays higher than that metric, raise --memory.',
+    read: ({ engine }) => engine.neededSummaryBytes,
+  },
   torc_tables: {
     help: 'Tables in each sorted run. Run 1 is the newest; the highest number is the oldest and holds most data.',
     labels: ['run'],

@@ -24,7 +24,7 @@ export const PROCESS_METRICS: readonly Metric[] = defineMetrics({
     read: ({ info }) => info.backups.snapshots.count,
   },
   torc_cpu_seconds_total: {
-    help: 'CPU time of all threads. The rate can exceed 1, because flushes and compactions run in a worker thread.',
+    help: 'CPU time of all threads. The rate can exceed 1, because flushes and compactions run in worker threads.',
     labels: ['mode'],
     read: ({ info }) => {
       const { user, system } = info.cpuSeconds();

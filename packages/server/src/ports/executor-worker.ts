@@ -46,6 +46,8 @@ export interface WorkerExecutorOptions {
   /** The argument for the module's `createJobs` function. It is copied to the worker by structured cloning. */
   readonly settings?: unknown;
   readonly threads: number;
+  /** Further threads that run all jobs of one kind, and no others. Each starts only when the earlier ones are busy. */
+  readonly dedicated?: { readonly kind: string; readonly threads: number };
   /** Called when a job finishes, with its error if it failed. */
   readonly ended?: JobCompletionListener;
 }
@@ -55,6 +57,8 @@ export type JobCompletionListener = (kind: string, tookMs: number, error: Error 
 export class WorkerExecutor implements Executor {
   readonly #settings: WorkerSettings;
   readonly #threads: (JobThread | undefined)[];
+  readonly #dedicatedKind: string | undefined;
+  readonly #dedicated: (JobThread | undefined)[];
   readonly #ended: JobCompletionListener;
   #closing: Promise<void> | undefined;
 
@@ -63,12 +67,18 @@ export class WorkerExecutor implements Executor {
     this.#settings = { module: options.module, settings: options.settings };
     this.#ended = options.ended ?? (() => {});
     this.#threads = new Array<JobThread | undefined>(options.threads).fill(undefined);
+    this.#dedicated = new Array<JobThread | undefined>(options.dedicated?.threads ?? 0).fill(undefined);
+    this.#dedicatedKind = this.#dedicated.length > 0 ? options.dedicated?.kind : undefined;
   }
 
   run(kind: string, input: Uint8Array, shared?: readonly SharedArrayBuffer[]): Promise<Uint8Array> {
     if (this.#closing !== undefined) return Promise.reject(new ExecutorError('the executor is closed'));
     const beganMs = performance.now();
-    const output = this.#leastBusy().run(kind, input, shared);
+    const output = this.#leastBusy(kind === this.#dedicatedKind ? this.#dedicated : this.#threads).run(
+      kind,
+      input,
+      shared,
+    );
     void output.then(
       () => this.#ended(kind, performance.now() - beganMs, undefined),
       (error: unknown) => this.#ended(kind, performance.now() - beganMs, error as Error),
@@ -83,23 +93,20 @@ export class WorkerExecutor implements Executor {
   }
 
   close(): Promise<void> {
-    this.#closing ??= Promise.all(this.#threads.map(async (thread) => thread?.close())).then(() => undefined);
+    const threads = [...this.#threads, ...this.#dedicated];
+    this.#closing ??= Promise.all(threads.map(async (thread) => thread?.close())).then(() => undefined);
     return this.#closing;
   }
 
-  #leastBusy(): JobThread {
-    let best = 0;
-    for (let i = 0; i < this.#threads.length; i++) if (this.#busy(i) < this.#busy(best)) best = i;
-    let thread = this.#threads[best];
+  #leastBusy(threads: (JobThread | undefined)[]): JobThread {
+    const jobs = threads.map((thread) => thread?.busy() ?? 0);
+    const best = jobs.indexOf(Math.min(...jobs));
+    let thread = threads[best];
     if (thread === undefined || thread.ended) {
       thread = new JobThread(this.#settings);
-      this.#threads[best] = thread;
+      threads[best] = thread;
     }
     return thread;
-  }
-
-  #busy(index: number): number {
-    return this.#threads[index]?.busy() ?? 0;
   }
 }
 

@@ -9,6 +9,10 @@ import { retryOpenWithSpareDescriptors } from './spare-descriptors.ts';
 
 /** Descriptors reserved for logs, flushes, compactions, metrics, and clients that are being rejected. */
 const RESERVED_DESCRIPTORS = 48;
+/**
+ * Descriptors reserved for each compaction thread after the first, which opens one table of each run that it merges.
+ */
+const FILES_PER_COMPACTION_THREAD = 32;
 /** Descriptors reserved for each other member, for incoming and outgoing connections. */
 const FILES_PER_PEER = 8;
 
@@ -21,6 +25,8 @@ export interface DescriptorBudgetDeps {
   readonly engineFiles: () => number;
   /** The current number of other members. */
   readonly peers: () => number;
+  /** Default: 0. */
+  readonly compactionThreads?: number;
   /** The open file limit. Default: the limit of this process. */
   readonly limit?: number;
 }
@@ -36,10 +42,11 @@ export class DescriptorBudget {
    * Must be constructed before clients are accepted. File descriptors that are already open are assumed to stay in use
    * by the node, and are subtracted from the number available to clients.
    */
-  constructor({ engineFiles, peers, limit = openFileLimit() }: DescriptorBudgetDeps) {
+  constructor({ engineFiles, peers, compactionThreads = 0, limit = openFileLimit() }: DescriptorBudgetDeps) {
     this.limit = limit;
     this.#engineFiles = engineFiles;
-    this.#others = openFiles() - engineFiles() + RESERVED_DESCRIPTORS;
+    const reserved = RESERVED_DESCRIPTORS + FILES_PER_COMPACTION_THREAD * Math.max(compactionThreads - 1, 0);
+    this.#others = openFiles() - engineFiles() + reserved;
     this.#peers = peers;
   }
 

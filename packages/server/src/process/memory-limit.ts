@@ -1,4 +1,8 @@
-/** Fits the default memory budget to the limit of the process's control group, as set by a container or by systemd. */
+/**
+ * Fits the default memory budget to the limit of the process's control group, as set by a container or by systemd, and
+ * derives the defaults that depend on the budget.
+ */
+import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
 
@@ -37,4 +41,13 @@ export function loweredMemoryBudget(limitBytes: number, memtableBytes = 0): numb
 
 export function defaultMemtableBytes(memoryBytes: number): number {
   return Math.min(DEFAULT_ENGINE_OPTIONS.memtableBytes, Math.floor(memoryBytes * MEMTABLE_SHARE));
+}
+
+const MEMORY_PER_COMPACTION_THREAD_BYTES = 512 * 1024 * 1024;
+const MAX_DEFAULT_COMPACTION_THREADS = 4;
+
+/** One core serves the clients, and another one flushes. Each thread's memory is taken from the caches. */
+export function defaultCompactionThreads(memoryBytes: number, cores: number = availableParallelism()): number {
+  const affordable = Math.floor(memoryBytes / MEMORY_PER_COMPACTION_THREAD_BYTES);
+  return Math.max(0, Math.min(cores - 2, affordable, MAX_DEFAULT_COMPACTION_THREADS));
 }

@@ -38,6 +38,7 @@ export function randomEngineOptions(random: SimRandom): EngineOptions {
     tierRuns: random.pick([2, 3]),
     upperShare: random.pick([0, 0.25, 0.5, 2]),
     compactionBytesPerSecond: random.pick([0, 1024 * KIB]),
+    compactionThreads: random.fork('compaction threads').pick([0, 3]),
     scrubBytesPerSecond: random.pick([0, 16 * KIB]),
     salvage: false,
   };

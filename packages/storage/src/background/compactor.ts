@@ -1,5 +1,5 @@
 /**
- * Runs compactions one step at a time. For each step, the compactor chooses the input tables, has the worker thread
+ * Runs compactions one step at a time. For each step, the compactor chooses the input tables, has worker threads
  * merge them, records the result in the manifest, and then deletes the inputs. While a large merge runs, its step
  * also merges the runs that are flushed in the meantime.
  *
@@ -9,13 +9,14 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
+import { mergePartsOf } from '../compaction/merge-parts.ts';
 import { LowGarbageTables } from '../compaction/table-shrink.ts';
 import type { TombstonePurgeRule } from '../compaction/purge-rule.ts';
 import { OverwrittenBytesEstimator } from '../compaction/overwritten-bytes.ts';
 import { estimateLiveBytes } from '../compaction/range-size.ts';
 import { planCompaction, planConcurrentMerge, type CompactionPlan } from '../compaction/planner.ts';
 import { tierBacklogOf } from '../compaction/wide-tiers.ts';
-import { toJobInputTable, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
+import { toJobInputTable, type CompactJob } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
@@ -24,6 +25,7 @@ import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, SortedRun } from '../version/version.ts';
 import type { Flusher } from './flusher.ts';
 import { compactionRateLimit } from './job-rate-limits.ts';
+import { MergeJobs } from './merge-jobs.ts';
 import { PendingFullCompaction, type FullCompactionOutcome } from './pending-full-compaction.ts';
 import { freeDiskBytes, minGarbageBytesToReclaim, CompactionSpaceBudget, targetTableBytes } from './space-budget.ts';
 import { isStorageFailure, tableSettingsOf, type BackgroundContext } from './background-context.ts';
@@ -69,8 +71,7 @@ export class Compactor {
   #exclusiveQueue: Promise<unknown> = Promise.resolve();
   /** The `exclusively` calls whose work has not started. */
   readonly #waiting = new Set<{ readonly isUrgent: () => boolean }>();
-  /** Number of merges in progress. They share the rate limit equally. */
-  #merges = 0;
+  readonly jobs: MergeJobs;
   #retry: Timer | undefined;
   /**
    * While this timer is pending, the compaction that cleans up after dropped key ranges is postponed, because more
@@ -102,6 +103,7 @@ export class Compactor {
   constructor(context: BackgroundContext, flusher: Pick<Flusher, 'writeBytesPerSecond'>) {
     this.#flusher = flusher;
     this.#context = context;
+    this.jobs = new MergeJobs(context);
     this.#spaceBudget = new CompactionSpaceBudget(context.clock);
     this.replaced.begin(context.versionSet.current.runs, this.#liveValues());
   }
@@ -281,8 +283,8 @@ export class Compactor {
   }
 
   /**
-   * Runs a plan, and meanwhile the merges of newer runs that become due. They share no table with it, and the worker
-   * alternates between the jobs. Returns or throws only when all have ended, so that exclusive work overlaps none.
+   * Runs a plan, and meanwhile the merges of newer runs that become due. They share no table with it.
+   * Returns or throws only when all have ended, so that exclusive work overlaps none.
    */
   async #runWithConcurrentMerges(plan: CompactionPlan, step: StepConditions): Promise<void> {
     const { isClosed } = this.#context;
@@ -343,7 +345,6 @@ export class Compactor {
   async #runPinned(plan: CompactionPlan, { rule, tableBytes, free }: StepConditions): Promise<void> {
     const version = this.#context.versionSet.current;
     version.pin();
-    this.#merges += 1;
     try {
       await this.#run(plan, rule, tableBytes);
       this.#spaceBudget.onSuccess();
@@ -351,7 +352,6 @@ export class Compactor {
       if (error instanceof DiskError && error.code === 'full') this.#spaceBudget.onOutOfSpace(plan.bytes, free);
       throw error;
     } finally {
-      this.#merges -= 1;
       version.unpin();
     }
   }
@@ -385,10 +385,9 @@ export class Compactor {
     // too small for more than the newest tables.
     const hasAll = inputs.every(({ table }) => table.keyFilter === keyFilter);
     const addsKeys = !hasAll && versionSet.canFilterAllTables;
-    const job = this.#jobOf(plan, rule, tableBytes);
-    const result = await this.paced(() =>
-      control.run<CompactResult>('compact', job, addsKeys ? [keyFilter.buffer] : []),
-    );
+    const parts = mergePartsOf(plan, this.#context.options.compactionThreads, tableBytes);
+    const jobs = parts.map((range) => this.#jobOf({ ...plan, range }, rule, tableBytes));
+    const result = await this.jobs.run(jobs, addsKeys ? [keyFilter.buffer] : [], (run) => this.paced(run));
     let dropped: PendingKeyCountChange | undefined;
     let isDurable = false;
     try {
@@ -434,7 +433,7 @@ export class Compactor {
       isAwaited: [...this.#waiting].some(({ isUrgent }) => isUrgent()),
     };
     const totalRate = compactionRateLimit(options.compactionBytesPerSecond, share, need);
-    control.setRate('compaction', Math.ceil(totalRate / Math.max(this.#merges, 1)));
+    control.setRate('compaction', Math.ceil(totalRate / Math.max(this.jobs.running, 1)));
   }
 
   #jobOf(plan: CompactionPlan, rule: TombstonePurgeRule, tableBytes: number): CompactJob {
@@ -452,6 +451,7 @@ export class Compactor {
       outputs: control.allocateOutputs(maxOutputs(plan, tableBytes)),
       targetBytes: tableBytes,
       keepFreeBytes: this.#keepFreeBytes(),
+      sharesThread: this.#context.options.compactionThreads === 0,
       settings: tableSettingsOf(this.#context, plan.atBottom),
     };
   }

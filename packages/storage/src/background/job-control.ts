@@ -81,6 +81,11 @@ export class BackgroundJobControl {
     return decodeJob<R>(await this.#trackRunning(this.#executor.run(kind, input, [this.#shared, ...buffers])));
   }
 
+  /** Like `run`, for a job whose result is not encoded. */
+  runForBytes(kind: string, job: unknown): Promise<Uint8Array> {
+    return this.#trackRunning(this.#executor.run(kind, encodeJob(job), [this.#shared]));
+  }
+
   /** Like `run`, for a job that writes nothing and therefore does not delay log syncs. */
   async runReadOnly<R>(kind: string, job: unknown, buffers: readonly SharedArrayBuffer[] = []): Promise<R> {
     return decodeJob<R>(await this.#executor.run(kind, encodeJob(job), [this.#shared, ...buffers]));

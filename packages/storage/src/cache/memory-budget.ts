@@ -55,10 +55,26 @@ export function usableMemoryBytes(memoryBytes: number): number {
 const KEY_FILTER_MIN_SHARE = 1 / 32;
 const KEY_FILTER_MAX_SHARE = 1 / 3;
 
-export function keyFilterLimits(memoryBytes: number, memtableShareBytes: number): GlobalKeyFilterLimits {
+/** The tables' summaries leave the caches at least this fraction of the memory that they would otherwise have. */
+const KEPT_CACHE_SHARE = 1 / 16;
+
+/** The memory of each compaction thread that has been started: its heap, its code and its buffers. */
+export const COMPACTION_THREAD_BYTES: number = 32 * 1024 * 1024;
+
+/** `spareBytes` returns the memory that the filter can have without displacing any table's summary. */
+export function keyFilterLimits(
+  memoryBytes: number,
+  memtableShareBytes: number,
+  spareBytes: () => number,
+): GlobalKeyFilterLimits {
   const minBytes = Math.max(FILTER_BLOCK_BYTES, memoryBytes * KEY_FILTER_MIN_SHARE);
-  const cacheBytes = usableMemoryBytes(memoryBytes) - memtableShareBytes;
-  return { minBytes, maxBytes: Math.max(minBytes, cacheBytes * KEY_FILTER_MAX_SHARE) };
+  const shareBytes = (usableMemoryBytes(memoryBytes) - memtableShareBytes) * KEY_FILTER_MAX_SHARE;
+  return {
+    minBytes,
+    get maxBytes(): number {
+      return Math.max(minBytes, Math.min(shareBytes, spareBytes()));
+    },
+  };
 }
 
 export interface ResizableCache {
@@ -108,6 +124,12 @@ export class MemoryBudget {
     this.#recordFloor = Math.min(RECORD_CACHE_FLOOR_BYTES, Math.floor(totalBytes * RECORD_CACHE_FLOOR_SHARE));
     this.#stepBytes = Math.max(1, Math.floor(totalBytes * STEP_SHARE));
     this.#resizeCaches();
+  }
+
+  /** The size up to which the summaries, together with all other pinned memory, may grow. */
+  get maxPinnedBytes(): number {
+    const cacheBytes = this.#totalBytes - this.#memtableShareBytes;
+    return cacheBytes - Math.max(this.#blockFloor + this.#recordFloor, cacheBytes * KEPT_CACHE_SHARE);
   }
 
   /** Sets the size of the filters and indexes of all open tables. */

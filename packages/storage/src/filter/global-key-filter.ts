@@ -8,7 +8,7 @@
  * Invariants:
  * 1. No bit is cleared and no segment is removed. The keys of deleted records go only when the filter is replaced.
  * 2. A negative result applies only to the tables whose keys were all added (`Table.keyFilter`).
- * 3. The segments together never exceed `maxBytes`.
+ * 3. The segments together never grow beyond `maxBytes`.
  */
 import { BlockedBloomFilter, FILTER_BLOCK_BYTES } from './blocked-bloom-filter.ts';
 
@@ -28,6 +28,7 @@ const MAX_SEGMENT_BYTES: number = 2 ** 32;
 export interface GlobalKeyFilterLimits {
   /** Minimum size of a segment. */
   readonly minBytes: number;
+  /** May change over time. The filter keeps the memory that it has. */
   readonly maxBytes: number;
 }
 
@@ -52,7 +53,7 @@ export class GlobalKeyFilter {
 
   /** Whether the filter may grow large enough for this many entries. If not, it covers only the newest tables. */
   canCover(entries: number): boolean {
-    return entries * MIN_BITS_PER_ENTRY <= this.#limits.maxBytes * 8;
+    return entries * MIN_BITS_PER_ENTRY <= Math.max(this.#limits.maxBytes, this.#sizeBytes) * 8;
   }
 
   /** Grows the filter, within its limit, so that it has room for a total of this many entries. */
@@ -61,6 +62,7 @@ export class GlobalKeyFilter {
     if (this.#sizeBytes > 0 && neededBytes <= this.#sizeBytes) return;
     const { minBytes, maxBytes } = this.#limits;
     const leftBytes = maxBytes - this.#sizeBytes;
+    if (leftBytes < minBytes) return;
     const bytes = Math.max(minBytes, 2 * this.#sizeBytes, neededBytes);
     // Leave no remainder that is smaller than this segment: as the last segment, it would overflow too soon.
     const fittedBytes = Math.min(2 * bytes > leftBytes ? leftBytes : bytes, MAX_SEGMENT_BYTES);

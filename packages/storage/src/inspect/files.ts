@@ -3,11 +3,12 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { CHECKPOINTS_DIRECTORY } from '../maintenance/checkpoint.ts';
 import { checkpointNumbers, logSegmentNumbers, manifestNumbers, isTemporaryName } from '../commit-log/names.ts';
-import { tableNumbers } from '../sstable/names.ts';
+import { summaryNumbers, tableNumbers } from '../sstable/names.ts';
 
 export type FileKind =
   | 'manifest'
   | 'table'
+  | 'summary'
   | 'log'
   | 'checkpoint'
   | 'reserve'
@@ -81,6 +82,7 @@ function kindOf(path: string): FileKind {
   if (path === CHECKPOINTS_DIRECTORY) return 'copies';
   const names = [path];
   if (tableNumbers(names).length > 0) return 'table';
+  if (summaryNumbers(names).length > 0) return 'summary';
   if (logSegmentNumbers(names).length > 0) return 'log';
   if (manifestNumbers(names).length > 0) return 'manifest';
   return checkpointNumbers(names).length > 0 ? 'checkpoint' : 'unknown';

@@ -10,6 +10,7 @@ import { SortedRunCursor } from '../read/sorted-run-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { tableName } from '../sstable/names.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
+import { hasLargeBlocks } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
 import { Table } from '../sstable/table.ts';
 import {
@@ -22,7 +23,7 @@ import {
 } from './job-codec.ts';
 import { JobThrottle } from './job-throttle.ts';
 import { type TableJobResources, jobResourcesWithGlobalKeyFilter, type WorkerResources } from './job-resources.ts';
-import { hasLargeBlocks, LargeBlockCursor } from './large-block-cursor.ts';
+import { LargeBlockCursor } from './large-block-cursor.ts';
 import { SupersededKeyChecker } from './superseded-key-checker.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
@@ -36,7 +37,8 @@ export async function compactJob(
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<CompactJob>(input);
-  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, 'compaction');
+  const kind = job.sharesThread ? 'compaction' : 'parallel-compaction';
+  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, kind);
   const runs = job.runs.map(({ tables }) => new InputRun(ports, tables, job.range.from));
   const newer = new SupersededKeyChecker(ports, job.newer, job.settings);
   try {
@@ -112,7 +114,7 @@ async function merge(
     publishTables(ports.disk, ports.probe, used);
   } catch (error) {
     output.abandon();
-    removeIfPossible(ports.disk, used.map(temporaryTableName));
+    removeIfPossible(ports.disk, [...used.map(temporaryTableName), ...used.map(tableName)]);
     throw error;
   }
   return {

@@ -71,6 +71,8 @@ export interface CompactJob {
   readonly targetBytes: number;
   /** The job fails if free disk space drops below this. */
   readonly keepFreeBytes: number;
+  /** Whether the job shares its thread with flushes, and so pauses while one runs at full speed. */
+  readonly sharesThread: boolean;
   readonly settings: TableSettings;
 }
 
@@ -123,6 +125,12 @@ export interface CompactResult {
 export interface LoadFilterJob {
   readonly table: number;
   readonly secret: KeyHashSeed;
+}
+
+export interface SummaryJob {
+  readonly table: number;
+  /** The summary's file is written only if this much disk space remains free. */
+  readonly keepFreeBytes: number;
 }
 
 /** The input of the job that deletes obsolete files. */

@@ -28,12 +28,13 @@ const MIN_PIECE_BYTES = 32 * 1024;
 /** A job that has fallen behind its rate catches up by at most this much, so that it does not work in a long burst. */
 const MAX_CREDIT_MS = 10;
 
-/** Selects a job's rate limit. Compactions and scrubs also pause for a flush at full speed. */
-export type ThrottledJob = 'flush' | 'compaction' | 'scrub' | 'unlimited';
+/** Selects a job's rate limit. `compaction` and `scrub` also pause for a flush at full speed. */
+export type ThrottledJob = 'flush' | 'compaction' | 'parallel-compaction' | 'scrub' | 'unlimited';
 
 const RATE_INDEXES = {
   flush: CONTROL_BUFFER_FLUSH_RATE_INDEX,
   compaction: CONTROL_BUFFER_COMPACTION_RATE_INDEX,
+  'parallel-compaction': CONTROL_BUFFER_COMPACTION_RATE_INDEX,
   scrub: CONTROL_BUFFER_SCRUB_RATE_INDEX,
 } as const;
 

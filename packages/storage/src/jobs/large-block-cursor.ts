@@ -19,16 +19,10 @@ import type { KeyRange } from '../key.ts';
 import { checkBlock, type TypedBlockHandle } from '../sstable/block-io.ts';
 import type { BlockSource } from '../sstable/block-source.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
-import type { TableMeta } from '../sstable/table-meta.ts';
 import type { Table } from '../sstable/table.ts';
 
 /** An empty source, so that every block is passed in through `provide`. Blocks from a source would be copied. */
 const NO_BLOCKS: BlockSource = { peek: () => undefined };
-
-/** Whether the table's average block is larger than `LARGE_BUFFER_BYTES`. */
-export function hasLargeBlocks({ recordBytes, blocks }: TableMeta): boolean {
-  return recordBytes > blocks * LARGE_BUFFER_BYTES;
-}
 
 export class LargeBlockCursor implements Cursor {
   keyBytes: Uint8Array = new Uint8Array(0);

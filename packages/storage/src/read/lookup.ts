@@ -54,6 +54,8 @@ export class PointLookup {
   wants: BlockRequest | undefined;
   /** Sorted runs that lookups have searched. A search normally ends at the Bloom filter of one table. */
   runSearches = 0;
+  /** Blocks that `PointReader` has read from disk for lookups. */
+  diskReads = 0;
   /** Searches for absent keys, which the engine-wide Bloom filter would have saved if it covered all tables. */
   unfilteredSearches = 0;
   readonly #deps: PointLookupDeps;

@@ -80,6 +80,7 @@ export class PointReader {
   #loadForLookup(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
     const { blocks } = this.#parts;
     if (!this.#blocking && !blocks.mayBlock) return undefined;
+    this.#parts.lookup.diskReads += 1;
     this.#loaded = blocks.loadForLookup(owner, handle);
     return this.#loaded;
   }
@@ -174,6 +175,7 @@ export class PointReader {
     this.#requireOpen();
     while (lookup.peek(key, view) === LOOKUP_NEEDS_DISK_READ) {
       const want = lookup.wants as BlockRequest;
+      lookup.diskReads += 1;
       blocks.pin(want, own ? blocks.loadOwned(want) : blocks.loadNow(want));
       held.push(want);
     }
@@ -186,6 +188,7 @@ export class PointReader {
       this.#requireOpen();
       if (lookup.peek(key, view) !== LOOKUP_NEEDS_DISK_READ) break;
       const want = lookup.wants as BlockRequest;
+      lookup.diskReads += 1;
       // Pin the current set of tables, so that the table stays open during the read.
       const version = versionSet.current;
       version.pin();

@@ -1,4 +1,6 @@
 /** A table's metadata, which is stored both in its properties block and in the manifest. */
+import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
+
 export interface TableMeta {
   /**
    * The table's number, from which `tableName` derives its file name. It is unique within a data directory and is never
@@ -78,4 +80,9 @@ export interface TableSettings {
    */
   readonly hashKey0: number;
   readonly hashKey1: number;
+}
+
+/** Whether the table's average block is larger than `LARGE_BUFFER_BYTES`. */
+export function hasLargeBlocks({ recordBytes, blocks }: TableMeta): boolean {
+  return recordBytes > blocks * LARGE_BUFFER_BYTES;
 }

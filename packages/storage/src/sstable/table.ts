@@ -1,6 +1,6 @@
 /**
- * A table (SSTable) that is open for reading. Its properties and top index stay in memory. All other blocks come from a
- * `BlockSource`, or are requested from the caller with `CURSOR_NEEDS_DISK_READ`.
+ * A table (SSTable) that is open for reading. Its properties and top index stay in memory, and normally its summary.
+ * All other blocks come from a `BlockSource`, or are requested from the caller with `CURSOR_NEEDS_DISK_READ`.
  *
  * A table is complete before the manifest records it, so any failed check means damage.
  */
@@ -39,6 +39,7 @@ import {
   TABLE_HEADER_BYTES,
 } from './table-format.ts';
 import {
+  type BloomFilterVerdict,
   KEY_IN_TABLE,
   CURSOR_NEEDS_DISK_READ,
   KEY_NOT_IN_TABLE,
@@ -46,6 +47,7 @@ import {
   type TableLookup,
 } from './table-lookup.ts';
 import type { TableMeta } from './table-meta.ts';
+import type { TableSummary } from './table-summary.ts';
 
 /**
  * The location and type of a block. The fields are mutable so that one object can serve every cache lookup without
@@ -66,6 +68,9 @@ export class Table implements TableIdentity {
   readonly topIndex: Uint8Array;
   /** The engine-wide Bloom filter that contains all keys of this table, if there is one. */
   keyFilter: GlobalKeyFilter | undefined;
+  /** Set and cleared by `SummaryLoader`, which also accounts for its memory. */
+  summary: TableSummary | undefined;
+  mayHaveSummaryFile = false;
   readonly #partitions: number;
   readonly #handle: MutableHandle = { offset: 0, storedBytes: 0, type: 0 };
   readonly #entry = new DataEntry();
@@ -123,7 +128,7 @@ export class Table implements TableIdentity {
     return new Table(file, owner, meta, topIndex);
   }
 
-  /** Memory that the table occupies while it is open. */
+  /** Memory that the table occupies while it is open, without its summary. */
   get pinnedBytes(): number {
     return this.topIndex.length + this.meta.firstKey.length + this.meta.lastKey.length;
   }
@@ -148,23 +153,15 @@ export class Table implements TableIdentity {
     if (compareBytes(keyBytes, keyStart, keyEnd, firstKey, 0, firstKey.length) < 0) return KEY_NOT_IN_TABLE;
     const partition = this.partitionOf(keyBytes, keyStart, keyEnd);
     if (partition === this.#partitions) return KEY_NOT_IN_TABLE;
-    const entryAt = indexEntryAt(this.topIndex, this.#partitions, partition);
-    if (readBlockHandleSize(this.topIndex, entryAt) !== 0) {
-      const filter = this.#peek(source, this.topIndex, entryAt, BLOCK_TYPE_FILTER);
-      if (filter === undefined) return this.#requestBlock(lookup);
-      if (!isValidFilter(filter, 0, filter.length)) throw this.#damaged('malformed Bloom filter');
-      const maybe = filterMayContain(filter, 0, filter.length, lookup.hash);
-      lookup.filterVerdict = maybe ? 'maybe' : 'absent';
-      if (!maybe) return KEY_NOT_IN_TABLE;
-    }
-    const index = this.#peek(source, this.topIndex, entryAt + TOP_INDEX_PARTITION_HANDLE_OFFSET, BLOCK_TYPE_INDEX);
-    if (index === undefined) return this.#requestBlock(lookup);
-    const i = indexLowerBound(index, INDEX_ENTRY_BYTES, keyBytes, keyStart, keyEnd);
-    const count = indexEntryCount(index);
-    // In a valid table, the search always finds a block. The top-level index selects an index partition whose separator
-    // key is at or above the search key, and that partition's last block has the same separator key.
-    if (i < 0 || i >= count) throw this.#damaged('malformed index block');
-    const block = this.#peek(source, index, indexEntryAt(index, count, i), BLOCK_TYPE_DATA);
+    const { summary } = this;
+    const verdict = summary?.filterVerdict(partition, lookup.hash) ?? this.#queryFilter(partition, lookup, source);
+    if (verdict === undefined) return this.#requestBlock(lookup);
+    lookup.filterVerdict = verdict;
+    if (verdict === 'absent') return KEY_NOT_IN_TABLE;
+    const isLocated = summary?.locate(partition, keyBytes, keyStart, keyEnd, this.#handle) === true;
+    if (!isLocated && !this.#searchIndex(partition, lookup, source)) return this.#requestBlock(lookup);
+    this.#handle.type = BLOCK_TYPE_DATA;
+    const block = source.peek(this, this.#handle);
     if (block === undefined) return this.#requestBlock(lookup);
     const answer = findInBlock(block, this.#entry, keyBytes, keyStart, keyEnd);
     if (answer < 0) throw this.#damaged('malformed data block');
@@ -181,11 +178,35 @@ export class Table implements TableIdentity {
     return indexLowerBound(this.topIndex, TOP_INDEX_ENTRY_BYTES, key, start, end);
   }
 
-  #peek(source: BlockSource, from: Uint8Array, at: number, type: number): Uint8Array | undefined {
+  /** Returns `undefined` if the filter is not in memory. */
+  #queryFilter(partition: number, { hash }: TableLookup, source: BlockSource): BloomFilterVerdict | undefined {
+    const entryAt = indexEntryAt(this.topIndex, this.#partitions, partition);
+    if (readBlockHandleSize(this.topIndex, entryAt) === 0) return 'none';
+    const filter = source.peek(this, this.#setHandle(this.topIndex, entryAt, BLOCK_TYPE_FILTER));
+    if (filter === undefined) return undefined;
+    if (!isValidFilter(filter, 0, filter.length)) throw this.#damaged('malformed Bloom filter');
+    return filterMayContain(filter, 0, filter.length, hash) ? 'maybe' : 'absent';
+  }
+
+  /** Sets `#handle` to the data block that may hold the key. Returns false if the index is not in memory. */
+  #searchIndex(partition: number, { keyBytes, keyStart, keyEnd }: TableLookup, source: BlockSource): boolean {
+    const handleAt = indexEntryAt(this.topIndex, this.#partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
+    const index = source.peek(this, this.#setHandle(this.topIndex, handleAt, BLOCK_TYPE_INDEX));
+    if (index === undefined) return false;
+    const i = indexLowerBound(index, INDEX_ENTRY_BYTES, keyBytes, keyStart, keyEnd);
+    const count = indexEntryCount(index);
+    // In a valid table, the search always finds a block. The top-level index selects an index partition whose separator
+    // key is at or above the search key, and that partition's last block has the same separator key.
+    if (i < 0 || i >= count) throw this.#damaged('malformed index block');
+    this.#setHandle(index, indexEntryAt(index, count, i), BLOCK_TYPE_DATA);
+    return true;
+  }
+
+  #setHandle(from: Uint8Array, at: number, type: number): MutableHandle {
     this.#handle.offset = readBlockHandleOffset(from, at);
     this.#handle.storedBytes = readBlockHandleSize(from, at);
     this.#handle.type = type;
-    return source.peek(this, this.#handle);
+    return this.#handle;
   }
 
   #requestBlock(lookup: TableLookup): typeof CURSOR_NEEDS_DISK_READ {

@@ -8,7 +8,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import type { StartupDamagePolicy } from '../commit-log/salvage.ts';
 import { applyEdit } from '../manifest/contents.ts';
 import type { ManifestContents } from '../manifest/edit.ts';
-import { tableName } from '../sstable/names.ts';
+import { summaryNumbers, tableName } from '../sstable/names.ts';
 import type { VersionSet } from './version-set.ts';
 
 /**
@@ -33,6 +33,10 @@ export function openTables(
   if (lost.length > 0) preserveDamagedTables(disk, lost);
   const kept = lost.length === 0 ? contents : applyEdit(contents, { removed: lost });
   versionSet.install(kept.tables.values());
+  for (const number of summaryNumbers(disk.list(''))) {
+    const table = versionSet.table(number);
+    if (table !== undefined) table.mayHaveSummaryFile = true;
+  }
   return kept;
 }
 

@@ -11,7 +11,7 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import type { ManifestTable } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { tableName } from '../sstable/names.ts';
+import { summaryName, tableName } from '../sstable/names.ts';
 import { Table } from '../sstable/table.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import { groupIntoRuns, sumTableMeta, type LiveTable, type SortedRun } from './version.ts';
@@ -60,7 +60,7 @@ export class VersionSet {
   readonly #ports: VersionSetPorts;
   readonly #open = new Map<number, OpenTable>();
   readonly #onClosed: (number: number) => void;
-  readonly #removed: (path: string) => void;
+  readonly #removed: (paths: readonly string[]) => void;
   #keyFilter: GlobalKeyFilter;
   #onFilterGrown: () => void = () => {};
   #inManifest: ReadonlySet<number> = new Set();
@@ -68,13 +68,13 @@ export class VersionSet {
 
   /**
    * `onClosed` receives a table's number when the table has been closed, after its last reader has finished. `removed`
-   * receives the path of a table file that is no longer needed, and must delete that file in the background.
+   * receives the paths of a table's files when they are no longer needed, and must delete them in the background.
    */
   constructor(
     ports: VersionSetPorts,
     keyFilter: GlobalKeyFilter,
     onClosed: (number: number) => void,
-    removed: (path: string) => void,
+    removed: (paths: readonly string[]) => void,
   ) {
     this.#ports = ports;
     this.#keyFilter = keyFilter;
@@ -168,7 +168,7 @@ export class VersionSet {
       if (open === undefined || open.versions > 0) continue;
       this.#open.delete(number);
       open.table.close();
-      if (error instanceof DiskError && error.code === 'full') this.#removed(tableName(number));
+      if (error instanceof DiskError && error.code === 'full') this.#removed([tableName(number)]);
     }
   }
 
@@ -222,7 +222,8 @@ export class VersionSet {
     this.#open.delete(number);
     table.close();
     this.#onClosed(number);
-    if (!this.#inManifest.has(number)) this.#removed(tableName(number));
+    if (this.#inManifest.has(number)) return;
+    this.#removed(table.mayHaveSummaryFile ? [summaryName(number), tableName(number)] : [tableName(number)]);
   }
 }
 

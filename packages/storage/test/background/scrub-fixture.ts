@@ -61,7 +61,7 @@ export class ScrubFixture implements DamageRecorder {
       { disk, compressor },
       new GlobalKeyFilter({ minBytes: 0, maxBytes: 0 }),
       () => {},
-      (path) => disk.remove(path),
+      (paths) => paths.forEach((path) => disk.remove(path)),
     );
     this.control = new BackgroundJobControl({ executor, random, clock }, 100, (work) => void work);
     const { manifest } = this.directory;

@@ -44,6 +44,7 @@ export const TEST_ENGINE_OPTIONS: EngineOptions = {
   tierRuns: 4,
   upperShare: 0.25,
   compactionBytesPerSecond: 0,
+  compactionThreads: 0,
   scrubBytesPerSecond: 0,
   salvage: false,
 };
