@@ -13,6 +13,9 @@ const VALUE = randomBytes(16 * 1024 * 1024);
 async function assertStores(store: Store): Promise<void> {
   await store.put('large', VALUE, { timeoutMs: 60_000 });
   assert.ok((await store.get('large', { timeoutMs: 60_000 }))?.equals(VALUE));
+  // This moves the string into pages.
+  assert.equal(await store.command(['PEXPIRE', 'large', '600000'], { timeoutMs: 60_000 }), 1);
+  assert.ok((await store.get('large', { timeoutMs: 60_000 }))?.equals(VALUE));
   await assert.rejects(store.put('larger', Buffer.alloc(VALUE.length + 1), { timeoutMs: 60_000 }), { code: 'invalid' });
 }
 

@@ -102,17 +102,23 @@ test('on a full disk a change of a paged string fails, and a deletion succeeds',
   assert.equal(await ask('DEL k'), '1');
 });
 
-test('DUMP and a backup have the same bytes for a paged string as for a whole one', async () => {
+test('DUMP, an export and a backup have the same bytes for a paged string as for a whole one', async () => {
   const { ask } = await open(100_000);
   const serialized = async (): Promise<string[]> => {
     const [snapshot] = /[\da-f-]{36}/.exec(await ask('TORC.BACKUP OPEN 0 0')) ?? [];
-    return [await ask(`TORC.BACKUP ENTRIES 0 0 ${snapshot} 0`), await ask('DUMP k')];
+    let exported = '';
+    for (let cursor = '0'; cursor !== '0' || exported === ''; ) {
+      const reply = await ask(`TORC.DUMP k ${cursor}`);
+      cursor = /[\d-]+/.exec(reply)?.[0] ?? assert.fail();
+      exported += reply.replace(cursor, '');
+    }
+    return [await ask(`TORC.BACKUP ENTRIES 0 0 ${snapshot} 0`), await ask('DUMP k'), exported];
   };
-  await ask('SETRANGE k 150000 tail', 'PEXPIREAT k 4000000000000');
+  await ask('SETRANGE k 400000 tail', 'PEXPIREAT k 4000000000000');
   const paged = await serialized();
   assert.ok(paged.every((bytes) => bytes.includes('tail')));
   await ask('MULTI', 'BITOP OR k k', 'PEXPIREAT k 4000000000000', 'EXEC');
-  assert.match(await ask('TORC.EXPLAIN k'), /150004 bytes/);
+  assert.match(await ask('TORC.EXPLAIN k'), /400004 bytes/);
   assert.deepEqual(await serialized(), paged);
 });
 
