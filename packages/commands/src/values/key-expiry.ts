@@ -21,8 +21,9 @@ export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: KeyReadRes
  */
 export function setKeyExpiry(call: Call, expiresAtMs: number): void {
   const { bytes, valueStart, valueEnd, type } = call.view;
+  const isLargeString = type === STRING && valueEnd - valueStart >= call.node.treeSizes.pagedStringBytes;
   // A string that the transaction has written is stored only once anyway.
-  if (type === STRING && !hasBufferedWrite(call) && shouldEditInPages(call, valueEnd - valueStart, 0)) {
+  if (isLargeString && !hasBufferedWrite(call) && shouldEditInPages(call, valueEnd - valueStart, 0)) {
     return moveWithExpiry(call, valueEnd - valueStart, expiresAtMs);
   }
   const value = bytes.slice(valueStart, valueEnd);

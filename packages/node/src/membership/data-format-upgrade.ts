@@ -70,7 +70,7 @@ export class DataFormatUpgrade implements FormatGatePolicy {
 
   attemptIfPossible(): Promise<void> | undefined {
     const { clock, ring } = this.#deps;
-    if (this.#attempt !== undefined) return this.#attempt;
+    if (this.#attempt !== undefined) return runInBackground(clock, this.#attempt);
     if (clock.monotonicMs() < this.#retriesAtMs || !this.#isDue(ring.topology)) return undefined;
     const attempt = this.attempt().finally(() => (this.#retriesAtMs = clock.monotonicMs() + RETRY_MS));
     return runInBackground(clock, attempt);
