@@ -5,6 +5,7 @@ import {
   shouldSeedChangeShardingLayout,
   shouldSeedCrossSlots,
   shouldSeedEvict,
+  shouldSeedFlush,
   shouldSeedTrack,
   TRAFFIC_PATTERNS,
 } from '@torc/sim/cluster/plan-generator';
@@ -19,6 +20,10 @@ export const PLAN_FLAGS = {
   ),
   changes: optionalFlag('--changes <n>', 'membership changes per run (default: up to 0.4 per fault)', integer(0)),
   eviction: booleanFlag('--eviction', 'add clients that overfill a cache to every run (default: to one of three)'),
+  flushes: booleanFlag(
+    '--flushes',
+    'add clients that flush a database to every run without --tracking (default: one of ten)',
+  ),
   layouts: booleanFlag('--layouts', 'keep changing the layout of database 0 in every run (default: in one of four)'),
   replicas: booleanFlag('--replicas', 'keep changing the replication factor in every run (default: in one of five)'),
   tracking: booleanFlag('--tracking', 'add clients with client-side caches to every run (default: to one of three)'),
@@ -35,14 +40,15 @@ export const PLAN_FLAGS = {
 
 export function planOptions(
   seed: number,
-  { faults, changes, eviction, layouts, pace, replicas, tracking, transactions }: Values<typeof PLAN_FLAGS>,
+  { faults, changes, eviction, flushes, layouts, pace, replicas, tracking, transactions }: Values<typeof PLAN_FLAGS>,
 ): Parameters<typeof generatePlan>[0] {
   return {
     seed,
     hasEviction: eviction || shouldSeedEvict(seed),
     changesLayout: layouts || shouldSeedChangeShardingLayout(seed),
     changesReplicas: replicas || shouldSeedChangeReplicas(seed),
-    hasTracking: tracking || shouldSeedTrack(seed),
+    hasFlushes: flushes || shouldSeedFlush(seed),
+    hasTracking: tracking || (shouldSeedTrack(seed) && !flushes),
     hasTransactions: transactions || shouldSeedCrossSlots(seed),
     ...(faults === undefined ? {} : { faults }),
     ...(changes === undefined ? {} : { changes }),

@@ -25,6 +25,7 @@ import {
   STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
 import { PageGarbageCollector } from './collector/collector.ts';
+import { FlushedRecordCollector } from './collector/flushed-record-collector.ts';
 import { markUsageUnknownIfIncomplete } from './databases/usage-gaps.ts';
 import { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
 import { Waiters } from './blocking/waiters.ts';
@@ -37,6 +38,7 @@ import { EXPIRY_EVENT_FLAGS } from './pubsub/keyspace-events.ts';
 import { BackgroundWriter } from './store/background-writer.ts';
 import { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-writer.ts';
 import { resetReplicationState } from './replication/replica-store/reset-state.ts';
+import { FlushMarkWriter } from './store/flush-mark-writer.ts';
 import { KeyLocks } from './store/key-locks.ts';
 import { Keyspace } from './store/keyspace.ts';
 import { TorcNode } from './node.ts';
@@ -118,7 +120,7 @@ export async function composeNode(
   };
   const node: TorcNode = new TorcNode(parts, () => member, prepare);
   if (membership !== undefined) (await prepare(membership, files))();
-  for (const part of [parts.sweep, parts.collector, parts.evictor]) part.begin();
+  for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor]) part.begin();
   return node;
 }
 
@@ -204,10 +206,7 @@ export async function composeNodeParts(
   // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
   recordStart(engine, { actor, boot });
   return {
-    ...parts,
-    ...blockingParts(parts, actor),
-    keyChanges,
-    evictor,
+    ...withFlushParts({ ...parts, ...blockingParts(parts, actor), keyChanges, evictor }, role),
     keyspace: new Keyspace(recordStore),
     workBudget: new CommandWorkBudget(ports.clock),
     uses: new MultiSlotUsageRecord(ports, buckets),
@@ -215,6 +214,29 @@ export async function composeNodeParts(
     limits,
     buckets,
   };
+}
+
+type FlushParts = Pick<NodeParts, 'flushCollector' | 'flushMarkWriter'>;
+type PartsBeforeFlush = Omit<
+  NodeParts,
+  keyof FlushParts | 'keyspace' | 'workBudget' | 'uses' | 'identity' | 'limits' | 'buckets'
+>;
+
+function withFlushParts(parts: PartsBeforeFlush, role: Role): PartsBeforeFlush & FlushParts {
+  const { engine, ports, recordStore, stamps } = parts;
+  const { flushMarks } = engine;
+  const flushCollector = new FlushedRecordCollector(parts);
+  flushMarks.onMark = () => {
+    if (!ports.probe.planted('stamps-stay-below-flush')) stamps.exceed(flushMarks.highestStamp);
+    flushCollector.wake();
+  };
+  flushMarks.onMark();
+  flushMarks.isOwnWrite = () => role.isStandalone || recordStore.running.isActive;
+  // A ring member saves the counts with each replicated entry (`RunningCommand.end`).
+  engine.beforeBatch(() => {
+    if (role.isStandalone) flushMarks.saveKeyCounts();
+  });
+  return { ...parts, flushCollector, flushMarkWriter: new FlushMarkWriter(parts) };
 }
 
 function connectPacer(engine: Engine, pacer: BackgroundWorkPacer): void {
@@ -333,6 +355,8 @@ async function standaloneForgetRule(
   // bytes. If any of those is needed, the value is left to background expiry, unless the disk is full.
   const hasEvents = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0;
   const keepsExpired = (hasEvents || keyChanges.isActive || engine.onResize !== undefined) && !engine.isFull;
-  if (!keepsExpired) keyChanges.reset('expiry');
-  return { horizon, wallMs: keepsExpired ? 0 : wallMs };
+  // The key counts in flush marks change only with writes.
+  if (keepsExpired || engine.flushMarks.any) return { horizon, wallMs: 0 };
+  keyChanges.reset('expiry');
+  return { horizon, wallMs };
 }

@@ -12,6 +12,8 @@ export interface NodeLimits {
   readonly siblings: number;
   /** The records that a command writes on a ring, where they must fit into one message, or a script writes anywhere. */
   readonly changeBytes: number;
+  /** A flush of up to this many keys writes a tombstone for each. A larger one writes flush marks. */
+  readonly flushKeys: number;
   /** The memory of the collection pages that a command or transaction changes. */
   readonly pageDraftBytes: number;
   /**
@@ -48,6 +50,7 @@ export const DEFAULT_LIMITS: NodeLimits = {
   siblings: 100,
   // The margin allows for version vectors that turn out longer than estimated.
   changeBytes: REPLICATION_LIMITS.changesBytes - MIB / 2,
+  flushKeys: 1024,
   pageDraftBytes: 64 * MIB,
   writeSetBytes: 256 * MIB,
   replyBytes: MAX_REPLY_BYTES,

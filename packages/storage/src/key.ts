@@ -45,8 +45,25 @@ export function isTransactionBucket(bucket: number): boolean {
   return bucket >= FIRST_TRANSACTION_BUCKET && bucket < FIRST_TRANSACTION_BUCKET + FIRST_COLLECTION_PAGE_BUCKET;
 }
 
+/** The flush marks of database `db` are stored in the bucket `FIRST_FLUSH_MARK_BUCKET + db`. */
+export const FIRST_FLUSH_MARK_BUCKET = 0xc000;
+
+export function flushMarkBucketOf(db: number): number {
+  return FIRST_FLUSH_MARK_BUCKET + db;
+}
+
+export function isFlushMarkBucket(bucket: number): boolean {
+  return bucket >= FIRST_FLUSH_MARK_BUCKET && bucket < FIRST_RESERVED_BUCKET_NUMBER;
+}
+
+/** Whether the bucket holds the keys or the pages of a database. */
+export function isDataBucket(bucket: number): boolean {
+  return bucket < FIRST_TRANSACTION_BUCKET;
+}
+
 /** Returns the database to which the records of a bucket belong. */
 export function databaseOfBucket(bucket: number): number {
+  if (isFlushMarkBucket(bucket)) return bucket - FIRST_FLUSH_MARK_BUCKET;
   if (isTransactionBucket(bucket)) return bucket - FIRST_TRANSACTION_BUCKET;
   return isCollectionPageBucket(bucket) ? bucket - FIRST_COLLECTION_PAGE_BUCKET : bucket;
 }

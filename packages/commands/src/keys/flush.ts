@@ -1,21 +1,28 @@
 /**
- * FLUSHDB and FLUSHALL. A standalone node, or the leader of an unsharded database, deletes the keys while other
- * commands wait. In a sharded database they are deleted page by page while other commands run.
+ * FLUSHDB and FLUSHALL (`docs/internals/flushes.md`). A standalone node, or the leader of an unsharded database,
+ * flushes it alone. For a sharded database, the client's node sends one request to each partition.
  */
 import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
+import type { RequestOutcome } from '@torc/node/request';
+import type { RejectedOutcome } from '@torc/node/ring-api';
+import { SMALL_FLUSH } from '@torc/node/store/database-flush';
 import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';
 import { KEY_WRITE_PERMISSION } from '../acl/user.ts';
-import { SYNTAX_ERROR } from '../args.ts';
+import { argsFromValues, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderError, ERROR_PREFIX_BY_REJECTION_CODE, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
+import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
+import { sendCallToLeaders } from '../routing/send.ts';
+import { unroutableError } from '../routing/shared-hash-range.ts';
+import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { deleteViaLeaders } from './remove-keys.ts';
-import { scanRingKeys } from './walk.ts';
+import { MAX_RING_POSITION, scanRingKeys } from './walk.ts';
 import {
   FLUSH_IN_DOUBT,
   runAtDatabaseLeader,
@@ -35,16 +42,18 @@ const flushdb: CommandTableRow = {
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   since: '1.0.0',
   summary: 'Deletes every key in the selected database.',
-  complexity: 'O(N)',
+  complexity: 'O(1), and O(N) in the background',
   syntax: '[ASYNC | SYNC]',
   everyKeyAccess: KEY_WRITE_PERMISSION,
   databases: (_args, db) => [db],
   ...flushing,
   run(call): void {
     call.waitForAll();
-    flushing.run(call);
+    if (call.result !== MARKS) return flushing.run(call);
+    call.node.flushPartition(call.db, call.origin.partition);
+    call.reply.ok();
   },
-  begin: (call) => flushLocally(call, [call.db]),
+  begin: (call) => (asksForMarks(call) ? Promise.resolve(MARKS) : flushLocally(call, [call.db])),
   comesAfterAll: true,
   onRing: (call, _ring, ringHost) => flushOnRing(call, ringHost, [call.db]),
 };
@@ -67,6 +76,20 @@ const STRANDED =
   'UNAVAILABLE this node holds writes that it accepted without a majority (hints), and a flush would not delete them: retry when a majority of the replicas is up; nothing was deleted';
 
 const INCOMPLETE = 'some keys may not have been deleted: flush again';
+
+/** The argument with which a node asks a leader to write flush marks. Clients cannot use it. */
+const MARKS = 'marks';
+
+/** A scan of a small database ends within this many pages. A longer one meets many tombstones. */
+const SMALL_SCAN_PAGES = 8;
+
+/** Maximum attempts to flush a partition. It is repeated after a timeout, a failover, a split or a layout change. */
+const MAX_TRIES = 3;
+
+/** A transaction or script never calls `begin`, so a client's arguments cannot get here by being forwarded. */
+function asksForMarks(call: Call): boolean {
+  return call.origin.isForwarded && call.args.count === 2 && call.isWord(1, MARKS);
+}
 
 function allDatabases({ node }: Call): number[] {
   return node.buckets.map(({ db }) => db);
@@ -130,8 +153,73 @@ async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promis
   // The leader's deletes belong to no request, so it cannot apply other consistency levels to them.
   const needsMajority = call.session.writeLevel === 'quorum' || call.session.writeLevel === 'strict';
   const reply = needsMajority ? await runAtDatabaseLeader(call, ringHost, db, 'FLUSHDB') : undefined;
-  if (reply === undefined) return flushKeyByKey(call, ringHost, db);
+  if (reply === undefined) return flushFromHere(call, ringHost, db);
   return isError(reply) ? firstLineOf(reply) : undefined;
+}
+
+/** Deletes the keys of a small database by name, with one request for each partition. A large one gets flush marks. */
+async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
+  const { engine, formatGate, limits } = call.node;
+  const keys: Uint8Array[] = [];
+  let [pages, keyBytes] = [0, 0];
+  const isLarge = (): boolean =>
+    keys.length > limits.flushKeys || keyBytes > SMALL_FLUSH.keyBytes || pages > SMALL_SCAN_PAGES;
+  const take = (page: readonly Uint8Array[]): boolean => {
+    keys.push(...page);
+    keyBytes += page.reduce((sum, key) => sum + key.length, 0);
+    pages += 1;
+    return isLarge();
+  };
+  // The scan would have to pass the records that the last flush has hidden.
+  if (!engine.flushMarks.has(db) || engine.valueCount(db) <= limits.flushKeys) {
+    const failed = await scanRingKeys(call, ringHost.ring, { db, take });
+    if (failed !== undefined) return textOfRejection(failed);
+    if (!isLarge()) return deleteViaLeaders(call, ringHost, db, keys);
+  }
+  await formatGate.opening();
+  return formatGate.isOpen ? markPartitions(call, ringHost, db) : flushKeyByKey(call, ringHost, db);
+}
+
+async function markPartitions(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
+  const body = encodeWholeDatabaseCall(argsFromValues(['FLUSHDB', MARKS]), db);
+  const flushed = new Set<number>();
+  for (let tries = 1; ; tries += 1) {
+    await ringHost.leaders.pauseOf(db);
+    const all = rangeIdsOf(ringHost, db);
+    if (all.length === 0) return unroutableError(ringHost.leaders, db);
+    // A leader remembers the state of a waiting command by its body, so each request needs its own.
+    const requests = all.filter((rangeId) => !flushed.has(rangeId)).map((rangeId) => ({ rangeId, body: body.slice() }));
+    const outcomes = await new Promise<readonly RequestOutcome[]>((resolve) => {
+      sendCallToLeaders(call, ringHost, requests, { writes: true }, resolve);
+    });
+    const errors = outcomes.map(errorOf);
+    for (const [at, { rangeId }] of requests.entries()) if (errors[at] === undefined) flushed.add(rangeId);
+    const error = errors.find((one) => one !== undefined);
+    const mayHelp = outcomes.some(isTransient) || rangeIdsOf(ringHost, db)[0] !== all[0];
+    if (error === undefined || !mayHelp || tries === MAX_TRIES) return error;
+  }
+}
+
+function isTransient(result: RequestOutcome): boolean {
+  return result.outcome === 'unknown' || (result.outcome === 'rejected' && result.code === 'timed-out');
+}
+
+function errorOf(outcome: RequestOutcome): string | undefined {
+  const reply = outcome.outcome === 'done' ? undefined : replyFromLeaderResult(outcome);
+  return reply !== undefined && isError(reply) ? firstLineOf(reply) : undefined;
+}
+
+/** Returns the hash ranges of a database, or none if it is closed. */
+function rangeIdsOf({ leaders }: RingAccess, db: number): number[] {
+  const first = leaders.rangeIdAt(db, 0);
+  const last = leaders.rangeIdAt(db, MAX_RING_POSITION);
+  return first === undefined || last === undefined
+    ? []
+    : Array.from({ length: last - first + 1 }, (_, at) => first + at);
+}
+
+function textOfRejection({ code, text }: RejectedOutcome): string {
+  return `${ERROR_PREFIX_BY_REJECTION_CODE[code]} ${text}`;
 }
 
 async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
@@ -141,7 +229,7 @@ async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Prom
     return problem !== undefined;
   };
   const failed = await scanRingKeys(call, ringHost.ring, { db, take });
-  return failed === undefined ? problem : `${ERROR_PREFIX_BY_REJECTION_CODE[failed.code]} ${failed.text}`;
+  return failed === undefined ? problem : textOfRejection(failed);
 }
 
 function hasValidMode(call: Call): boolean {

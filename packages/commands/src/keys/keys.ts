@@ -112,7 +112,7 @@ const dbsize: CommandTableRow = {
 };
 
 function* countKeys(call: Call): TimeSlicedSteps {
-  call.reply.integer(yield* keyListerForCurrentTransaction(call).count());
+  call.reply.integer(yield* keyListerForCurrentTransaction(call).countExactly());
 }
 
 /** A node's own count would include the partitions that it follows. A scan can also do without a leader. */

@@ -11,6 +11,7 @@ export const TINY_LIMITS: NodeLimits = {
   keyBytes: 40,
   valueBytes: 2000,
   siblings: 2,
+  flushKeys: 1024,
   changeBytes: 12_000,
   pageDraftBytes: 16_000,
   writeSetBytes: 14_000,

@@ -8,6 +8,7 @@
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
 import { type Digest, type DigestHashSeed, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
+import { isAbsent } from '@torc/storage/absent-record';
 import { isPurgeable, purgeRuleOfBucket } from '@torc/storage/compaction/purge-rule';
 import type { Cursor } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
@@ -17,7 +18,6 @@ import type { NodeParts } from '../node-parts.ts';
 import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import type { BackgroundWorkKind } from '../pacing/shares.ts';
 import { enclosingKeyRangeOf, isCursorKeyBelowUpperBound } from '../store/ranges.ts';
-import { isAbsent } from '../store/absent-record.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
 /**
@@ -132,7 +132,7 @@ export class DigestReader {
 
   async #read(ranges: readonly KeyRange[], options: DigestOptions, visit: Visit): Promise<boolean> {
     if (this.#isClosed) return false;
-    const snapshot = this.#node.engine.snapshots.take();
+    const snapshot = this.#node.engine.snapshots.take().withHiddenRecords();
     try {
       return await this.#walk(snapshot, ranges, options, visit);
     } catch (error) {

@@ -115,6 +115,12 @@ export class Waiters {
     waiter.queues = [];
   }
 
+  /** Call when any key of the database may have been deleted. */
+  examineAll(db: number): void {
+    for (const queues of this.#queues.values())
+      for (const queue of queues) if (queue.key.bucket === db) this.#examineSoon(queue);
+  }
+
   /**
    * Wakes the waiters whose keys are ready. It runs automatically after the current event. A caller that runs many
    * commands in one event may call it between two of them, so that the waiters are served before the next command.

@@ -25,6 +25,8 @@ import {
   CURSOR_NEEDS_DISK_READ,
 } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
+import { hideFlushedRecords } from '@torc/storage/flush-marks/hiding-cursor';
+import { PendingMarks } from '@torc/storage/flush-marks/pending-marks';
 import { databaseOfBucket, EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
 import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
 import { CollectionStore, type PageReader } from '../store/collections/collection-store.ts';
@@ -57,7 +59,11 @@ export function checkCollections({ parts }: Engine): CollectionIntegrityReport {
 }
 
 export function checkCollectionsInRecords(records: SortedRecordSource): CollectionIntegrityReport {
-  return new Check(records).run();
+  const provide = (cursor: Cursor): void => records.provide(cursor);
+  const marks = new PendingMarks();
+  marks.addStored(records.open(), provide);
+  // Flushed heads and pages are freed independently of each other.
+  return new Check({ open: () => hideFlushedRecords(records.open(), marks.share()), provide }).run();
 }
 
 class Check implements PageReader {

@@ -1,7 +1,7 @@
 /** Measures what one node stores in each database. It reads nothing from disk. */
 import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Engine } from '@torc/storage/engine';
-import { collectionPageBucketOf, transactionBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf, flushMarkBucketOf, transactionBucketOf } from '@torc/storage/key';
 import { estimateBucketBytes } from '@torc/storage/memtable/bucket-sizes';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
 import { keyRangeOfBucket } from '../store/ranges.ts';
@@ -12,9 +12,11 @@ export function storedDatabaseSize(engine: Engine, db: number): NodeDatabaseStat
     estimateRangeBytes(runs, keyRangeOfBucket(db)) +
       estimateRangeBytes(runs, keyRangeOfBucket(collectionPageBucketOf(db))),
   );
-  // A database with an intent is not empty: a renamed key may exist only there.
-  const pages = engine.valueCount(collectionPageBucketOf(db)) + engine.valueCount(transactionBucketOf(db));
-  return { db, keys: engine.valueCount(db), pages, bytes };
+  const keys = engine.keyCount(db);
+  // A database with an intent is not empty: a renamed key may exist only there. Neither is one with a pending flush.
+  const buckets = [db, collectionPageBucketOf(db), transactionBucketOf(db), flushMarkBucketOf(db)];
+  const records = buckets.reduce((sum, bucket) => sum + engine.valueCount(bucket), 0);
+  return { db, keys, pages: records - keys, bytes };
 }
 
 /**
@@ -44,6 +46,6 @@ export function unflushedDatabaseSizes(engine: Engine, databases: readonly numbe
   const sizes = [active, ...frozen].map(({ memtable }) => estimateBucketBytes(memtable));
   const bytesOf = (bucket: number): number => sizes.reduce((sum, one) => sum + (one.get(bucket) ?? 0), 0);
   return databases
-    .map((db) => ({ db, keys: engine.valueCount(db), bytes: bytesOf(db) + bytesOf(collectionPageBucketOf(db)) }))
+    .map((db) => ({ db, keys: engine.keyCount(db), bytes: bytesOf(db) + bytesOf(collectionPageBucketOf(db)) }))
     .filter(({ keys }) => keys > 0);
 }

@@ -247,6 +247,15 @@ export class Evictor {
     this.#tickSoon();
   }
 
+  /** See `SizeLedger.flushed`. */
+  onFlush(db: number, position: number): void {
+    if (!this.isActive) return;
+    if (this.#placement === this.#scope.partitions) this.#ledger.followTerms(this.#scope);
+    else this.#arrange();
+    this.#ledger.flushed(db, position);
+    this.#tickSoon(0);
+  }
+
   receive(from: number, { shards, ...rest }: SizeReport): void {
     if (!this.isActive) return;
     this.#reports.set(from, rest);

@@ -8,7 +8,7 @@
  * 3. The pages of an evicted collection are subtracted at once, although the page collector frees them only later.
  */
 import { partitionOf } from '@torc/base/position';
-import { databaseOfBucket, isTransactionBucket } from '@torc/storage/key';
+import { databaseOfBucket, isDataBucket } from '@torc/storage/key';
 import type { ShardSize } from '@torc/wire/peer/eviction-messages';
 import { type Budget, evicts, isVolatile } from './budget.ts';
 import type { WriteScope } from '../store/background-writer.ts';
@@ -166,11 +166,22 @@ export class SizeLedger {
     for (const { led } of this.pools) for (const shard of led) restartCount(shard);
   }
 
+  /** Call when this node has flushed the shard at this position. Hidden records count as freed at once. */
+  flushed(db: number, position: number): void {
+    const database = this.#byNumber[db];
+    const shard = database?.shards[partitionOf(position, database.bits)];
+    if (shard?.term === undefined) return;
+    // A step of the census may still be reading a snapshot from before the flush. Restarting the count discards it.
+    restartCount(shard);
+    shard.isKnown = true;
+    this.add(shard, -shard.bytes);
+  }
+
   /** Applies the effect of one write. This is the engine's `onResize` listener. */
   resized(bucket: number, position: number, deltaBytes: number, hasExpiry: boolean): void {
     const database = this.#byNumber[databaseOfBucket(bucket)];
     const shard = database?.shards[partitionOf(position, database.bits)];
-    if (database === undefined || shard?.term === undefined || isTransactionBucket(bucket)) return;
+    if (database === undefined || shard?.term === undefined || !isDataBucket(bucket)) return;
     if (position < shard.countedTo) shard.countedBytes += deltaBytes;
     if (hasExpiry || (deltaBytes > 0 && !database.pool.isVolatile)) {
       shard.isBarren = false;

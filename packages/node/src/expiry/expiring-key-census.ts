@@ -55,7 +55,7 @@ export class ExpiringKeyCensus {
     const sample = this.#samples.get(db);
     if (sample === undefined || sample.expiring === 0) return { expiring: 0, averageTtlMs: 0 };
     return {
-      expiring: Math.round((engine.valueCount(db) * sample.expiring) / sample.keys),
+      expiring: Math.round((engine.keyCount(db) * sample.expiring) / sample.keys),
       averageTtlMs: Math.max(0, Math.round(sample.expirySumMs / sample.expiring - clock.wallMs())),
     };
   }
@@ -67,7 +67,7 @@ export class ExpiringKeyCensus {
     const mayHaveExpiries = engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
     for (const { db } of buckets) {
       const sample = this.#samples.get(db);
-      if (!mayHaveExpiries || engine.valueCount(db) === 0) this.#samples.delete(db);
+      if (!mayHaveExpiries || engine.keyCount(db) === 0) this.#samples.delete(db);
       else if (sample?.isLarge !== true) {
         if (sample?.writes !== writeMark(engine)) awaited.push(this.#renew(db));
       } else if (ports.clock.monotonicMs() - sample.takenAtMs >= LARGE_INTERVAL_MS) {

@@ -3,17 +3,19 @@
  * string is returned whole, because its head is valid only with the pages of the same replica at the same moment.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
+import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import { PAGED_STRING } from '@torc/base/record/value-type';
 import { PagedString } from '@torc/collections/types/paged-string';
+import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import { runInBackground } from '@torc/storage/background-errors';
 import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
+import { encodeFlushMark, flushMarkKeyOf } from '@torc/storage/flush-marks/mark';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import type { HintRecords } from '../replication/replica-store/hint-records.ts';
-import { ABSENT_RECORD_VERSION_DOT } from '../store/absent-record.ts';
 import { keysOfPageRange } from '../store/collections/page-key.ts';
 import { KeyReadResultView } from '../store/views.ts';
 import type { MergedReplicaAndHintRecords } from './merged-replica-and-hint-records.ts';
@@ -77,6 +79,7 @@ export class LocalReplicaAndHintReader {
     if (!keys.every((key) => this.#deps.hasCompleteReplica(key))) return false;
     try {
       for (const key of keys) {
+        if (into.isForPeer || into.get(key) !== undefined) this.#addFlushMark(key, into);
         const record = this.#deps.node.recordStore.record(key);
         if (record?.siblings[0]?.dot.actor !== ABSENT_RECORD_VERSION_DOT.actor)
           into.add(key, record && this.#withWholeString(key, record));
@@ -100,6 +103,14 @@ export class LocalReplicaAndHintReader {
     const value = new PagedString(recordStore.collection(key, head)).read();
     ports.probe.reached('string: read whole without a leader');
     return { ...record, siblings: [{ ...version, value }, ...others] };
+  }
+
+  /** A hint or another replica may still have a version that a flush has deleted here. */
+  #addFlushMark(key: EngineKey, into: MergedReplicaAndHintRecords): void {
+    const { engine, ports } = this.#deps.node;
+    const stamp = engine.flushMarks.stampOf(key);
+    if (stamp > ABSENT_RECORD_VERSION_DOT.stamp && !ports.probe.planted('copies-ignore-flush'))
+      into.add(flushMarkKeyOf(key), decodeRecord(encodeFlushMark(stamp, undefined)));
   }
 }
 

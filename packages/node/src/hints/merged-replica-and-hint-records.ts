@@ -5,20 +5,32 @@
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
+import { flushMarkKeyOf, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
+import { EngineKey, isFlushMarkBucket, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { ChangeListReader, ChangeListWriter } from '../replication/replica-store/change-list.ts';
 import { engineKeyToString } from '../replication/replica-store/hint-records.ts';
 
 export class MergedReplicaAndHintRecords {
   readonly #records = new Map<string, TorcRecord>();
+  /** The keys of the flush marks that have been added. A mark from one source also applies to the others' records. */
+  readonly markKeys: EngineKey[] = [];
+  /** Whether the records are read for another node, which merges them with its own. */
+  readonly isForPeer: boolean;
+
+  constructor(isForPeer = false) {
+    this.isForPeer = isForPeer;
+  }
 
   get(key: EngineKey): TorcRecord | undefined {
-    return this.#records.get(engineKeyToString(key));
+    const record = this.#records.get(engineKeyToString(key));
+    if (record === undefined || this.markKeys.length === 0 || isFlushMarkBucket(key.bucket)) return record;
+    return withoutFlushedVersions(record, this.get(flushMarkKeyOf(key))?.siblings[0]?.dot.stamp ?? 0);
   }
 
   add(key: EngineKey, record: TorcRecord | undefined): void {
     if (record === undefined) return;
     const text = engineKeyToString(key);
+    if (isFlushMarkBucket(key.bucket) && !this.#records.has(text)) this.markKeys.push(key);
     this.#records.set(text, mergeRecords(this.#records.get(text) ?? record, record));
   }
 

@@ -1,7 +1,8 @@
 /**
  * The partitions of a ring as the replication protocol numbers them. Each placement class (a group of databases with
  * the same replication settings) has its own partitions, and all are numbered in one sequence. A database has a
- * bucket for its keys, one for the pages of its collections, and one for transactions. All have the same partitions.
+ * bucket for its keys, and one each for the pages of its collections, for transactions and for flush marks. All have
+ * the same partitions.
  */
 import { assert } from '@torc/base/assert';
 import { readU32BigEndian } from '@torc/base/bytes';
@@ -34,6 +35,7 @@ import {
   databaseOfBucket,
   type KeyRange,
   collectionPageBucketOf,
+  flushMarkBucketOf,
   transactionBucketOf,
 } from '@torc/storage/key';
 import { keyRangeOfRingPositions } from '../store/ranges.ts';
@@ -62,8 +64,8 @@ export class Partitions {
   /** Whether the voters have allowed commands across slots. */
   readonly allowsTransactions: boolean;
   /**
-   * The buckets of all databases, in ascending order. Those for transactions are always included, because a replica can
-   * receive an intent before the topology that allows it.
+   * The buckets of all databases, in ascending order. Those for transactions and flush marks are always included,
+   * because a replica can receive such a record before the topology that allows it.
    */
   readonly buckets: readonly number[];
   /** The running attempt to switch a database's layout, if there is one. */
@@ -87,6 +89,7 @@ export class Partitions {
       ...this.databases,
       ...this.databases.map(collectionPageBucketOf),
       ...this.databases.map(transactionBucketOf),
+      ...this.databases.map(flushMarkBucketOf),
     ];
     this.attempt = pendingShardingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);

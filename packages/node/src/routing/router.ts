@@ -480,11 +480,12 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #fetch(request: ForwardedRequest): void {
-    const merged = new MergedReplicaAndHintRecords();
+    const merged = new MergedReplicaAndHintRecords(true);
     const keys = merged.addList(request.body);
     this.#leaderlessHost.localReader.read(keys, merged, (hasCompleteReplica) => {
       const showsHints = request.level === STAND_IN_FETCH.level && this.#leaderlessHost.hints() !== undefined;
-      const reply = encodeChangeList(hasCompleteReplica || showsHints ? keys : [], (key) => merged.get(key));
+      const shown = hasCompleteReplica || showsHints ? [...keys, ...merged.markKeys] : [];
+      const reply = encodeChangeList(shown, (key) => merged.get(key));
       request.kind = 'fetched';
       request.answer(reply.length <= REPLICATION_LIMITS.changesBytes ? ByteRange.of(reply) : undefined);
     });

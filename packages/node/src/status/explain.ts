@@ -17,16 +17,18 @@ export function explainKey(engine: Engine, clock: Clock, wallMs: number, key: En
   const view = new RecordView();
   const beganMs = clock.monotonicMs();
   const lines = [`key: bucket ${key.bucket}, slot ${slotOf(key.position)}, position ${hexOf(key.position)}`];
-  let found = false;
+  let [found, isFlushed] = [false, false];
   try {
     found = engine.explain(key, view, trace);
+    isFlushed = found && engine.flushMarks.hides(key, view.bytes, view.start);
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
     trace.lines.push(`damaged: ${error.message}`);
   }
   const tookMs = clock.monotonicMs() - beganMs;
   lines.push(...trace.lines);
-  if (found) lines.push(...recordLines(decodeRecord(view.bytes, view.start, view.end), wallMs, view.pendingBatch));
+  if (isFlushed) lines.push('record: deleted by a flush, and not freed yet');
+  else if (found) lines.push(...recordLines(decodeRecord(view.bytes, view.start, view.end), wallMs, view.pendingBatch));
   else lines.push('record: none');
   lines.push(
     `blocks: ${trace.inMemory} in memory, ${trace.fromDisk} from the disk (${trace.diskBytes} bytes)`,

@@ -1,12 +1,13 @@
 /**
- * Deletes all keys of some databases, on a standalone node or at the leader of an unsharded database. The keys are
- * listed from a snapshot, and each gets its own tombstone, in small batches.
+ * Deletes all keys of some databases, on a standalone node or at the leader of an unsharded database
+ * (`docs/internals/flushes.md`). A small database gets a tombstone for each key, in one log entry. A larger one gets
+ * flush marks, or, while the ring does not allow those, tombstones in many entries.
  *
  * Commands for these databases wait behind a barrier (`key-lock.ts`) meanwhile, so they see all keys or none. The
- * batches are separate log entries, so a flush that is interrupted leaves some keys. The barrier also stops commands
- * across slots, and the flush begins when their intents have been resolved.
+ * barrier also stops commands across slots, and the flush begins when their intents have been resolved.
  */
 import { siblingCount, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import { slotsOfPart } from '@torc/storage/flush-marks/mark';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
@@ -17,16 +18,24 @@ import { RecordWalk } from './record-walk.ts';
 import { KeyConflict } from './slot-locks.ts';
 import { ValueVersionToWrite, KeyReadResultView } from './views.ts';
 
-const BATCH = { keys: 256, keyBytes: 1024 * 1024 };
+/** With `NodeLimits.flushKeys`, these make a database large. `keyBytes` also limits a batch of tombstones. */
+export const SMALL_FLUSH: Readonly<Record<'keyBytes' | 'records' | 'recordBytes', number>> = {
+  keyBytes: 1024 * 1024,
+  records: 65_536,
+  recordBytes: 16 * 1024 * 1024,
+};
 
 /** Records between yields to the event loop. Loading a batch does not yield if its keys are in memory. */
 const PAUSE_EVERY = 1024;
 
 /** A leader is at most this many batches ahead of its commits, so that its followers can keep up. */
-const MAX_UNCOMMITTED_BATCHES = 16;
+const MAX_UNCOMMITTED_BATCHES = 4;
 const COMMIT_POLL_MS = 1;
 
-type Deps = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'keyLocks' | 'ports' | 'recordStore'>;
+type Deps = Pick<
+  NodeParts,
+  'clock' | 'engine' | 'expirer' | 'flushMarkWriter' | 'keyLocks' | 'limits' | 'ports' | 'recordStore'
+>;
 
 export interface DatabaseFlushHost {
   /** The partition that this node leads. Undefined on a standalone node. */
@@ -93,15 +102,30 @@ export class DatabaseFlush {
   }
 
   async #flush(db: number): Promise<boolean> {
-    const { engine } = this.#deps;
+    const { engine, flushMarkWriter, limits, recordStore } = this.#deps;
+    const { formatGate } = recordStore;
+    const isLast = db === this.#databases.at(-1);
     if (this.#isLocked(db)) await this.#drain(db);
+    const end = engine.valueCount(db) > limits.flushKeys ? 'large' : await this.#deleteKeys(db, isLast, true);
+    if (end !== 'large') return end;
+    await formatGate.opening();
+    if (!formatGate.isOpen) return (await this.#deleteKeys(db, isLast, false)) === true;
+    const work = (): void => flushMarkWriter.write(slotsOfPart(db, 0, 0), this.#host.partition);
+    return this.#barrier.end === undefined && this.#host.write(db, work, isLast);
+  }
+
+  /** Writes a tombstone for each key. With `onlyIfSmall`, it writes one batch or nothing. */
+  async #deleteKeys(db: number, isLast: boolean, onlyIfSmall: boolean): Promise<boolean | 'large'> {
+    const { engine, limits } = this.#deps;
     const snapshot = engine.snapshots.take();
     try {
       const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));
       let batch: EngineKey[] = [];
-      let [records, keyBytes] = [0, 0];
+      let [records, keyBytes, readBytes] = [0, 0, 0];
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        if (onlyIfSmall && (records >= SMALL_FLUSH.records || readBytes > SMALL_FLUSH.recordBytes)) return 'large';
         records += 1;
+        readBytes += walk.cursor.recordEnd - walk.recordStart;
         if (records % PAUSE_EVERY === 0) await engine.pause();
         if (this.#barrier.end !== undefined) return false;
         const { recordBytes, recordStart } = walk;
@@ -110,14 +134,15 @@ export class DatabaseFlush {
         const { bytes, start, end } = walk.key;
         const key = new EngineKey().pointAt(db, bytes.slice(start, end), 0, end - start);
         // A full batch is deleted only when another key follows, so that the last batch is not empty.
-        if (batch.length >= BATCH.keys || keyBytes >= BATCH.keyBytes) {
+        if (batch.length >= limits.flushKeys || keyBytes >= SMALL_FLUSH.keyBytes) {
+          if (onlyIfSmall) return 'large';
           if (!(await this.#delete(db, batch, false))) return false;
           [batch, keyBytes] = [[], 0];
         }
         batch.push(key);
         keyBytes += end - start;
       }
-      return batch.length === 0 || (await this.#delete(db, batch, db === this.#databases.at(-1)));
+      return batch.length === 0 || (await this.#delete(db, batch, isLast));
     } finally {
       snapshot.close();
     }

@@ -6,11 +6,11 @@
 import { copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import { ABSENT_RECORD, isAbsent } from '@torc/storage/absent-record';
 import { KEY_COUNT_INCREMENT } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
-import { ABSENT_RECORD, isAbsent } from './absent-record.ts';
 import { keyCountDeltaOfWrite } from './record-publisher.ts';
 
 export class LocalRecordOverwriter {
@@ -63,7 +63,7 @@ export class LocalRecordOverwriter {
    */
   #find(key: EngineKey): boolean | 'damaged' {
     try {
-      return this.#engine.readForWrite(key, this.#view);
+      return this.#engine.readStored(key, this.#view);
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       this.#view.clear();

@@ -21,6 +21,7 @@ import type { VersionVector } from '@torc/base/record/version-vector';
 import { liveSiblings } from '@torc/base/record/visibility';
 import { copyToSlab } from '@torc/base/slab';
 import type { Collection } from '@torc/collections/collection';
+import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
@@ -133,7 +134,10 @@ export class RecordStore {
     if (this.slotLocks.any) this.slotLocks.requireReadable(key);
     into.live = false;
     into.pendingBatch = 0;
-    if (!this.#engine.read(key, view)) return false;
+    if (!this.#engine.read(key, view)) {
+      if (view.hiddenBytes > 0) into.pendingBatch = view.pendingBatch;
+      return false;
+    }
     const { bytes, start } = view;
     into.pendingBatch = view.pendingBatch;
     if (siblingCount(bytes, start) > 1 && this.running.isActive) this.#noteExpiredSiblings(key);
@@ -201,9 +205,14 @@ export class RecordStore {
     return record === undefined ? [] : liveSiblings(record, rule, this.#clock.wallMs());
   }
 
-  /** Like `winnerStampOf`, but it does not change when the collector rewrites a head. */
+  /**
+   * Like `winnerStampOf`, but it does not change when the collector rewrites a head. A key without a record has the
+   * stamp of its last flush, because it may have been written before that.
+   */
   stampOf(key: EngineKey): number {
-    return this.stampAliases.clientStampOf(this.winnerStampOf(key));
+    const stamp = this.winnerStampOf(key);
+    if (stamp > ABSENT_RECORD_VERSION_DOT.stamp) return this.stampAliases.clientStampOf(stamp);
+    return Math.max(stamp, this.#engine.flushMarks.stampOf(key));
   }
 
   /**

@@ -78,6 +78,7 @@ export class RunningCommand {
    * written to disk.
    */
   end(): RecordChangesByteRange | undefined {
+    if (this.#engine.flushMarks.any) this.#engine.flushMarks.saveKeyCounts();
     this.sentStamp = 0;
     this.isActive = false;
     const range = this.#take();

@@ -11,7 +11,7 @@ import { assert } from '@torc/base/assert';
 import { latin1Text } from '@torc/base/bytes';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { LockTable, type SlotLock, type WaitOutcome, WaitQueue } from '@torc/cluster/transactions/lock-table';
-import { type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
+import { databaseOfSlot, type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
 import type { EngineKey } from '@torc/storage/key';
 import type { KeyWriteSignal } from './key-write-signal.ts';
 import type { RunningCommand } from './running-command.ts';
@@ -46,6 +46,8 @@ export class SlotLocks {
   mergeUnderIntent: (key: EngineKey, rank: number, merge: () => void) => boolean = () => false;
   readonly #unloaded = new Map<number, WaitQueue>();
   readonly #drains = new Map<SlotId, Promise<WaitOutcome>>();
+  /** Like `#drains`, for all slots that a database has in a partition. */
+  readonly #partitionDrains = new Map<string, Promise<WaitOutcome>>();
   readonly #running: RunningCommand;
   readonly #keyWrites: KeyWriteSignal;
   readonly #readsIgnoreIntents: boolean;
@@ -119,6 +121,26 @@ export class SlotLocks {
     return new KeyConflict(() => this.drain(place).then(() => 'changed'));
   }
 
+  /**
+   * Ends the locks that a database has in the partition of `place`, before a flush. Throws a `KeyConflict`, which
+   * drains those slots, if there is an intent.
+   */
+  requireFlushable(place: RingPlace): void {
+    if (!this.any) return;
+    const partition = this.partitionOf(place);
+    const locks = (): SlotLock[] =>
+      [...this.table.all].filter((lock) => lock.partition === partition && databaseOfSlot(lock.slot) === place.bucket);
+    const intent = (): WaitQueue | undefined =>
+      this.#unloadedQueueOf(place) ?? locks().find(({ written }) => written !== undefined)?.queue;
+    for (const lock of locks()) if (lock.written === undefined) this.table.end(lock);
+    if (intent() === undefined) return;
+    const name = `${partition} ${place.bucket}`;
+    const drained =
+      this.#partitionDrains.get(name) ?? awaitIntents(intent).finally(() => this.#partitionDrains.delete(name));
+    this.#partitionDrains.set(name, drained);
+    throw new KeyConflict(() => drained);
+  }
+
   /** Ends the locks in a slot that are not prepared. */
   endLocks(place: RingPlace): void {
     for (const lock of this.table.locksIn(this.slotOf(place))) if (lock.written === undefined) this.table.end(lock);
@@ -132,14 +154,16 @@ export class SlotLocks {
   /** Resolves to `changed` when the slot has no intent. It waits for no lock, so it cannot deadlock. */
   drain(place: RingPlace): Promise<WaitOutcome> {
     const slot = this.slotOf(place);
-    const drained = this.#drains.get(slot) ?? this.#awaitIntentsAt(place).finally(() => this.#drains.delete(slot));
+    const drained =
+      this.#drains.get(slot) ?? awaitIntents(() => this.#intentAt(place)).finally(() => this.#drains.delete(slot));
     this.#drains.set(slot, drained);
     return drained;
   }
 
   /** Returns a promise while the slot is being drained. No lock may be granted until it resolves. */
-  drainOf(slot: SlotId): Promise<unknown> | undefined {
-    return this.#drains.get(slot);
+  drainOf(slot: SlotId, partition: number): Promise<unknown> | undefined {
+    if (this.#partitionDrains.size === 0) return this.#drains.get(slot);
+    return this.#drains.get(slot) ?? this.#partitionDrains.get(`${partition} ${databaseOfSlot(slot)}`);
   }
 
   /** Runs `merge` for a hint with this rank, and returns true, unless the hint must wait for an intent. */
@@ -158,13 +182,6 @@ export class SlotLocks {
     } finally {
       this.#isExempt = wasExempt;
     }
-  }
-
-  async #awaitIntentsAt(place: RingPlace): Promise<WaitOutcome> {
-    for (let intent = this.#intentAt(place); intent !== undefined; intent = this.#intentAt(place)) {
-      if ((await intent.wait(0)) === 'in-doubt') return 'in-doubt';
-    }
-    return 'changed';
   }
 
   /** Returns the queue of an intent that the slot has, or may have. */
@@ -204,4 +221,12 @@ export class SlotLocks {
     assert(lock.written === undefined, 'no key may be written while it has an intent');
     this.table.end(lock);
   };
+}
+
+/** Resolves when `next` finds no intent any more, or one that is in doubt. */
+async function awaitIntents(next: () => WaitQueue | undefined): Promise<WaitOutcome> {
+  for (let intent = next(); intent !== undefined; intent = next()) {
+    if ((await intent.wait(0)) === 'in-doubt') return 'in-doubt';
+  }
+  return 'changed';
 }

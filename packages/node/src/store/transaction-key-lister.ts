@@ -45,10 +45,21 @@ export class TransactionKeyLister {
     this.#wallMs = node.wallMs();
   }
 
-  /** Like `Engine.valueCount`, this counts an expired key until it is deleted. */
+  /** Like `Engine.keyCount`, this counts an expired key until it is deleted. */
   *count(): Steps<number> {
     yield* this.#examineWrites();
-    return Math.max(0, this.#engine.valueCount(this.#db) + (this.#keyspace.keyChanges?.countOf(this.#db) ?? 0));
+    return Math.max(0, this.#engine.keyCount(this.#db) + (this.#keyspace.keyChanges?.countOf(this.#db) ?? 0));
+  }
+
+  /** Like `count`, but lists the keys if the engine has only an estimate. */
+  *countExactly(): Steps<number> {
+    if (this.#engine.flushMarks.isKeyCountExact(this.#db)) return yield* this.count();
+    let count = 0;
+    yield* this.list({ from: 0, maxKeys: Infinity }, () => {
+      count += 1;
+      return false;
+    });
+    return count;
   }
 
   /**

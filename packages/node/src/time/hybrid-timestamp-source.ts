@@ -296,6 +296,11 @@ export class HybridTimestampSource {
     else if (stamp > this.#highestFromPeers) this.#recordPeerStamp(stamp);
   }
 
+  /** Makes all later timestamps exceed `stamp`, however far ahead it is. */
+  exceed(stamp: number): void {
+    this.#last = Math.max(this.#last, stamp);
+  }
+
   /**
    * Sets whether this clock advances to every timestamp received from a peer, however far ahead of the wall clock it
    * is.

@@ -48,10 +48,10 @@ export function readAcquiredPages(node: NodeParts, db: number, { page, collectio
 /** An expired value is returned too, because the primary's clock decides. */
 function readKey({ engine, recordStore }: NodeParts, key: EngineKey, maxBytes: number): AcquiredKey {
   const name = keyNameOf(key);
-  if (!engine.read(key, view)) return { key: name, stamp: 0, isOmitted: false };
+  if (!engine.read(key, view) || winningSiblingIsTombstone(view.bytes, view.start))
+    return { key: name, stamp: recordStore.stampOf(key), isOmitted: false };
   const { bytes, start } = view;
   const stamp = recordStore.stampAliases.clientStampOf(winningSiblingStamp(bytes, start));
-  if (winningSiblingIsTombstone(bytes, start)) return { key: name, stamp, isOmitted: false };
   const [at, length] = [winningSiblingValueOffset(bytes, start), winningSiblingValueLength(bytes, start)];
   const isOmitted = length > maxBytes;
   const value = {

@@ -66,7 +66,7 @@ export class Participant {
     if (held?.written !== undefined || (hasEnded && !node.ports.probe.planted('lock-without-token'))) return LOCK_ENDED;
     const pause = this.#deps.pauses.queueOf(partition);
     if (pause !== undefined) return pause.wait(transaction.stamp);
-    const drain = this.#locks.drainOf(slot);
+    const drain = this.#locks.drainOf(slot, partition);
     if (drain !== undefined) return drain;
     const db = databaseOfSlot(slot);
     const keys = request.keys.map((name) => engineKeyOf(db, name));

@@ -15,6 +15,7 @@ import {
   type Intent,
   type SlotId,
 } from '@torc/cluster/transactions/messages';
+import { ABSENT_RECORD } from '@torc/storage/absent-record';
 import {
   EngineKey,
   isTransactionBucket,
@@ -24,7 +25,6 @@ import {
 } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { forEachRecordSync } from '../replication/replica-store/record-scan.ts';
-import { ABSENT_RECORD } from '../store/absent-record.ts';
 import { LocalRecordOverwriter } from '../store/local-record-overwriter.ts';
 import { keyCountDeltaOfWrite } from '../store/record-publisher.ts';
 import { RECORD_ENCODING } from './codec.ts';

@@ -189,7 +189,7 @@ export class PeerNetwork {
     this.#serving = { member, changes };
     addressExchange.nodeState = () => ({
       timeMs: member.node.wallMs(),
-      hasKeys: member.node.keyCount > 0,
+      hasKeys: member.node.mayHaveKeys,
     });
     member.ring.onChange(() => addressExchange.updateMembers());
     return { addressExchange, changes };

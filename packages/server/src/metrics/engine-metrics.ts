@@ -41,6 +41,14 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'Collections that wait to be checked for pages to free.',
     read: ({ collector }) => collector.queuedCollections,
   },
+  torc_flush_pending_databases: {
+    help: 'Databases in which this node still stores records that FLUSHDB or FLUSHALL has deleted.',
+    read: ({ flush }) => flush.pendingDatabases,
+  },
+  torc_flush_freed_records_total: {
+    help: 'Keys and pages of flushed databases that this node has freed in the background. In a ring, only leaders count them.',
+    read: ({ flush }) => flush.freedRecords,
+  },
   torc_disk_full: {
     help: '1 while the disk is full. Writes fail with DISKFULL until space is freed; reads and deletes still work. On a nearly full disk the value can change every few seconds.',
     read: ({ engine }) => Number(engine.diskFull),

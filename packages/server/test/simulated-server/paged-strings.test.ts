@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { PAGED_STRING } from '@torc/base/record/value-type';
 import { readCollectionId } from '@torc/collections/pages/head';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import { ABSENT_RECORD } from '@torc/node/store/absent-record';
+import { ABSENT_RECORD } from '@torc/storage/absent-record';
 import { PageKey } from '@torc/node/store/collections/page-key';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { KeyReadResultView } from '@torc/node/store/views';

@@ -23,6 +23,13 @@ async function filled(count: number, options: RespWorldOptions = {}): Promise<Re
   return world;
 }
 
+/** A flush of these few keys takes several turns. */
+async function filledAmongTombstones(): Promise<RespWorld> {
+  const world = await filled(9000);
+  await ask(world, `DEL ${Array.from({ length: 8000 }, (_, n) => `k${1000 + n}`).join(' ')}`);
+  return world;
+}
+
 /** Returns the size and the sorted keys by KEYS and by SCAN, and whether RANDOMKEY names a key that exists. */
 const LIST = evalOf(`
   local keys, scanned, cursor = redis.call('KEYS', '*'), {}, '0'
@@ -97,11 +104,10 @@ test('a SET of a new key waits for a long-running transaction that contains KEYS
 });
 
 test('FLUSHDB is atomic for other clients, and does not delay other databases', async () => {
-  const world = await filled(5000);
+  const world = await filledAmongTombstones();
   const [flusher, other] = [new PlainClient(world), new PlainClient(world)];
   flusher.send('FLUSHDB');
-  assert.ok(await world.scheduler.runUntil(() => world.node.engine.valueCount(0) < 5000, 1000));
-  assert.ok(world.node.engine.valueCount(0) > 0);
+  assert.ok(await world.scheduler.runUntil(() => world.node.keyLocks.any, 1000));
   const selecting = evalOf("redis.call('SELECT', 0) return #redis.call('KEYS', 'k*')");
   const reads = [
     'KEYS k*',
@@ -152,10 +158,10 @@ test('a long-running transaction waits for a FLUSHDB of the database that it sel
 });
 
 test('a key written to an empty database while FLUSHALL is clearing another one is kept', async () => {
-  const world = await filled(5000);
+  const world = await filledAmongTombstones();
   const [flusher, writer] = [new PlainClient(world), new PlainClient(world)];
   flusher.send('FLUSHALL');
-  assert.ok(await world.scheduler.runUntil(() => world.node.engine.valueCount(0) < 5000, 1000));
+  assert.ok(await world.scheduler.runUntil(() => world.node.keyLocks.any, 1000));
   writer.send('SELECT 1', 'SET new 1');
   assert.ok(await world.scheduler.runUntil(() => world.node.engine.valueCount(1) === 1, 1000));
   assert.ok(world.node.engine.valueCount(0) > 0);

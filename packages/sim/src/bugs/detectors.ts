@@ -16,6 +16,7 @@ import { ReplicationRun } from '../replication/replication-run.ts';
 import { type ReplicationRunOptions, clusterShapeForSeed } from '../replication/run-options.ts';
 import { StorageEngineRun } from '../runs/engine-run.ts';
 import { FileTruncationRun } from '../runs/file-truncation-run.ts';
+import { FlushCrashRun } from '../runs/flush-crash-run.ts';
 import { BitFlipRun } from '../runs/bit-flip-run.ts';
 import { SingleNodeCrashRun } from '../runs/node-run.ts';
 import {
@@ -52,6 +53,7 @@ import {
   runRolledBackWriteScenario,
   runHintedWriteRollbackScenario,
 } from '../workloads/replication-scenarios.ts';
+import { type FlushScenarioName, runFlushScenario } from '../workloads/flush-scenarios.ts';
 import { runListCopyWorkload } from '../workloads/list-copy.ts';
 import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
 import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
@@ -361,6 +363,16 @@ function acrossSlots(name: TransactionScenarioName): BugDetector {
   return { name, cost: 20, run: (seed, planted) => runTransactionScenario(name, seed, planted) };
 }
 
+function flushing(name: FlushScenarioName): BugDetector {
+  return { name, cost: 20, run: (seed, planted) => runFlushScenario(name, seed, planted) };
+}
+
+const flushCrashRun: BugDetector = {
+  name: 'flush run: keys and counts after a crash',
+  cost: 10,
+  run: async (seed, planted) => (await new FlushCrashRun({ seed, planted }).run()).violations,
+};
+
 export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
@@ -523,6 +535,14 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'merge-ignores-intent': acrossSlots('a restored replica has a prepared key'),
   'queues-with-locks': acrossSlots('all workers wait for a command that needs one'),
   'flush-ignores-intents': acrossSlots('a database with an intent is flushed'),
+  'flush-marks-ignore-intents': flushing('a partition with an intent is flushed'),
+  'flush-visible-before-commit': flushing('a flush is rolled back'),
+  'hint-ignores-flush': flushing('hints from before and after a flush arrive late'),
+  'copies-ignore-flush': flushing('an older hint is read together with a flushed copy'),
+  'stamps-stay-below-flush': flushing('a leader with a fast clock flushes'),
+  'flush-count-not-saved': flushCrashRun,
+  'flush-marks-not-loaded': flushCrashRun,
+  'flush-ends-early': flushCrashRun,
   'transactions-ignore-absent-member': {
     name: 'upgrade run: one slot only',
     cost: 1,

@@ -12,6 +12,8 @@ export const SIBLING_VALUES_DB = 1;
 export const CUSTOM_REPLICA_COUNT_DB = 2;
 /** The second database of commands across slots. */
 export const SECOND_TRANSACTION_DB = 9;
+/** The database that is flushed again and again. */
+export const FLUSHED_DB = 10;
 
 /** Returns the number of the eviction workload's cache database. The next number is its database without a policy. */
 export function cacheDatabaseOf({ otherCopies }: { readonly otherCopies?: number }): number {

@@ -18,6 +18,7 @@ import { ClusterClient } from './cluster-client.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import { EvictionWorkload } from './eviction/eviction-workload.ts';
 import type { FaultKind } from './fault-plan.ts';
+import { FLUSH_WORLD_OPTIONS, FlushWorkload } from './flush-workload.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { flushAndCompactAllMembers, stopNodesWhosePeersAllLeft, convergenceProblems } from './convergence.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
@@ -81,6 +82,7 @@ export class ClusterRun {
   readonly #collections: CollectionWorkload | undefined;
   readonly #tracking: TrackingWorkload | undefined;
   readonly #transactions: TransactionWorkload | undefined;
+  readonly #flushes: FlushWorkload | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
   readonly #samples: WriteDurabilityCheckInput[] = [];
@@ -89,7 +91,7 @@ export class ClusterRun {
   constructor(options: ClusterRunOptions) {
     const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
-    const { collections, tracking, transactions } = plan.workload;
+    const { collections, flushes, tracking, transactions } = plan.workload;
     this.#plan = plan;
     this.#random = random;
     this.#probe = new SimCoverageAndFaultProbe({
@@ -107,6 +109,7 @@ export class ClusterRun {
       engineScale: collections?.engineScale ?? (transactions === undefined ? 1 : 8),
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
+      ...(flushes && FLUSH_WORLD_OPTIONS),
       settings: plan.shape.isCruel === true ? UNRELIABLE_NETWORK : RELIABLE_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
       spareAfterMs: plan.shape.spareAfterMs,
@@ -122,6 +125,7 @@ export class ClusterRun {
       collections && new CollectionWorkload(plan, collections, this.#world, this.log, random.fork('collections'));
     this.#transactions =
       transactions && new TransactionWorkload(plan, transactions, this.#world, random.fork('transactions'));
+    this.#flushes = flushes && new FlushWorkload(plan, flushes, this.#world, random.fork('flushes'));
     this.#tracking =
       tracking &&
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
@@ -172,7 +176,7 @@ export class ClusterRun {
     );
     const layouts = new SimShardingOperator(world, this.#random.fork('layouts'));
     if (plan.layoutEveryMs !== undefined) layouts.begin(plan.layoutEveryMs);
-    const running = [...clients, this.#collections, this.#eviction, this.#transactions].flatMap(
+    const running = [...clients, this.#collections, this.#eviction, this.#transactions, this.#flushes].flatMap(
       (client) => client?.run() ?? [],
     );
     if (this.#tracking !== undefined) {
@@ -201,6 +205,7 @@ export class ClusterRun {
     this.#tracking?.close();
     await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
     this.#violations.push(...((await this.#transactions?.checkFinalState()) ?? []));
+    this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
   }

@@ -59,6 +59,11 @@ export interface GeneratePlanOptions {
   readonly hasTracking?: boolean;
   /** Whether further clients use commands across slots. Default: false. */
   readonly hasTransactions?: boolean;
+  /**
+   * Whether further clients fill and flush a database. Default: false. It has no effect together with `hasTracking`,
+   * whose clients ignore the null invalidation of a flush, as some libraries do.
+   */
+  readonly hasFlushes?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
@@ -71,6 +76,7 @@ const CLIENTS = 8;
 const TRACKING_CLIENTS = 3;
 const OPERATIONS = 2200;
 const KEYS = 12;
+const FLUSHES = 8;
 const DENSE_PAUSE_MS = 12;
 /**
  * Estimated duration of a client operation, without the pause between operations. `NEAR_MS` applies to a cluster in one
@@ -100,6 +106,11 @@ export function shouldSeedTrack(seed: number): boolean {
 /** Whether the simulator's tools add commands across slots to this seed even without `--transactions`. */
 export function shouldSeedCrossSlots(seed: number): boolean {
   return seed % 3 === 0;
+}
+
+/** Whether the simulator's tools add flushes to this seed even without `--flushes`. */
+export function shouldSeedFlush(seed: number): boolean {
+  return seed % 7 === 6 && !shouldSeedTrack(seed);
 }
 
 /** Whether the simulator's tools change the replication factor in this seed even without `--replicas`. */
@@ -133,6 +144,10 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     ...generateCollections(random.fork('collections'), each, options.hasCollections),
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
     ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
+    ...(options.hasFlushes === true &&
+      options.hasTracking !== true && {
+        flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
+      }),
   };
   const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
   const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);

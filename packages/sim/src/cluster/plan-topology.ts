@@ -8,6 +8,7 @@ import type { Bucket } from '@torc/node/bucket';
 import { firstTopology } from '@torc/node/membership/first-topology';
 import {
   cacheDatabaseOf,
+  FLUSHED_DB,
   LWW_DB,
   CUSTOM_REPLICA_COUNT_DB,
   SECOND_TRANSACTION_DB,
@@ -18,7 +19,7 @@ import type { ClusterPlan, ClusterShapePlan, WorkloadPlan } from './plan.ts';
 
 export function topologyOfPlan(
   { format, shape }: Pick<ClusterPlan, 'format' | 'shape'>,
-  { eviction, transactions }: Pick<WorkloadPlan, 'eviction' | 'transactions'> = {},
+  { eviction, flushes, transactions }: Pick<WorkloadPlan, 'eviction' | 'flushes' | 'transactions'> = {},
 ): Topology {
   const { partitionBits, otherCopies, isUnsharded } = shape;
   const members = shape.members.map((member) => ({ ...member, weight: 100 }));
@@ -28,6 +29,7 @@ export function topologyOfPlan(
   const further = [
     ...(eviction === undefined ? [] : [cacheDb, cacheDb + 1]),
     ...(second === undefined ? [] : [SECOND_TRANSACTION_DB]),
+    ...(flushes === undefined ? [] : [FLUSHED_DB]),
   ];
   const buckets: Bucket[] = [
     { name: 'default', db: LWW_DB, conflict: 'latest' },
@@ -38,6 +40,7 @@ export function topologyOfPlan(
     ...(isUnsharded === true ? [LWW_DB] : []),
     ...(eviction?.isUnsharded === true ? [cacheDb] : []),
     ...(second === 'unsharded' ? [SECOND_TRANSACTION_DB] : []),
+    ...(flushes?.isUnsharded === true ? [FLUSHED_DB] : []),
   ];
   if (format !== 1)
     return firstTopology('sim', members, { buckets, partitionBits, replicas, unsharded, isOneRelease: true });

@@ -83,6 +83,16 @@ export interface WorkloadPlan {
   readonly tracking?: TrackingWorkloadPlan | undefined;
   /** Further clients, whose commands cross slots. The pairs of collections are then in different slots too. */
   readonly transactions?: TransactionWorkloadPlan | undefined;
+  /** Further clients, which fill and flush a database of their own. */
+  readonly flushes?: FlushWorkloadPlan | undefined;
+}
+
+export interface FlushWorkloadPlan {
+  /** The number of operations of each client. */
+  readonly operations: number;
+  /** About this many of all operations are flushes. */
+  readonly count: number;
+  readonly isUnsharded: boolean;
 }
 
 export interface TransactionWorkloadPlan {

@@ -1,4 +1,4 @@
-/** Simulates an operator who keeps asking for the other layout of database 0, and sometimes cancels the change. */
+/** Simulates an operator who keeps asking for the other layout of a database, and sometimes cancels the change. */
 import type { Timer } from '@torc/base/ports/clock';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
@@ -14,10 +14,12 @@ const IMPATIENCE = 0.15;
 export class SimShardingOperator {
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
+  readonly #db: number;
   readonly #pendingRequests: Promise<unknown>[] = [];
   #timer: Timer | undefined;
 
-  constructor(world: ClusterWorld, random: SimRandom) {
+  constructor(world: ClusterWorld, random: SimRandom, db: number = LWW_DB) {
+    this.#db = db;
     this.#world = world;
     this.#random = random;
   }
@@ -41,10 +43,10 @@ export class SimShardingOperator {
     const isChanging = shardingLayoutChangeRequestsOf(topology).length > 0;
     if (at.member === undefined || (isChanging && !random.chance(IMPATIENCE))) return;
     const cancels = isChanging && random.chance(0.5);
-    const layout = shardingLayoutOf(topology, LWW_DB) === 'sharded' ? 'unsharded' : 'sharded';
+    const layout = shardingLayoutOf(topology, this.#db) === 'sharded' ? 'unsharded' : 'sharded';
     const asking = callMembershipApi<unknown>(at, (growth) => {
       const api = new DatabaseApi(at.running, growth, at.clock);
-      return cancels ? api.cancel([LWW_DB]) : api.changeLayout([LWW_DB], layout, 0);
+      return cancels ? api.cancel([this.#db]) : api.changeLayout([this.#db], layout, 0);
     });
     const text = (answer: unknown): string => (Array.isArray(answer) ? 'done' : JSON.stringify(answer));
     this.#pendingRequests.push(

@@ -21,8 +21,8 @@ import { forEachRecordSync } from '@torc/node/replication/replica-store/record-s
 import { EngineReplicaStore } from '@torc/node/replication/engine-replica-store';
 import { Partitions } from '@torc/node/replication/partitions';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
-import { isAbsent } from '@torc/node/store/absent-record';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
+import { isAbsent } from '@torc/storage/absent-record';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { SimClock } from '../clock.ts';
 import { buildInitialTopology } from '../cluster/cluster-world.ts';

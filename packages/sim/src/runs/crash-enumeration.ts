@@ -1,6 +1,7 @@
 /** Enumerates every crash point of a script: one run for each combination of disk operation and loss mode. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { CrashPoint } from '../disk/operations.ts';
+import { FlushCrashRun, type FlushCrashRunResult } from './flush-crash-run.ts';
 import {
   CRASH_DATA_LOSS_MODES,
   SingleNodeCrashRun,
@@ -52,6 +53,18 @@ export async function* enumerateCrashes(
       const crash: CrashPoint = { operation, moment: MOMENTS[loss] };
       const { violations, reached, struck } = await new SingleNodeCrashRun({ ...base, crash, loss }).run();
       yield { seed, crash, loss, struck, violations, reached };
+    }
+  }
+}
+
+/** Like `enumerateCrashes`, for `FlushCrashRun`. Unless `isExhaustive`, every second operation gets one loss mode. */
+export async function* enumerateFlushCrashes(seed: number, isExhaustive: boolean): AsyncGenerator<FlushCrashRunResult> {
+  const { operations } = await new FlushCrashRun({ seed, crash: { operation: Infinity, moment: 'before' } }).run();
+  for (let operation = 1; operation <= operations; operation += isExhaustive ? 1 : 2) {
+    for (const [at, loss] of CRASH_DATA_LOSS_MODES.entries()) {
+      if (!isExhaustive && at !== (seed + (operation >> 1)) % CRASH_DATA_LOSS_MODES.length) continue;
+      const result = await new FlushCrashRun({ seed, crash: { operation, moment: MOMENTS[loss] }, loss }).run();
+      yield { ...result, violations: result.violations.map((what) => `operation ${operation}, ${loss}: ${what}`) };
     }
   }
 }

@@ -15,7 +15,10 @@ export interface SmallRingFixture {
 
 type Options = Pick<SimCoverageAndFaultProbeOptions, 'always' | 'planted'> &
   Partial<Pick<SimCoverageAndFaultProbeOptions, 'cruelty'>> &
-  Pick<ClusterWorldOptions, 'engineScale' | 'lingersMs' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'> & {
+  Pick<
+    ClusterWorldOptions,
+    'engineScale' | 'lingersMs' | 'overrides' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'
+  > & {
     /** The rack of each member. */
     readonly racks: readonly string[];
     readonly partitionBits: number;

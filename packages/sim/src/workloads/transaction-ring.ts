@@ -7,7 +7,7 @@ import { slotIdAt, type TransactionRequest } from '@torc/cluster/transactions/me
 import { RESTORED_FILE } from '@torc/node/membership/cluster-files';
 import { REQUEST_ENCODING } from '@torc/node/transactions/codec';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
-import type { ClusterWorld } from '../cluster/cluster-world.ts';
+import type { ClusterWorld, ClusterWorldOptions } from '../cluster/cluster-world.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { replyText } from './list-client.ts';
 import { createSmallRingFixture } from './small-ring.ts';
@@ -36,7 +36,12 @@ export class TransactionRing {
   readonly keys: { readonly x: string; readonly y: string; readonly z: string };
   #hold: { readonly applies: HoldCondition; readonly ended: Promise<void>; end(): void } | undefined;
 
-  constructor(seed: number, planted: readonly PlantedBug[], always: readonly string[] = []) {
+  constructor(
+    seed: number,
+    planted: readonly PlantedBug[],
+    always: readonly string[] = [],
+    worldOptions: Pick<ClusterWorldOptions, 'engineScale' | 'overrides'> = {},
+  ) {
     const racks = ['r', 'r', 'r', 'r', 'r'];
     const options = {
       planted,
@@ -48,6 +53,7 @@ export class TransactionRing {
       allowsTransactions: true,
       buckets: ['default', 'other'],
       unsharded: [UNSHARDED_DB],
+      ...worldOptions,
     };
     ({ world: this.world, violations: this.violations } = createSmallRingFixture(seed, 'transactions', options));
     const names = Array.from({ length: 40 }, (_, n) => `{k${n}}`);

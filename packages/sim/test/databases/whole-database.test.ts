@@ -1,6 +1,7 @@
 /** Commands on all keys of an unsharded database, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { RingApi } from '@torc/node/ring-api';
 import { SimRing } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -12,10 +13,11 @@ const CLEAR_PREFIX = "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis
 
 const KEY_COUNT = 6000;
 
+/** The ring does not allow flush marks, so a flush takes several batches. */
 async function filled(): Promise<{ world: ClusterWorld; leader: SimMember; follower: SimMember }> {
   // The engines must hold the tombstones of all keys without refusing writes.
   const engine = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22 };
-  const { world } = await SimRing.start({ ...BOTH_LAYOUTS, engine });
+  const { world } = await SimRing.start({ ...BOTH_LAYOUTS, engine, lacks: [FEATURE_TRANSACTIONS] });
   const [any] = world.members as [SimMember];
   for (let first = 0; first < KEY_COUNT; first += 500) {
     await runPipeline(

@@ -9,7 +9,12 @@ import {
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import { decodeKeyRanges } from '@torc/node/replication/replica-store/change-list';
-import { readBucketFromKeyPrefix, collectionPageBucketOf, transactionBucketOf } from '@torc/storage/key';
+import {
+  readBucketFromKeyPrefix,
+  collectionPageBucketOf,
+  flushMarkBucketOf,
+  transactionBucketOf,
+} from '@torc/storage/key';
 import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
@@ -85,7 +90,8 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
       if (page !== undefined) return decodeKeyRanges(page.changes).map(({ from }) => readBucketFromKeyPrefix(from, 0));
     }
   };
-  const bucketsOf = (dbs: number[]) => [...dbs, ...dbs.map(collectionPageBucketOf), ...dbs.map(transactionBucketOf)];
+  const bucketsOf = (dbs: number[]) =>
+    [dbs, ...[collectionPageBucketOf, transactionBucketOf, flushMarkBucketOf].map((of) => dbs.map(of))].flat();
   assert.deepEqual(await covered(), bucketsOf([0, DB]));
   await changeLayout(world, 'unsharded');
   assert.deepEqual(await covered(), bucketsOf([0]));

@@ -8,6 +8,7 @@ import { ringPositionOf, slotOf } from '@torc/base/position';
 import {
   databaseOfBucket,
   isCollectionPageBucket,
+  isFlushMarkBucket,
   isTransactionBucket,
   KEY_PREFIX_BYTES,
   type KeyRange,
@@ -18,6 +19,8 @@ const SHOWN_BYTES = 40;
 const PAGE_KEY_BYTES = 18;
 /** The key of an intent or commit record is a u32 slot and a u32 number (`docs/internals/formats/transaction.md`). */
 const TRANSACTION_KEY_BYTES = 8;
+/** The key of a flush mark is a u16 slot (`docs/internals/formats/flush-mark.md`). */
+const FLUSH_MARK_KEY_BYTES = 2;
 
 export function rangeText({ from, to }: KeyRange): string {
   return `from ${keyText(from)} up to ${to === undefined ? 'the end' : keyText(to)}`;
@@ -28,6 +31,7 @@ export function keyText(key: Uint8Array): string {
   const bucket = ((key[0] as number) << 8) | (key[1] ?? 0);
   if (isCollectionPageBucket(bucket)) return `${databaseOfBucket(bucket)}:${pageText(key)}`;
   if (isTransactionBucket(bucket)) return `${databaseOfBucket(bucket)}:${transactionRecordText(key)}`;
+  if (isFlushMarkBucket(bucket)) return `${databaseOfBucket(bucket)}:${flushMarkText(key)}`;
   // A key this short is an index separator with no user key, only a full or partial ring position. Show that position
   // in hex.
   if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${encodeHex(key.subarray(2))}`;
@@ -54,4 +58,9 @@ function pageText(key: Uint8Array): string {
 function transactionRecordText(key: Uint8Array): string {
   if (key.length !== KEY_PREFIX_BYTES + TRANSACTION_KEY_BYTES) return `transactions@${encodeHex(key.subarray(2))}`;
   return `transaction ${readU32BigEndian(key, KEY_PREFIX_BYTES + 4)} in slot ${slotOf(readU32BigEndian(key, 2))}`;
+}
+
+function flushMarkText(key: Uint8Array): string {
+  if (key.length !== KEY_PREFIX_BYTES + FLUSH_MARK_KEY_BYTES) return `flush marks@${encodeHex(key.subarray(2))}`;
+  return `flush mark of slot ${slotOf(readU32BigEndian(key, 2))}`;
 }

@@ -66,6 +66,7 @@ function discard(engine: Engine, select: (placed: ManifestTable) => readonly Key
     // would then find although scans would not.
     memtables.releaseLastFlushed();
     records.clear();
+    engine.flushMarks.reloadPending();
     return true;
   });
 }

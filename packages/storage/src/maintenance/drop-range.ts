@@ -78,7 +78,7 @@ export async function dropKeyRanges(
   const pause = (): Promise<void> => (pacing === undefined || isUrgent() ? engine : pacing).pause();
   const due = drops.filter((drop) => drop.isDue());
   if (due.length === 0) return drops.length;
-  const snapshot = engine.snapshots.take();
+  const snapshot = engine.snapshots.take().withHiddenRecords();
   try {
     const held = freeze();
     await flusher.flushPaced(isUrgent);
@@ -138,6 +138,7 @@ async function dropFromTables(engine: Engine, values: LiveKeys, range: KeyRange,
   dropping.end();
   memtables.releaseLastFlushed();
   records.clear();
+  engine.flushMarks.onRangeReplaced(range);
 }
 
 /**

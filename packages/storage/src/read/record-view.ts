@@ -33,6 +33,24 @@ export class RecordView {
    * is committed. The value is 0 if there is nothing to wait for. It can be nonzero even if the key was not found.
    */
   pendingBatch = 0;
+  /** If the key was not found because a flush has hidden its record, the size of that record. */
+  hiddenBytes = 0;
+  #isHiddenValue = false;
+
+  /** Whether the key was not found, but still counts as a stored value. */
+  get hidesValue(): boolean {
+    return this.from === RECORD_NOT_FOUND && this.#isHiddenValue;
+  }
+
+  /** Makes the key appear absent. A write still needs `ref`, to replace the hidden record. */
+  hide(sizeBytes: number, isValue: boolean): void {
+    this.bytes = NO_BYTES;
+    this.start = 0;
+    this.end = 0;
+    this.from = RECORD_NOT_FOUND;
+    this.hiddenBytes = sizeBytes;
+    this.#isHiddenValue = isValue;
+  }
 
   /**
    * Fills in this lookup result without performing a lookup, for a write that does not need to read the old record.
@@ -55,5 +73,7 @@ export class RecordView {
     this.from = RECORD_NOT_FOUND;
     this.ref = 0;
     this.pendingBatch = 0;
+    this.hiddenBytes = 0;
+    this.#isHiddenValue = false;
   }
 }

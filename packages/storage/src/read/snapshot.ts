@@ -9,6 +9,8 @@ import type { Cursor } from '../cursor.ts';
 import { MergeCursor } from './merge-cursor.ts';
 import { SortedRunCursor } from './sorted-run-cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
+import { hideFlushedRecords, type PendingFlushStamps } from '../flush-marks/hiding-cursor.ts';
+import { NO_PENDING_FLUSHES } from '../flush-marks/pending-marks.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
@@ -21,6 +23,7 @@ const EVERYTHING: KeyRange = { from: new Uint8Array(0) };
 
 export class SnapshotRegistry {
   readonly #parts: EngineParts;
+  readonly #flushMarks: { share(): PendingFlushStamps };
   readonly #settledBatch: () => number;
   readonly #open = new Set<Snapshot>();
 
@@ -28,15 +31,16 @@ export class SnapshotRegistry {
    * `settledBatch` is called whenever a snapshot is taken. It must commit all pending writes to the log, and return the
    * number of the newest durable log batch.
    */
-  constructor(parts: EngineParts, settledBatch: () => number) {
+  constructor(parts: EngineParts, flushMarks: { share(): PendingFlushStamps }, settledBatch: () => number) {
     this.#parts = parts;
+    this.#flushMarks = flushMarks;
     this.#settledBatch = settledBatch;
   }
 
   /** Takes a snapshot. The caller must close it. */
   take(): Snapshot {
     const batch = this.#settledBatch();
-    const snapshot = new Snapshot(this.#parts, batch, () => {
+    const snapshot = new Snapshot(this.#parts, batch, this.#flushMarks.share(), () => {
       this.#open.delete(snapshot);
       this.protect(this.#parts.memtables.active.memtable);
     });
@@ -50,7 +54,7 @@ export class SnapshotRegistry {
    * but may also show later writes, and writes that are rolled back. The caller must close it.
    */
   takeUncommitted(): Snapshot {
-    return new Snapshot(this.#parts, -1, () => {});
+    return new Snapshot(this.#parts, -1, this.#flushMarks.share(), () => {});
   }
 
   /** Prevents the memtable from overwriting in place any entry that an open snapshot can still read. */
@@ -69,9 +73,11 @@ export class Snapshot {
   readonly #version: Version;
   readonly #closed: () => void;
   readonly #skipsMoved: boolean;
+  #flushStamps: PendingFlushStamps;
   #isClosed = false;
 
-  constructor(parts: EngineParts, batch: number, closed: () => void) {
+  constructor(parts: EngineParts, batch: number, flushStamps: PendingFlushStamps, closed: () => void) {
+    this.#flushStamps = flushStamps;
     this.#parts = parts;
     this.#skipsMoved = parts.probe.planted('scan-skips-moved-keys');
     this.batch = batch;
@@ -83,16 +89,23 @@ export class Snapshot {
     this.#version.pin();
   }
 
+  /** Makes `cursor` also show the records that a flush has hidden, as `Engine.readStored` does. */
+  withHiddenRecords(): this {
+    this.#flushStamps = NO_PENDING_FLUSHES;
+    return this;
+  }
+
   /** Returns a cursor over the range, in engine key order. After `CURSOR_NEEDS_DISK_READ`, call `Engine.provide`. */
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
     const runs = this.#version.runs.map((run) =>
       cursorOverSortedRun(run, blocks, this.#skipsMoved ? this.#parts : undefined),
     );
-    return new BoundedCursor(new MergeCursor([...this.#inMemory(true), ...runs]), range, []);
+    const stored = new BoundedCursor(new MergeCursor([...this.#inMemory(true), ...runs]), range, []);
+    return hideFlushedRecords(stored, this.#flushStamps);
   }
 
-  /** Like `cursor`, but covers only the memtables, so it never needs the disk. */
+  /** Returns a cursor over the stored records in the memtables, which never needs the disk. */
   memoryCursor(range: KeyRange): Cursor {
     return new BoundedCursor(new MergeCursor(this.#inMemory(false)), range, []);
   }
@@ -118,8 +131,8 @@ export class Snapshot {
 }
 
 /**
- * Returns a cursor over the current data, including writes that are not durable yet. The engine must not be written to
- * while the cursor is in use.
+ * Returns a cursor over the stored records, including those that are hidden or not durable yet. The engine must not be
+ * written to while the cursor is in use.
  */
 export function cursorOverCurrentData(parts: EngineParts, range: KeyRange): Cursor {
   const { memtables, versionSet } = parts;

@@ -58,7 +58,7 @@ export class FollowerPatchApplier {
   #readBase(key: EngineKey): number {
     const view = this.#view;
     try {
-      if (!this.#engine.readForWrite(key, view) || view.end - view.start > MAX_PATCHED_RECORD_BYTES) return 0;
+      if (!this.#engine.readStored(key, view) || view.end - view.start > MAX_PATCHED_RECORD_BYTES) return 0;
     } catch (error) {
       if (error instanceof DamageError || error instanceof DiskError) return 0;
       throw error;

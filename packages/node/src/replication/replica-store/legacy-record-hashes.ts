@@ -4,8 +4,8 @@
  */
 import { DamageError } from '@torc/base/errors';
 import { hash32 } from '@torc/base/hash';
+import { isAbsent } from '@torc/storage/absent-record';
 import { RecordWalk } from '../../store/record-walk.ts';
-import { isAbsent } from '../../store/absent-record.ts';
 import { keyRangeOfBucket } from '../../store/ranges.ts';
 import type { Engine } from '@torc/storage/engine';
 import type { Cursor } from '@torc/storage/cursor';

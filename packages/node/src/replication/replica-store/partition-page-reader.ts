@@ -6,11 +6,11 @@
  * The page itself is always read from the current records.
  */
 import type { RecordPageForKeyRange } from '@torc/cluster/replication/changes';
+import { isAbsent } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
 import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import { isCursorKeyBelowUpperBound } from '../../store/ranges.ts';
-import { isAbsent } from '../../store/absent-record.ts';
 import { ChangeListWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
 
@@ -52,7 +52,7 @@ export class PartitionPageReader {
   }
 
   async load(): Promise<void> {
-    const snapshot = this.#engine.snapshots.take();
+    const snapshot = this.#engine.snapshots.take().withHiddenRecords();
     try {
       let sizeBytes = 0;
       const cursor = snapshot.cursor();

@@ -2,6 +2,7 @@
 import { compareBytes } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { readHighestVersionVectorStamp } from '@torc/base/record/encoded-record';
 import { lastWriteWinsStamp, sameDot, type Sibling, type TorcRecord } from '@torc/base/record/record';
 import { vectorCoversDot } from '@torc/base/record/version-vector';
 import {
@@ -11,16 +12,17 @@ import {
   type EncodedKeys,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
+import { isAbsent } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
+import { withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { MAX_KEYS_PER_PREFETCH } from '@torc/storage/memtable/memtable';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../../node-parts.ts';
-import { isAbsent } from '../../store/absent-record.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
 import { tombstoneOf } from '../../store/expired-value-tombstone-writer.ts';
 import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
-import type { RecordStore } from '../../store/record-store.ts';
 import {
   ChangeListReader,
   ChangeListWriter,
@@ -37,6 +39,8 @@ import { forEachRecordSync } from './record-scan.ts';
 
 /** Number of keys loaded at once when a page needs the disk. It is small because records may be large. */
 const LOADED_KEYS = 16;
+
+type MergeParts = Pick<NodeParts, 'recordStore' | 'stamps'>;
 
 export class PartitionRecordAccess {
   readonly #ahead = Array.from({ length: MAX_KEYS_PER_PREFETCH }, () => new EngineKey());
@@ -171,7 +175,7 @@ export class PartitionRecordAccess {
 
   #writeValue(key: Uint8Array, writer: ChangeListWriter): void {
     const view = this.#view;
-    const found = this.#engine.read(this.#key.pointAtEncoded(key, 0, key.length), view);
+    const found = this.#engine.readStored(this.#key.pointAtEncoded(key, 0, key.length), view);
     if (found && !isAbsent(view.bytes, view.start)) writer.record(key, view.bytes.subarray(view.start, view.end));
     else writer.absent(key);
   }
@@ -219,14 +223,20 @@ export class PartitionRecordAccess {
   /** Merges a hint (a write accepted while no leader was available) with the local record of its key. */
   merge(
     changes: EncodedRecordChanges,
-    { recordStore, evictor, ports }: Pick<NodeParts, 'recordStore' | 'evictor' | 'ports'>,
+    node: MergeParts & Pick<NodeParts, 'evictor' | 'ports'>,
     horizon: number,
   ): EncodedRecordChanges | 'had' | 'loading' {
     const reader = new ChangeListReader(changes);
     if (!reader.next()) return 'had';
     const { bytes, keyStart, keyEnd, end } = reader;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
-    const hint = decodeRecord(bytes, keyEnd, end);
+    const { recordStore, evictor, ports } = node;
+    const sent = decodeRecord(bytes, keyEnd, end);
+    const hint = ports.probe.planted('hint-ignores-flush') ? sent : this.withoutFlushed(key, sent);
+    if (hint === undefined) {
+      ports.probe.reached('flush: an older hint is dropped');
+      return 'had';
+    }
     const winner = hint.siblings[0] as Sibling;
     const merge = (): void => {
       const isLate = lastWriteWinsStamp(winner) <= evictor.horizons.hintHorizonOf(key.bucket);
@@ -236,11 +246,7 @@ export class PartitionRecordAccess {
       // been evicted and its tombstone purged, so the value would resurrect it (`eviction/eviction-horizons.ts`).
       const isEvicted = isLate && !vectorCoversDot(local?.vector ?? [], winner.dot);
       if (isEvicted) ports.probe.reached('eviction: late hint evicted');
-      this.mergeRecord(
-        key,
-        isEvicted ? { ...merged, siblings: merged.siblings.map(tombstoneOf) } : merged,
-        recordStore,
-      );
+      this.mergeRecord(key, isEvicted ? { ...merged, siblings: merged.siblings.map(tombstoneOf) } : merged, node);
       if (winner.tombstone !== true) evictor.noteWrite(key.bucket, key.bytes, key.start, key.end);
     };
     const tryMerge = (): boolean => recordStore.slotLocks.mergeHint(key, lastWriteWinsStamp(winner), merge);
@@ -262,17 +268,20 @@ export class PartitionRecordAccess {
     }
   }
 
-  mergeRecord(key: EngineKey, record: TorcRecord, recordStore: RecordStore): void {
-    const bytes = encodeRecord(record);
-    this.mergeBytes(key, bytes, 0, bytes.length, recordStore);
+  /** Removes the versions that a flush has deleted. Every record must pass this before it is merged. */
+  withoutFlushed(key: EngineKey, record: TorcRecord): TorcRecord | undefined {
+    return withoutFlushedVersions(record, this.#engine.flushMarks.stampOf(key));
   }
 
-  mergeBytes(key: EngineKey, bytes: Uint8Array, start: number, end: number, recordStore: RecordStore): void {
+  mergeRecord(key: EngineKey, record: TorcRecord, { recordStore, stamps }: MergeParts): void {
+    const bytes = encodeRecord(record);
+    // The stamp of a later flush must exceed those of this record, even after a restart.
+    stamps.cover(readHighestVersionVectorStamp(bytes, 0), MAX_CLOCK_SKEW_MS);
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
     if (isNone) {
-      this.#putter.put(key, bytes, start, end);
+      this.#putter.put(key, bytes, 0, bytes.length);
       recordStore.keyWrites.signal(key, 'write');
-    } else recordStore.merger.mergeBytes(key, bytes.subarray(start, end));
+    } else recordStore.merger.mergeBytes(key, bytes);
   }
 
   /** Reads one page of the partition's records from `ranges`, which must be in key order. */

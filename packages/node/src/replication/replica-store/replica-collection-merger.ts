@@ -19,10 +19,11 @@ import { winningSiblingStamp } from '@torc/base/record/encoded-record';
 import { vectorCoversDot } from '@torc/base/record/version-vector';
 import { readCollectionId, copyHeadWithNewCollectionId } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
+import { isAbsent } from '@torc/storage/absent-record';
+import { isHiddenByMark } from '@torc/storage/flush-marks/mark';
 import { databaseOfBucket, EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../../node-parts.ts';
-import { isAbsent } from '../../store/absent-record.ts';
 import { collectionIdOfPage, pageNumberOfKey, PageKey } from '../../store/collections/page-key.ts';
 import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 
@@ -60,8 +61,8 @@ export class ReplicaCollectionMerger {
   }
 
   /**
-   * Takes a record of the other replica whose winning version is a collection. Returns the record to merge now, or
-   * `undefined` if it must wait for its pages. Writes nothing.
+   * Takes a key's record from the other replica. Returns the record to merge now, or `undefined` if it must wait for
+   * its pages. Writes nothing.
    */
   takeHead(key: EngineKey, incoming: TorcRecord): TorcRecord | undefined {
     const theirs = incoming.siblings[0] as Sibling;
@@ -98,6 +99,8 @@ export class ReplicaCollectionMerger {
     const name = nameOf(db, collectionIdOfPage(theirKey));
     const plan = this.#plans.get(name);
     if (plan === undefined) return;
+    // The collection predates a flush that the other replica has missed.
+    if (isHiddenByMark(bytes, start, engine.flushMarks.stampOf(plan.key))) return void this.#plans.delete(name);
     // Clients and other merges may have written the key since its head arrived.
     const localStamp = recordStore.winnerStampOf(plan.key);
     if (plan.record !== undefined && localStamp !== plan.localStamp) {

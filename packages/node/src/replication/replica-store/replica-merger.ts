@@ -1,15 +1,14 @@
 /** Merges the records of other replicas into the leader's, page by page (`restored-replica-merger.ts`). */
 import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
-import { winningSiblingType } from '@torc/base/record/encoded-record';
-import { STRING } from '@torc/base/record/value-type';
+import type { TorcRecord } from '@torc/base/record/record';
 import {
   type EncodedRecordChanges,
   recordChangesInByteRange,
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
-import { EngineKey, isCollectionPageBucket, isTransactionBucket } from '@torc/storage/key';
+import { EngineKey, isCollectionPageBucket, isDataBucket } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
 import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 import { KeyConflict } from '../../store/slot-locks.ts';
@@ -47,7 +46,7 @@ export class ReplicaMerger {
     if (next !== undefined) return true;
     for (const [key, record] of merge.heads()) {
       if (this.#node.recordStore.slotLocks.isPrepared(key)) return false;
-      if (!this.#write(() => this.#records.mergeRecord(key, record, this.#node.recordStore), changed)) return false;
+      if (!this.#write(() => this.#mergeUnlessFlushed(key, record), changed)) return false;
     }
     this.#end(source, merge);
     return true;
@@ -61,14 +60,18 @@ export class ReplicaMerger {
   #take(merge: ReplicaCollectionMerger, { bytes, keyStart, keyEnd, end }: ChangeListReader): void {
     const { recordStore } = this.#node;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
-    // The other replica's intents belong to another history, whose pages may not fit the merged collections.
-    if (isTransactionBucket(key.bucket)) return;
+    // The other replica's intents and flush marks belong to another history, and may not fit the merged collections.
+    if (!isDataBucket(key.bucket)) return;
     if (isCollectionPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
     if (!this.#node.ports.probe.planted('merge-ignores-intent')) recordStore.slotLocks.requireWritable(key);
-    if (winningSiblingType(bytes, keyEnd) === STRING)
-      return this.#records.mergeBytes(key, bytes, keyEnd, end, recordStore);
-    const record = merge.takeHead(key, decodeRecord(bytes, keyEnd, end));
-    if (record !== undefined) this.#records.mergeRecord(key, record, recordStore);
+    const theirs = this.#records.withoutFlushed(key, decodeRecord(bytes, keyEnd, end));
+    const record = theirs && merge.takeHead(key, theirs);
+    if (record !== undefined) this.#records.mergeRecord(key, record, this.#node);
+  }
+
+  #mergeUnlessFlushed(key: EngineKey, record: TorcRecord): void {
+    const kept = this.#records.withoutFlushed(key, record);
+    if (kept !== undefined) this.#records.mergeRecord(key, kept, this.#node);
   }
 
   /** Runs `work`, and reports what it wrote. Returns false if it lacks room, or meets damage or a locked key. */

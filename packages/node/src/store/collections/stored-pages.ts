@@ -18,11 +18,11 @@ import {
   type CollectionId,
   type PageMemoryReleaseCounter,
 } from '@torc/collections/pages/page-store';
+import { ABSENT_RECORD } from '@torc/storage/absent-record';
 import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import { ABSENT_RECORD } from '../absent-record.ts';
 import type { RunningCommand } from '../running-command.ts';
 import { PageLookupCache } from './page-lookup-cache.ts';
 import { PageKey, type PageRange } from './page-key.ts';

@@ -51,7 +51,7 @@ const strings: Suite = {
     ...sublinear('RANDOMKEY'),
     { call: 'MSETNX [k# v]', before: ['DEL [k#]'], reply: '1' },
     ...['DEL [k#]', 'UNLINK [k#]'].map((call) => ({ call, before: ['MSET [k# v]'], reply: '$n' })),
-    ...after('MSET [k# v]', 'FLUSHDB', 'FLUSHALL'),
+    ...after('MSET [k# v]', 'FLUSHDB', 'FLUSHALL').map((one) => ({ ...one, isSublinear: true })),
     // One key remains among the tombstones, because an empty database is skipped.
     { call: 'FLUSHDB SYNC', before: ['MSET [k# v]', 'DEL [k#]', 'SET k1 v'] },
   ],

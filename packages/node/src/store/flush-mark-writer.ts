@@ -1,0 +1,61 @@
+/**
+ * Flushes a database's part of a partition by writing flush marks (`docs/internals/flushes.md`). No key is written, so
+ * this file tells the parts that otherwise learn of each write.
+ *
+ * 1. The marks' stamp exceeds the stamps of all stored records, and is below those of all later writes on any node
+ *    that has a mark. A record is therefore hidden if and only if it was stored before the flush.
+ * 2. No lock or intent outlasts the marks, so no later write continues a value or a collection from before them.
+ */
+import { POSITIONS_PER_SLOT, type SlotRange } from '@torc/storage/flush-marks/mark';
+import type { NodeParts } from '../node-parts.ts';
+
+type Deps = Pick<
+  NodeParts,
+  'engine' | 'evictor' | 'keyChanges' | 'keyLocks' | 'ports' | 'recordStore' | 'stamps' | 'waiters'
+>;
+
+export class FlushMarkWriter {
+  readonly #deps: Deps;
+  #isResetDue = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Call it as the leader of the partition, which is undefined on a standalone node. If it throws a `KeyConflict` or a
+   * `Refusal`, nothing was deleted.
+   */
+  write(slots: SlotRange, partition: number | undefined): void {
+    const { engine, evictor, keyLocks, ports, recordStore, waiters } = this.#deps;
+    const place = { bucket: slots.db, position: slots.first * POSITIONS_PER_SLOT };
+    if (!ports.probe.planted('flush-marks-ignore-intents')) recordStore.slotLocks.requireFlushable(place);
+    const stamp = this.#nextStamp();
+    recordStore.running.requireRoom(0);
+    engine.flushMarks.write(slots, stamp);
+    ports.probe.reached('flush: marks written');
+    for (const lock of keyLocks.all) if (!lock.isBarrier && lock.partition === partition) lock.close('outdated');
+    evictor.onFlush(slots.db, place.position);
+    waiters.examineAll(slots.db);
+  }
+
+  /** Resets the tracking clients once for all partitions that the current event flushes. */
+  resetTrackingSoon(): void {
+    if (this.#isResetDue) return;
+    this.#isResetDue = true;
+    void Promise.resolve().then(() => {
+      this.#isResetDue = false;
+      this.#deps.keyChanges.reset('flush');
+    });
+  }
+
+  #nextStamp(): number {
+    const { engine, stamps } = this.#deps;
+    const seen = { highest: stamps.highest };
+    // The clock has seen the stamps of all records, except those that arrived as whole tables.
+    for (const { meta } of engine.parts.manifest.contents.tables.values())
+      seen.highest = Math.max(seen.highest, meta.highStamp);
+    stamps.prepare(seen);
+    return stamps.next(seen);
+  }
+}

@@ -1,0 +1,123 @@
+/** Flush marks in the engine of a standalone node: their format, snapshots, and races with the collector. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { decodeRecord } from '@torc/base/record/codec';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import { slotOf } from '@torc/base/position';
+import { encodeFlushMark, FlushMarkKey, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
+import { keyText } from '@torc/storage/inspect/key-text';
+import { EngineKey, flushMarkBucketOf } from '@torc/storage/key';
+import type { Snapshot } from '@torc/storage/read/snapshot';
+import { encodeChangeList } from '../../src/hints/merged-replica-and-hint-records.ts';
+import { ChangeListReader } from '../../src/replication/replica-store/change-list.ts';
+import { LocalRecordOverwriter } from '../../src/store/local-record-overwriter.ts';
+import { keyRangeOfBucket } from '../../src/store/ranges.ts';
+import { RecordWalk } from '../../src/store/record-walk.ts';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
+
+const OPTIONS = { ...TEST_NODE_OPTIONS, limits: { ...TEST_NODE_OPTIONS.limits, flushKeys: 0 } };
+
+function engineKeyOf(name: string): EngineKey {
+  return new EngineKey().pointAt(0, asBytes(name), 0, name.length);
+}
+
+async function opened(...keys: string[]): Promise<NodeWorld> {
+  const world = new NodeWorld();
+  await world.open(OPTIONS);
+  for (const key of keys) world.write(key, 'old');
+  await world.turn();
+  return world;
+}
+
+function flush({ node, scheduler }: NodeWorld): Promise<boolean> {
+  return scheduler.settle(node.flushDatabases([0], undefined));
+}
+
+async function countValues({ node, scheduler }: NodeWorld, snapshot: Snapshot): Promise<number> {
+  const walk = new RecordWalk(node.engine, snapshot, keyRangeOfBucket(0));
+  let count = 0;
+  for (let more = await scheduler.settle(walk.begin()); more; more = await scheduler.settle(walk.next()))
+    count += Number(!winningSiblingIsTombstone(walk.recordBytes, walk.recordStart));
+  snapshot.close();
+  return count;
+}
+
+test('version 1 of the format is still written and understood', async () => {
+  // Two log entries: a pending mark for the slot of "a" that counts three keys, and a finished one for that of "b".
+  const fixture = new Uint8Array(readFileSync(new URL('../fixtures/flush-marks-1', import.meta.url)));
+  const stamp = 0x7_5cd7_8800_0000;
+  const keys = ['a', 'b'].map((name) => new FlushMarkKey().aim(0, slotOf(engineKeyOf(name).position)));
+  const written = encodeChangeList(keys, (key) =>
+    decodeRecord(encodeFlushMark(stamp, key === keys[0] ? 3 : undefined)),
+  );
+  assert.deepEqual([...written], [...fixture]);
+  const world = await opened('a', 'b');
+  const texts: string[] = [];
+  for (const reader = new ChangeListReader(fixture); reader.next(); ) {
+    const key = new EngineKey().pointAtEncoded(fixture, reader.keyStart, reader.keyEnd);
+    new LocalRecordOverwriter(world.node.engine).put(key, fixture, reader.keyEnd, reader.end);
+    texts.push(keyText(fixture.subarray(reader.keyStart, reader.keyEnd)));
+  }
+  assert.deepEqual(texts, ['0:flush mark of slot 15495', '0:flush mark of slot 3300']);
+  await world.turn();
+  await world.restart();
+  assert.deepEqual([world.value('a'), world.value('b')], [undefined, 'old']);
+  assert.match(world.node.explain(0, asBytes('a'), 0, 1).join(), /deleted by a flush/);
+  assert.ok(world.write('a', 'new') > stamp);
+});
+
+test('a snapshot hides what was flushed before it was taken, and nothing else', async () => {
+  const world = await opened('a', 'b');
+  const { snapshots } = world.node.engine;
+  const before = snapshots.take();
+  await flush(world);
+  world.write('c', 'new');
+  const [between, stored] = [snapshots.take(), snapshots.take().withHiddenRecords()];
+  await flush(world);
+  await world.pass(1000);
+  assert.equal(world.node.engine.flushMarks.any, false);
+  const counts: number[] = [];
+  for (const snapshot of [before, between, stored]) counts.push(await countValues(world, snapshot));
+  assert.deepEqual(counts, [2, 1, 3]);
+});
+
+test('a key that is written after the collector has listed it is not freed', async () => {
+  const world = await opened('a');
+  const { engine } = world.node;
+  await flush(world);
+  world.write('a', 'new');
+  engine.flushMarks.free(engineKeyOf('a'), 55, true);
+  assert.deepEqual([world.value('a'), engine.valueCount(0), engine.keyCount(0)], ['new', 1, 1]);
+});
+
+test('a write with an old context does not keep flushed siblings', async () => {
+  const world = await opened();
+  for (const value of ['one', 'two']) world.write('a', value, { context: [] });
+  await flush(world);
+  world.write('a', 'three', { context: [] });
+  assert.equal(world.record('a')?.siblings.length, 1);
+});
+
+test('dropping the range of the marks ends the flush', async () => {
+  const world = await opened('a');
+  const { engine } = world.node;
+  await flush(world);
+  const drops = [0, flushMarkBucketOf(0)].map((bucket) => ({ range: keyRangeOfBucket(bucket), isDue: () => true }));
+  await world.scheduler.settle(engine.dropRanges(drops));
+  assert.deepEqual(
+    [engine.flushMarks.any, engine.valueCount(0), world.node.figures().flush.freedRecords],
+    [false, 0, 0],
+  );
+});
+
+test("a hint is flushed if it ranks before the flush, and a leader's write only if it ran before it", () => {
+  const survives = (actor: number, stamp: number, firstStamp: number): boolean => {
+    const siblings = [{ dot: { actor, stamp }, firstStamp, value: new Uint8Array(0) }];
+    return withoutFlushedVersions({ vector: [], siblings }, 100) !== undefined;
+  };
+  const hinter = actorIdForHintedHandoffWrites(1);
+  assert.deepEqual([survives(1, 100, 90), survives(1, 110, 90)], [false, true]);
+  assert.deepEqual([survives(hinter, 110, 90), survives(hinter, 110, 101)], [false, true]);
+});

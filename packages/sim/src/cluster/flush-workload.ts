@@ -1,0 +1,166 @@
+/**
+ * Clients that fill a database with strings and paged lists, read it and flush it, always with flush marks. They also
+ * write hints, whose values are not checked, because the clocks of these runs jump.
+ */
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { checkFlushHistory, type FlushHistory } from '../checkers/flush-history.ts';
+import type { SimRandom } from '../random.ts';
+import { FLUSHED_DB } from './buckets.ts';
+import type { ClusterWorld, ClusterWorldOptions } from './cluster-world.ts';
+import { type CommandBatch, type CommandBatchResult, sendCommands } from './collections/send.ts';
+import { convergenceProblems } from './convergence.ts';
+import type { ClusterPlan, FlushWorkloadPlan } from './plan.ts';
+import { SimShardingOperator } from './sharding-operator.ts';
+
+/** Every flush writes marks, and the engines have room for them. */
+export const FLUSH_WORLD_OPTIONS: Pick<ClusterWorldOptions, 'engineScale' | 'overrides'> = {
+  engineScale: 512,
+  overrides: { node: { limits: { ...DEFAULT_NODE_OPTIONS.limits, flushKeys: 0 } } },
+};
+
+const CLIENTS = 3;
+const KEYS: readonly string[] = Array.from({ length: 24 }, (_, n) => (n % 4 === 0 ? `list${n}` : `text${n}`));
+const HINTED_KEYS: readonly string[] = ['hinted0', 'hinted1', 'hinted2'];
+const LIST_LENGTH = 60;
+const ELEMENT_BYTES = 40;
+/** A flush that has failed may still run for this long, on a node that was paused or cut off. */
+const LATE_FLUSH_MS = 20_000;
+const FREED_WITHIN_MS = 30_000;
+const LAST_READ_MS = 10_000;
+
+type Sent = CommandBatchResult & { readonly sentMs: number; readonly endedMs: number };
+
+export class FlushWorkload {
+  readonly #cluster: ClusterPlan;
+  readonly #plan: FlushWorkloadPlan;
+  readonly #world: ClusterWorld;
+  readonly #random: SimRandom;
+  readonly #history: FlushHistory = { writes: [], flushes: [], reads: [] };
+  readonly #violations: string[] = [];
+
+  constructor(cluster: ClusterPlan, plan: FlushWorkloadPlan, world: ClusterWorld, random: SimRandom) {
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#world = world;
+    this.#random = random;
+  }
+
+  async run(): Promise<void> {
+    const { layoutEveryMs } = this.#cluster;
+    const layouts = new SimShardingOperator(this.#world, this.#random.fork('layouts'), FLUSHED_DB);
+    if (layoutEveryMs !== undefined) layouts.begin(layoutEveryMs);
+    await Promise.all(Array.from({ length: CLIENTS }, (_, n) => this.#runClient(n)));
+    await layouts.end();
+  }
+
+  /** Call when the ring has healed. */
+  async checkFinalState(): Promise<string[]> {
+    const world = this.#world;
+    const pending = (): string | undefined =>
+      world.members.find(({ running }) => running.node.engine.flushMarks.any)?.id;
+    for (let waitedMs = 0; pending() !== undefined && waitedMs < FREED_WITHIN_MS; waitedMs += 500) {
+      world.slack.wake();
+      await world.pass(500);
+    }
+    if (pending() !== undefined) return [`after healing: ${pending()} still has pending flush marks`];
+    for (const key of KEYS) {
+      if (!(await world.settle(this.#read([key], LAST_READ_MS)))) return [`after healing: ${key} cannot be read`];
+    }
+    const keys = [...KEYS, ...HINTED_KEYS].map((key) => ({ db: FLUSHED_DB, key }));
+    const problems = [...this.#violations, checkFlushHistory(this.#history), ...convergenceProblems(world, keys)];
+    return problems.filter((one) => one !== undefined).map((one) => `flushes: ${one}`);
+  }
+
+  /** Keeps to the bursts of the other clients. */
+  async #runClient(client: number): Promise<void> {
+    const [world, random, { count, isUnsharded, operations }] = [
+      this.#world,
+      this.#random.fork(`${client}`),
+      this.#plan,
+    ];
+    const { clients, pace } = this.#cluster.workload;
+    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
+    const ownKeys = KEYS.filter((_, at) => at % CLIENTS === client);
+    const staysUnsharded = isUnsharded && this.#cluster.layoutEveryMs === undefined;
+    const beganMs = world.scheduler.nowMs();
+    for (let done = 0; done < operations; done += 1) {
+      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
+      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      if (world.members.every(({ server }) => server === undefined)) await world.sleep(100);
+      else if (random.chance(count / (CLIENTS * operations))) await this.#flush();
+      else if (random.chance(0.1)) await this.#send([['SET', random.pick(HINTED_KEYS), 'v']], { level: 'one' });
+      else if (random.chance(0.5)) await this.#write(random.pick(ownKeys), `${client}.${done}`);
+      else if (staysUnsharded && random.chance(0.2)) await this.#count();
+      else await this.#read(staysUnsharded ? KEYS : [random.pick(KEYS)]);
+    }
+  }
+
+  async #flush(): Promise<void> {
+    const { sentMs, endedMs, outcome } = await this.#send([['FLUSHDB']]);
+    this.#history.flushes.push({ sentMs, outcome, endedMs: endedMs + (outcome === 'applied' ? 0 : LATE_FLUSH_MS) });
+    this.#world.trace.note(() => `FLUSHDB: ${outcome}`);
+  }
+
+  async #write(key: string, value: string): Promise<void> {
+    const elements = Array<string>(LIST_LENGTH).fill(value.padEnd(ELEMENT_BYTES));
+    // The list replaces the key's value in one step, so no fault can leave the key absent.
+    const push = [
+      ['RPUSH', `{${key}}new`, ...elements],
+      ['LTRIM', `{${key}}new`, `-${LIST_LENGTH}`, '-1'],
+      ['RENAME', `{${key}}new`, key],
+    ];
+    const commands = isList(key) ? push : [['SET', key, value]];
+    const { sentMs, endedMs, outcome, results } = await this.#send(commands);
+    const isWhole = results.length === commands.length && !String(results.at(-1)).startsWith('-');
+    this.#history.writes.push({
+      key,
+      value,
+      sentMs,
+      endedMs,
+      outcome: outcome === 'applied' && !isWhole ? 'unknown' : outcome,
+    });
+  }
+
+  async #read(keys: readonly string[], timeoutMs?: number): Promise<boolean> {
+    const commands = keys.map((key) => (isList(key) ? ['LRANGE', key, '0', '-1'] : ['GET', key]));
+    const { sentMs, endedMs, results } = await this.#send(commands, { timeoutMs });
+    if (results.length < keys.length) return false;
+    this.#history.reads.push({ sentMs, endedMs, values: new Map(keys.map((key, at) => [key, valueOf(results[at])])) });
+    return true;
+  }
+
+  /** The engine's count of records is not exact once a damaged record has been overwritten. */
+  async #count(): Promise<void> {
+    const [size, keys] = (await this.#send([['DBSIZE'], ['KEYS', '*']])).results;
+    if (!Array.isArray(keys) || this.#cluster.faults.some(({ kind }) => kind === 'bit-rot')) return;
+    if (size !== keys.length) this.#violations.push(`DBSIZE is ${String(size)}, but KEYS lists ${keys.length} keys`);
+  }
+
+  async #send(commands: CommandBatch['commands'], options: Partial<CommandBatch> = {}): Promise<Sent> {
+    const { members, scheduler } = this.#world;
+    const connection = this.#random.pick(members.filter(({ server }) => server !== undefined)).connect();
+    const form = commands.length === 1 ? 'alone' : 'multi';
+    const sentMs = scheduler.nowMs();
+    const result = await sendCommands(connection, {
+      db: FLUSHED_DB,
+      level: 'strict',
+      form,
+      keys: [],
+      commands,
+      ...options,
+    });
+    connection.close();
+    return { ...result, sentMs, endedMs: scheduler.nowMs() };
+  }
+}
+
+function isList(key: string): boolean {
+  return key.startsWith('list');
+}
+
+/** A list that is not whole yields a value that was never written. */
+function valueOf(reply: unknown): string | undefined {
+  if (!Array.isArray(reply)) return typeof reply === 'string' ? reply : undefined;
+  if (reply.length === 0) return undefined;
+  return reply.length === LIST_LENGTH && new Set(reply).size === 1 ? String(reply[0]).trim() : 'a broken list';
+}

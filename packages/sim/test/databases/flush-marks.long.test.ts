@@ -1,0 +1,163 @@
+/** FLUSHDB of a large database on a ring, while its records are still hidden. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { checkCollections } from '@torc/node/collector/check-collections';
+import { FlushedRecordCollector } from '@torc/node/collector/flushed-record-collector';
+import { DatabaseApi } from '@torc/node/layout/database-api';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
+import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import { convergenceProblems } from '../../src/cluster/convergence.ts';
+import { callMembershipApi } from '../../src/cluster/operator.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
+import { generateListElements } from '../../src/workloads/list-client.ts';
+import { BOTH_LAYOUTS, runPipeline, SHARDED, UNSHARDED } from './two-layouts.ts';
+
+const KEYS: readonly string[] = Array.from({ length: 100 }, (_, n) => `k${n}`);
+const OPTIONS: SimRingOptions = {
+  ...BOTH_LAYOUTS,
+  engineScale: 512,
+  limits: { ...DEFAULT_NODE_OPTIONS.limits, flushKeys: 20 },
+};
+
+async function fill(world: ClusterWorld, db: number): Promise<void> {
+  const commands = [...KEYS.map((key) => `SET ${key} old`), `RPUSH list ${generateListElements('e', 100)}`];
+  await runPipeline(world, world.members[0] as SimMember, db, ...commands);
+}
+
+/** Keeps the records hidden until the returned function is called. */
+function pauseCollectors(t: TestContext, world: ClusterWorld): () => Promise<void> {
+  const wake = t.mock.method(FlushedRecordCollector.prototype, 'wake', () => {});
+  return async () => {
+    wake.mock.restore();
+    const engines = world.members.map(({ running }) => running.node.engine);
+    for (const { flushMarks } of engines) flushMarks.onMark();
+    await world.until(() => engines.every(({ flushMarks }) => !flushMarks.any), { stepMs: 100 });
+  };
+}
+
+/** Expects the database to have only `k1`, through every member, at every level. */
+async function expectOneKey(world: ClusterWorld, db: number): Promise<void> {
+  await world.until(
+    () =>
+      convergenceProblems(
+        world,
+        KEYS.map((key) => ({ db, key })),
+      ).length === 0,
+    { stepMs: 200 },
+  );
+  for (const member of world.members) {
+    for (const level of ['quorum', 'one']) {
+      const replies = await runPipeline(
+        world,
+        member,
+        db,
+        `TORC.LEVEL READ ${level}`,
+        'DBSIZE',
+        'KEYS *',
+        'GET k1',
+        'GET k2',
+        'LLEN list',
+      );
+      assert.deepEqual(replies.slice(1), ['1', '[k1]', 'new', 'null', '0'], `${member.id} at ${level}`);
+    }
+    assert.deepEqual(checkCollections(member.running.node.engine).broken, []);
+  }
+}
+
+function storedValues(world: ClusterWorld, db: number): number {
+  return world.members.reduce((sum, { running }) => sum + running.node.engine.valueCount(db), 0);
+}
+
+for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARDED })) {
+  test(`${layout}: replicas that missed a flush, or lost their disk, get its marks`, async (t) => {
+    const ring = await SimRing.start({ ...OPTIONS, allowsTransactions: true, always: ['small-ranges-go-as-tables'] });
+    const { world } = ring;
+    const [n1, n2, n3] = world.members as [SimMember, SimMember, SimMember];
+    const resume = pauseCollectors(t, world);
+    await fill(world, db);
+    await ring.stopNode(n3.id);
+    assert.deepEqual(await runPipeline(world, n1, db, 'FLUSHDB', 'SET k1 new'), ['OK', 'OK']);
+    await ring.startNode(n3.id);
+    await expectOneKey(world, db);
+    for (const { running } of world.members) await world.settle(running.node.flush());
+    n2.loseDisk();
+    await world.settle(n2.start());
+    await world.pass(3000);
+    await expectOneKey(world, db);
+    assert.ok(ring.probe.counts.has('range-imported'));
+    for (const member of world.members)
+      assert.match((await runPipeline(world, member, db, 'INFO keyspace')).join(), /keys=1,/);
+    assert.equal(storedValues(world, db), 3 * (KEYS.length + 1));
+    await resume();
+    await expectOneKey(world, db);
+    assert.equal(storedValues(world, db), 3);
+  });
+
+  test(`${layout}: marks stay with their keys through a join, a split and a change of layout`, async (t) => {
+    const { world } = await SimRing.start({ ...OPTIONS, partitionsPerMember: 1, partitionBits: 2, nodes: 4 });
+    const [n1] = world.members as [SimMember];
+    const resume = pauseCollectors(t, world);
+    await fill(world, db);
+    assert.deepEqual(await runPipeline(world, n1, db, 'FLUSHDB', 'SET k1 new'), ['OK', 'OK']);
+    const node = { id: 'n5', host: 'n5', rack: 'r', dc: 'a', weight: 100, address: 'n5' };
+    await world.settle(callMembershipApi(n1, (growth) => growth.apply({ kind: 'add', node })));
+    await world.until(() => world.topology.partitionBits === 3, { stepMs: 200 });
+    await expectOneKey(world, db);
+    const other = layout === 'sharded' ? 'unsharded' : 'sharded';
+    await world.settle(
+      callMembershipApi(n1, (growth) => new DatabaseApi(n1.running, growth, n1.clock).changeLayout([db], other, 0)),
+    );
+    await world.until(() => shardingLayoutOf(world.topology, db) === other, { stepMs: 200 });
+    await expectOneKey(world, db);
+    assert.ok(storedValues(world, db) >= 3 * KEYS.length);
+    await resume();
+    await expectOneKey(world, db);
+  });
+
+  test(`${layout}: no marks are written for few keys, or while a member runs an older release`, async () => {
+    const ring = await SimRing.start({ ...OPTIONS, lacks: [FEATURE_TRANSACTIONS] });
+    const { world } = ring;
+    const [n1] = world.members as [SimMember];
+    const hasMarks = (): boolean[] =>
+      world.members.map(({ running }) => running.node.engine.formatVersion === FORMAT_VERSION_OF_RELEASE_0_4);
+    const upgrade = async (id: string): Promise<void> => {
+      await ring.stopNode(id);
+      await ring.startNode(id);
+      await world.pass(3000);
+    };
+    for (const id of ['n1', 'n2']) await upgrade(id);
+    await fill(world, db);
+    assert.deepEqual(await runPipeline(world, n1, db, 'FLUSHDB', 'DBSIZE'), ['OK', '0']);
+    await upgrade('n3');
+    assert.deepEqual(await runPipeline(world, n1, db, 'SET k1 v', 'FLUSHALL', 'DBSIZE'), ['OK', 'OK', '0']);
+    assert.deepEqual([...hasMarks(), n1.running.node.formatGate.isOpen], [false, false, false, false]);
+    await fill(world, db);
+    const replies = await runPipeline(world, n1, db, 'TORC.LEVEL WRITE all', 'FLUSHDB', 'DBSIZE');
+    assert.deepEqual(replies.slice(1), ['OK', '0']);
+    assert.deepEqual(hasMarks(), [true, true, true]);
+  });
+}
+
+for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
+  test(`a client cannot ask for marks, ${always.length > 0 ? 'in a long run' : 'alone or inline'}`, async () => {
+    const { world } = await SimRing.start({ ...OPTIONS, always });
+    for (const member of world.members) {
+      const script = ['EVAL', "return redis.call('FLUSHDB', 'marks')", '0'];
+      const replies = await runPipeline(
+        world,
+        member,
+        UNSHARDED,
+        'FLUSHDB marks',
+        script,
+        'MULTI',
+        'FLUSHDB marks',
+        'EXEC',
+      );
+      assert.equal(replies.filter((reply) => reply.includes('syntax error')).length, 3, replies.join());
+    }
+  });
+}

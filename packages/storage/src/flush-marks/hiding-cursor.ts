@@ -1,0 +1,83 @@
+/**
+ * Shows each record that a flush mark hides as the absent record. Skipping such records instead would make the time of
+ * one step unbounded.
+ */
+import { readU32BigEndian } from '@torc/base/bytes';
+import { DamageError } from '@torc/base/errors';
+import { slotOf } from '@torc/base/position';
+import { ABSENT_RECORD } from '../absent-record.ts';
+import { type BlockRequest, CURSOR_AT_ENTRY, type Cursor, type CursorResultCode } from '../cursor.ts';
+import { databaseOfBucket, isDataBucket, readBucketFromKeyPrefix } from '../key.ts';
+import { isHiddenByMark } from './mark.ts';
+
+/** For each database with a pending mark, the stamp of each slot's pending mark, or 0. */
+export type PendingFlushStamps = ReadonlyMap<number, Float64Array>;
+
+/** Stands for the stamp of a mark that lies in a damaged block. */
+export const UNREADABLE_MARK: number = Number.POSITIVE_INFINITY;
+
+export function hideFlushedRecords(cursor: Cursor, stamps: PendingFlushStamps): Cursor {
+  return stamps.size === 0 ? cursor : new HidingCursor(cursor, stamps);
+}
+
+class HidingCursor implements Cursor {
+  readonly #inner: Cursor;
+  readonly #stamps: PendingFlushStamps;
+  #isHidden = false;
+
+  constructor(inner: Cursor, stamps: PendingFlushStamps) {
+    this.#inner = inner;
+    this.#stamps = stamps;
+  }
+
+  get keyBytes(): Uint8Array {
+    return this.#inner.keyBytes;
+  }
+
+  get keyStart(): number {
+    return this.#inner.keyStart;
+  }
+
+  get keyEnd(): number {
+    return this.#inner.keyEnd;
+  }
+
+  get recordBytes(): Uint8Array {
+    return this.#isHidden ? ABSENT_RECORD : this.#inner.recordBytes;
+  }
+
+  get recordStart(): number {
+    return this.#isHidden ? 0 : this.#inner.recordStart;
+  }
+
+  get recordEnd(): number {
+    return this.#isHidden ? ABSENT_RECORD.length : this.#inner.recordEnd;
+  }
+
+  get wants(): BlockRequest | undefined {
+    return this.#inner.wants;
+  }
+
+  provide(block: Uint8Array): void {
+    this.#inner.provide(block);
+  }
+
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
+    return this.#arrive(this.#inner.seek(key, start, end));
+  }
+
+  next(): CursorResultCode {
+    return this.#arrive(this.#inner.next());
+  }
+
+  #arrive(code: CursorResultCode): CursorResultCode {
+    if (code !== CURSOR_AT_ENTRY) return code;
+    const { keyBytes, keyStart, recordBytes, recordStart } = this.#inner;
+    const bucket = readBucketFromKeyPrefix(keyBytes, keyStart);
+    const stamps = isDataBucket(bucket) ? this.#stamps.get(databaseOfBucket(bucket)) : undefined;
+    const stamp = stamps?.[slotOf(readU32BigEndian(keyBytes, keyStart + 2))] ?? 0;
+    if (stamp === UNREADABLE_MARK) throw new DamageError('a flush mark', 0, 'it lies in a damaged block');
+    this.#isHidden = isHiddenByMark(recordBytes, recordStart, stamp);
+    return code;
+  }
+}

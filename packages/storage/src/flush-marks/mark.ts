@@ -1,0 +1,111 @@
+/**
+ * The record that FLUSHDB writes for each slot of a database, and the rule that says which records it deletes
+ * (`docs/internals/flushes.md`, `docs/internals/formats/flush-mark.md`).
+ */
+import { dataViewOf } from '@torc/base/bytes';
+import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import { encodeRecord } from '@torc/base/record/codec';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
+import {
+  siblingCount,
+  winningSiblingIsTombstone,
+  winningSiblingStamp,
+  winningSiblingValueLength,
+  winningSiblingValueOffset,
+} from '@torc/base/record/encoded-record';
+import { lastWriteWinsStamp, type Sibling, type TorcRecord } from '@torc/base/record/record';
+import {
+  EngineKey,
+  FIRST_FLUSH_MARK_BUCKET,
+  FIRST_RESERVED_BUCKET_NUMBER,
+  flushMarkBucketOf,
+  type KeyRange,
+} from '../key.ts';
+
+export const POSITIONS_PER_SLOT: number = 2 ** 32 / SLOT_COUNT;
+
+export const FLUSH_MARKS_RANGE: KeyRange = {
+  from: Uint8Array.of(FIRST_FLUSH_MARK_BUCKET >>> 8, 0),
+  to: Uint8Array.of(FIRST_RESERVED_BUCKET_NUMBER >>> 8, 0),
+};
+
+const COUNT_BYTES = 8;
+
+/** Consecutive slots of one database. `last` is inclusive. */
+export interface SlotRange {
+  readonly db: number;
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Returns the slots of one of the 2^`bits` equal parts of a database. */
+export function slotsOfPart(db: number, bits: number, index: number): SlotRange {
+  const width = SLOT_COUNT >>> bits;
+  return { db, first: index * width, last: (index + 1) * width - 1 };
+}
+
+export class FlushMarkKey extends EngineKey {
+  constructor() {
+    super();
+    this.bytes = new Uint8Array(2);
+    this.end = 2;
+  }
+
+  aim(db: number, slot: number): this {
+    this.bucket = flushMarkBucketOf(db);
+    this.position = slot * POSITIONS_PER_SLOT;
+    this.bytes[0] = slot >>> 8;
+    this.bytes[1] = slot;
+    this.hash = -1;
+    return this;
+  }
+}
+
+/** Returns the key of the mark that applies to a client's key. */
+export function flushMarkKeyOf({ bucket, position }: EngineKey): EngineKey {
+  return new FlushMarkKey().aim(bucket, slotOf(position));
+}
+
+/** With a `keyCount` the mark is pending, and without one it is finished. */
+export function encodeFlushMark(stamp: number, keyCount: number | undefined): Uint8Array {
+  const dot = { actor: 0, stamp };
+  const value = new Uint8Array(keyCount === undefined ? 0 : COUNT_BYTES);
+  if (keyCount !== undefined) dataViewOf(value).setFloat64(0, keyCount, true);
+  const sibling: Sibling = keyCount === undefined ? { dot, value, tombstone: true } : { dot, value };
+  return encodeRecord({ vector: [{ actor: 0, since: stamp, upto: stamp }], siblings: [sibling] }).slice();
+}
+
+/** Returns the mark's stamp, or 0 if it is finished. */
+export function pendingStampOfMark(bytes: Uint8Array, start: number): number {
+  return winningSiblingIsTombstone(bytes, start) ? 0 : winningSiblingStamp(bytes, start);
+}
+
+const COUNT = new Uint8Array(COUNT_BYTES);
+const COUNT_WORDS: DataView = dataViewOf(COUNT);
+
+export function keyCountOfMark(bytes: Uint8Array, start: number): number {
+  if (winningSiblingValueLength(bytes, start) < COUNT_BYTES) return 0;
+  const at = winningSiblingValueOffset(bytes, start);
+  for (let i = 0; i < COUNT_BYTES; i += 1) COUNT[i] = bytes[at + i] as number;
+  return COUNT_WORDS.getFloat64(0, true);
+}
+
+/** Whether a mark with this stamp hides a stored record. A plain tombstone has no value to hide. */
+export function isHiddenByMark(bytes: Uint8Array, start: number, stamp: number): boolean {
+  if (winningSiblingStamp(bytes, start) > stamp) return false;
+  return !winningSiblingIsTombstone(bytes, start) || siblingCount(bytes, start) > 1;
+}
+
+/**
+ * Removes the versions that a flush has deleted from a hint, or from another replica's record. Returns `undefined` if
+ * none is left.
+ *
+ * A leader's write is judged by its own stamp, because a command that was sent before the flush may have run after it.
+ * A hint is judged by its rank, because it may repeat a write that a leader ran before the flush.
+ */
+export function withoutFlushedVersions(record: TorcRecord, stamp: number): TorcRecord | undefined {
+  const isHint = ({ dot }: Sibling): boolean => dot.actor >= actorIdForHintedHandoffWrites(0);
+  const siblings = record.siblings.filter((one) => (isHint(one) ? lastWriteWinsStamp(one) : one.dot.stamp) > stamp);
+  if (siblings.length === 0) return undefined;
+  return siblings.length === record.siblings.length ? record : { vector: record.vector, siblings };
+}

@@ -1,0 +1,317 @@
+/**
+ * Writes flush marks, and hides the keys and pages that they have deleted (`docs/internals/flushes.md`). A mark is
+ * *pending* until those records have been freed, and then *finished*.
+ *
+ * Invariants:
+ * 1. The copy in memory equals the stored pending marks, however they arrive or leave: by a write, a rollback, an
+ *    import or a dropped range.
+ * 2. `Engine.read`, `Engine.readForWrite` and the cursors of snapshots never show a hidden record. Replication copies
+ *    and compares the stored records instead, so it treats marks and hidden records like all others.
+ * 3. `Engine.valueCount` counts stored values, hidden or not. The counts in a partition's pending marks add up to its
+ *    visible keys, and change in the same log entry as these.
+ */
+import { copyBytes, readU32BigEndian } from '@torc/base/bytes';
+import { DamageError, Refusal } from '@torc/base/errors';
+import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
+import { ABSENT_RECORD } from '../absent-record.ts';
+import { KEY_COUNT_DECREMENT, KEY_COUNT_INCREMENT, KEY_COUNT_UNCHANGED } from '../commit-log/entry.ts';
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '../commit-log/frame.ts';
+import type { BlockRequest } from '../cursor.ts';
+import type { Engine } from '../engine.ts';
+import {
+  databaseOfBucket,
+  type EngineKey,
+  isDataBucket,
+  isFlushMarkBucket,
+  KEY_PREFIX_BYTES,
+  type KeyRange,
+  readBucketFromKeyPrefix,
+} from '../key.ts';
+import { RecordView } from '../read/record-view.ts';
+import { cursorOverCurrentData } from '../read/snapshot.ts';
+import { type PendingFlushStamps, UNREADABLE_MARK } from '../flush-marks/hiding-cursor.ts';
+import {
+  encodeFlushMark,
+  FLUSH_MARKS_RANGE,
+  FlushMarkKey,
+  isHiddenByMark,
+  keyCountOfMark,
+  pendingStampOfMark,
+  type SlotRange,
+  slotsOfPart,
+} from '../flush-marks/mark.ts';
+import { PendingMarks } from '../flush-marks/pending-marks.ts';
+
+export class FlushMarks {
+  /** Whether any mark is pending. Otherwise no record is hidden. */
+  any = false;
+  /** The highest stamp of the marks that were written or loaded since the start. */
+  highestStamp = 0;
+  /** Called, in the middle of a write, when `highestStamp` has risen or the first mark has become pending. */
+  onMark: () => void = () => {};
+  /** Whether the current write is this node's own. A follower receives the counts from its leader instead. */
+  isOwnWrite: () => boolean = () => false;
+  readonly #engine: Engine;
+  readonly #ignoresCommit: boolean;
+  readonly #pending = new PendingMarks();
+  readonly #key = new FlushMarkKey();
+  readonly #view = new RecordView();
+  /** For each database, the change in its visible keys that no mark has yet, and the slot of one of these keys. */
+  readonly #unsaved = new Map<number, { readonly slot: number; keyCount: number }>();
+  /** The marks that the last batch with any has written, each as database × `SLOT_COUNT` + slot. */
+  #written: { readonly batch: number; readonly marks: number[] } = { batch: -1, marks: [] };
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+    this.#ignoresCommit = engine.parts.probe.planted('flush-visible-before-commit');
+  }
+
+  /** The databases that have a pending mark. */
+  get databases(): number[] {
+    return [...this.#pending.databases.keys()];
+  }
+
+  has(db: number): boolean {
+    return this.#pending.databases.has(db);
+  }
+
+  /** Returns the highest stamp of the pending marks in these slots, or 0 if there is none. */
+  pendingStampIn({ db, first, last }: SlotRange): number {
+    const stamps = this.#pending.databases.get(db)?.stamps.subarray(first, last + 1);
+    return stamps?.reduce((highest, stamp) => Math.max(highest, stamp), 0) ?? 0;
+  }
+
+  /** Returns the stamp of the mark of a key or page, pending or finished, or 0. It may block on the disk. */
+  stampOf({ bucket, position }: EngineKey): number {
+    if (this.#engine.formatVersion < FORMAT_VERSION_OF_RELEASE_0_4) return 0;
+    const view = this.#view;
+    return this.#read(databaseOfBucket(bucket), slotOf(position)) ? winningSiblingStamp(view.bytes, view.start) : 0;
+  }
+
+  /** See `Engine.keyCount`. */
+  keyCountOf(db: number): number {
+    const storedCount = this.#engine.valueCount(db);
+    const database = this.#pending.databases.get(db);
+    if (database === undefined) return storedCount;
+    const keyCount = database.keyCount + (this.#unsaved.get(db)?.keyCount ?? 0);
+    // The slots that are finished are assumed to have as many keys as the others.
+    const estimate = Math.round((keyCount * database.flushedSlots) / database.pendingSlots);
+    return Math.max(0, Math.min(storedCount, estimate));
+  }
+
+  /** False while only a part of the database's slots has pending marks. */
+  isKeyCountExact(db: number): boolean {
+    return (this.#pending.databases.get(db)?.pendingSlots ?? SLOT_COUNT) === SLOT_COUNT;
+  }
+
+  /** Whether the stored record of a key or page is hidden. */
+  hides(key: EngineKey, bytes: Uint8Array, start: number): boolean {
+    if (!isDataBucket(key.bucket)) return false;
+    const [db, slot] = [databaseOfBucket(key.bucket), slotOf(key.position)];
+    // The block may have been replaced since. If not, this throws.
+    if (this.#pendingStampAt(db, slot) === UNREADABLE_MARK) this.#load(db, slot);
+    return isHiddenByMark(bytes, start, this.#pendingStampAt(db, slot));
+  }
+
+  /** If the record that `view` shows is hidden, makes `view` show an absent key, and returns true. */
+  hide(key: EngineKey, view: RecordView): boolean {
+    if (!this.hides(key, view.bytes, view.start)) return false;
+    view.hide(view.end - view.start, !winningSiblingIsTombstone(view.bytes, view.start));
+    const batch = this.#pending.databases.get(databaseOfBucket(key.bucket))?.batch ?? 0;
+    if (batch !== 0 && !this.#ignoresCommit)
+      view.pendingBatch = Math.max(view.pendingBatch, this.#engine.pending.of(batch >>> 0));
+    return true;
+  }
+
+  share(): PendingFlushStamps {
+    return this.#pending.share();
+  }
+
+  /** Deletes all keys in these slots. `stamp` must exceed the stamps of all stored records. */
+  write(slots: SlotRange, stamp: number): void {
+    this.saveKeyCounts();
+    const mark = encodeFlushMark(stamp, 0);
+    for (let slot = slots.first; slot <= slots.last; slot += 1) this.#put(slots.db, slot, mark);
+  }
+
+  /**
+   * Replaces a hidden record with the absent one, without a disk read. The caller has found the record in a snapshot,
+   * and no memtable or table has been added or removed since. Does nothing if the key has been written meanwhile.
+   */
+  free(key: EngineKey, sizeBytes: number, isValue: boolean): void {
+    const { memtable } = this.#engine;
+    const ref = memtable.find(key);
+    if (ref !== 0 && !this.hides(key, memtable.bytesOf(ref), memtable.recordAt(ref))) return;
+    this.#view.assume(ref, 0);
+    this.#view.hide(
+      sizeBytes,
+      ref === 0 ? isValue : !winningSiblingIsTombstone(memtable.bytesOf(ref), memtable.recordAt(ref)),
+    );
+    this.#store(key, ABSENT_RECORD, KEY_COUNT_UNCHANGED);
+  }
+
+  /** Call when these slots have no hidden records left. */
+  finish({ db, first, last }: SlotRange): void {
+    this.saveKeyCounts();
+    let [stamp, mark] = [0, ABSENT_RECORD];
+    for (let slot = first; slot <= last; slot += 1) {
+      const pendingStamp = this.#pendingStampAt(db, slot);
+      if (pendingStamp === 0 || pendingStamp === UNREADABLE_MARK) continue;
+      if (pendingStamp !== stamp) [stamp, mark] = [pendingStamp, encodeFlushMark(pendingStamp, undefined)];
+      this.#put(db, slot, mark);
+    }
+  }
+
+  /** Adds the effect of this node's latest writes to the marks' counts. Call it before their log entry is complete. */
+  saveKeyCounts(): void {
+    if (this.#unsaved.size === 0) return;
+    const unsaved = [...this.#unsaved];
+    this.#unsaved.clear();
+    if (this.#isLogStopped()) return;
+    for (const [db, { slot, keyCount }] of unsaved) {
+      const stamp = this.#pendingStampAt(db, slot);
+      if (keyCount === 0 || stamp === 0 || this.#engine.parts.probe.planted('flush-count-not-saved')) continue;
+      this.#put(db, slot, encodeFlushMark(stamp, (this.#pending.databases.get(db)?.keyCounts[slot] ?? 0) + keyCount));
+    }
+  }
+
+  /**
+   * Notes a write, whose record begins at `bytes[start]`. `change` is its effect on the visible values, and the result
+   * is its effect on the stored ones.
+   */
+  onWrite(key: EngineKey, old: RecordView, bytes: Uint8Array, start: number, change: number): number {
+    const { bucket, position } = key;
+    if (isFlushMarkBucket(bucket)) this.#onMarkWrite(databaseOfBucket(bucket), slotOf(position), bytes, start);
+    else if (change !== KEY_COUNT_UNCHANGED) this.#count(bucket, slotOf(position), change);
+    if (!old.hidesValue) return change;
+    return change === KEY_COUNT_INCREMENT ? KEY_COUNT_UNCHANGED : KEY_COUNT_DECREMENT;
+  }
+
+  /** Call after the memtable has been rolled back. */
+  onRefused(batch: number): void {
+    this.#unsaved.clear();
+    if (this.#written.batch !== batch) return;
+    for (const mark of this.#written.marks.splice(0)) this.#tryLoad(Math.floor(mark / SLOT_COUNT), mark % SLOT_COUNT);
+  }
+
+  /** Reads the marks at startup. */
+  loadAll(): void {
+    const { formatVersion, parts } = this.#engine;
+    if (formatVersion < FORMAT_VERSION_OF_RELEASE_0_4 || parts.probe.planted('flush-marks-not-loaded')) return;
+    try {
+      this.#pending.addStored(cursorOverCurrentData(parts, FLUSH_MARKS_RANGE), (cursor) =>
+        cursor.provide(parts.blocks.loadOwned(cursor.wants as BlockRequest)),
+      );
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      for (const [bucket, count] of parts.counts.all())
+        if (isFlushMarkBucket(bucket) && count > 0) this.#loadSlots(slotsOfPart(databaseOfBucket(bucket), 0, 0));
+    }
+    this.any = this.#pending.databases.size > 0;
+    for (const { stamps } of this.#pending.databases.values()) for (const stamp of stamps) this.#noteStamp(stamp);
+  }
+
+  /** Call after a range of one bucket was imported or dropped. */
+  onRangeReplaced({ from, to }: KeyRange): void {
+    const bucket = readBucketFromKeyPrefix(from, 0);
+    const db = databaseOfBucket(bucket);
+    if (!isFlushMarkBucket(bucket) || (!this.has(db) && this.#engine.valueCount(bucket) === 0)) return;
+    const isBounded = to !== undefined && to.length >= KEY_PREFIX_BYTES && readBucketFromKeyPrefix(to, 0) === bucket;
+    this.#loadSlots({
+      db,
+      first: from.length >= KEY_PREFIX_BYTES ? slotOf(readU32BigEndian(from, 2)) : 0,
+      last: isBounded ? slotOf(readU32BigEndian(to, 2)) : SLOT_COUNT - 1,
+    });
+  }
+
+  /** Call after damaged blocks were discarded. */
+  reloadPending(): void {
+    for (const db of this.databases) this.#loadSlots(slotsOfPart(db, 0, 0));
+  }
+
+  #isLogStopped(): boolean {
+    try {
+      this.#engine.log.requireRunning();
+      return false;
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      return true;
+    }
+  }
+
+  #pendingStampAt(db: number, slot: number): number {
+    return this.#pending.databases.get(db)?.stamps[slot] ?? 0;
+  }
+
+  #count(bucket: number, slot: number, change: number): void {
+    const stamp = this.#pendingStampAt(bucket, slot);
+    if (stamp === 0 || stamp === UNREADABLE_MARK || !this.isOwnWrite()) return;
+    let unsaved = this.#unsaved.get(bucket);
+    if (unsaved === undefined) this.#unsaved.set(bucket, (unsaved = { slot, keyCount: 0 }));
+    unsaved.keyCount += change === KEY_COUNT_INCREMENT ? 1 : -1;
+  }
+
+  #onMarkWrite(db: number, slot: number, bytes: Uint8Array, start: number): void {
+    const batch = this.#engine.openBatch;
+    this.#engine.raiseFormatVersion(FORMAT_VERSION_OF_RELEASE_0_4);
+    if (this.#written.batch !== batch) this.#written = { batch, marks: [] };
+    this.#written.marks.push(db * SLOT_COUNT + slot);
+    this.#set(db, slot, pendingStampOfMark(bytes, start), keyCountOfMark(bytes, start), batch);
+    this.#noteStamp(winningSiblingStamp(bytes, start));
+  }
+
+  #set(db: number, slot: number, stamp: number, keyCount: number, batch: number): void {
+    const hadAny = this.any;
+    this.#pending.set(db, slot, stamp, keyCount, batch);
+    this.any = this.#pending.databases.size > 0;
+    if (this.any && !hadAny) this.onMark();
+  }
+
+  #noteStamp(stamp: number): void {
+    if (stamp <= this.highestStamp || stamp === UNREADABLE_MARK) return;
+    this.highestStamp = stamp;
+    this.onMark();
+  }
+
+  #put(db: number, slot: number, mark: Uint8Array): void {
+    const key = this.#key.aim(db, slot);
+    const wasPending = this.#pendingStampAt(db, slot) !== 0;
+    const isPending = !winningSiblingIsTombstone(mark, 0);
+    const change = isPending ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
+    this.#view.assume(this.#engine.memtable.find(key), wasPending ? mark.length : 0);
+    this.#store(key, mark, wasPending === isPending ? KEY_COUNT_UNCHANGED : change);
+  }
+
+  /** `#view` must describe the record that is replaced. */
+  #store(key: EngineKey, record: Uint8Array, change: number): void {
+    const engine = this.#engine;
+    const ref = engine.stage(key, this.#view, record.length, false);
+    copyBytes(record, 0, record.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
+    engine.publish(ref, key, this.#view, change);
+  }
+
+  #read(db: number, slot: number): boolean {
+    return this.#engine.withLoaded(() => this.#engine.read(this.#key.aim(db, slot), this.#view));
+  }
+
+  #load(db: number, slot: number): void {
+    if (!this.#read(db, slot)) return this.#set(db, slot, 0, 0, 0);
+    const { bytes, start } = this.#view;
+    this.#set(db, slot, pendingStampOfMark(bytes, start), keyCountOfMark(bytes, start), 0);
+    this.#noteStamp(winningSiblingStamp(bytes, start));
+  }
+
+  #tryLoad(db: number, slot: number): void {
+    try {
+      this.#load(db, slot);
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      this.#set(db, slot, UNREADABLE_MARK, 0, 0);
+    }
+  }
+
+  #loadSlots({ db, first, last }: SlotRange): void {
+    for (let slot = first; slot <= last; slot += 1) this.#tryLoad(db, slot);
+  }
+}
