@@ -22,7 +22,7 @@ export const PLAN_FLAGS = {
   eviction: booleanFlag('--eviction', 'add clients that overfill a cache to every run (default: to one of three)'),
   flushes: booleanFlag(
     '--flushes',
-    'add clients that flush a database to every run without --tracking (default: one of ten)',
+    'add clients that flush a database to every run without --tracking (default: one of 24)',
   ),
   layouts: booleanFlag('--layouts', 'keep changing the layout of database 0 in every run (default: in one of four)'),
   replicas: booleanFlag('--replicas', 'keep changing the replication factor in every run (default: in one of five)'),

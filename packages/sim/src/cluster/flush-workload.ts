@@ -56,18 +56,20 @@ export class FlushWorkload {
   /** Call when the ring has healed. */
   async checkFinalState(): Promise<string[]> {
     const world = this.#world;
-    const pending = (): string | undefined =>
-      world.members.find(({ running }) => running.node.engine.flushMarks.any)?.id;
-    for (let waitedMs = 0; pending() !== undefined && waitedMs < FREED_WITHIN_MS; waitedMs += 500) {
+    const keys = [...KEYS, ...HINTED_KEYS].map((key) => ({ db: FLUSHED_DB, key }));
+    const unsettled = (): string | undefined => {
+      const pending = world.members.find(({ running }) => running.node.engine.flushMarks.any);
+      return pending === undefined ? convergenceProblems(world, keys)[0] : `${pending.id} still has pending marks`;
+    };
+    for (let waitedMs = 0; unsettled() !== undefined; waitedMs += 500) {
+      if (waitedMs >= FREED_WITHIN_MS) return [`flushes: after healing, ${unsettled()}`];
       world.slack.wake();
       await world.pass(500);
     }
-    if (pending() !== undefined) return [`after healing: ${pending()} still has pending flush marks`];
     for (const key of KEYS) {
       if (!(await world.settle(this.#read([key], LAST_READ_MS)))) return [`after healing: ${key} cannot be read`];
     }
-    const keys = [...KEYS, ...HINTED_KEYS].map((key) => ({ db: FLUSHED_DB, key }));
-    const problems = [...this.#violations, checkFlushHistory(this.#history), ...convergenceProblems(world, keys)];
+    const problems = [...this.#violations, checkFlushHistory(this.#history)];
     return problems.filter((one) => one !== undefined).map((one) => `flushes: ${one}`);
   }
 

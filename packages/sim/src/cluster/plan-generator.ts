@@ -108,9 +108,9 @@ export function shouldSeedCrossSlots(seed: number): boolean {
   return seed % 3 === 0;
 }
 
-/** Whether the simulator's tools add flushes to this seed even without `--flushes`. */
+/** Whether the simulator's tools add flushes to this seed even without `--flushes`. Such a run is slow. */
 export function shouldSeedFlush(seed: number): boolean {
-  return seed % 7 === 6 && !shouldSeedTrack(seed);
+  return seed % 16 === 0 && !shouldSeedTrack(seed);
 }
 
 /** Whether the simulator's tools change the replication factor in this seed even without `--replicas`. */
