@@ -23,18 +23,24 @@ export const LARGE_BUFFER_BYTES: number = MIB / 2;
 /** Extra room to request for a large buffer that may grow, so that a few more bytes do not cause another copy. */
 export const LARGE_BUFFER_SLACK_BYTES: number = MIB / 4;
 
-/** A leader that sends the largest value to two followers uses five buffers at once. */
-const MAX_SPARE_BYTES = 96 * MIB;
+/** Three buffers for the largest value, which is enough to pass it from one layer to the next. */
+const MAX_SPARE_BYTES = 54 * MIB;
 const IDLE_MS = 2000;
 
 /** A full garbage collection is forced once this much shared memory has been discarded. */
 const COLLECT_BYTES = 32 * MIB;
+
+/** It is also forced if large arrays outside the pool have raised the memory outside the heap by this much. */
+const MAX_EXTERNAL_GROWTH_BYTES = 48 * MIB;
+const MIN_WATCHED_BYTES = 2 * MIB;
 
 export interface LargeBufferHost {
   /** Calls `callback` once after the delay. The timer must not keep the process alive. */
   setTimer(delayMs: number, callback: () => void): void;
   /** Runs a full garbage collection of this thread. */
   collectGarbage(): void;
+  /** The size of this thread's array buffers, including garbage. */
+  externalBytes(): number;
 }
 
 export class LargeBufferPool {
@@ -44,6 +50,9 @@ export class LargeBufferPool {
   #isReviewScheduled = false;
   #wasUsed = false;
   #discardedSharedBytes = 0;
+  /** The lowest value of `externalBytes` since the last forced collection. */
+  #baseExternalBytes = Number.POSITIVE_INFINITY;
+  #isCollectionSet = false;
 
   get spareBytes(): number {
     return this.#spare.bytes;
@@ -74,18 +83,37 @@ export class LargeBufferPool {
   }
 
   /**
+   * Returns a zeroed array that is left to the garbage collector. V8 collects these concurrently, and on a busy machine
+   * too late to keep the node within its memory bound.
+   */
+  allocateUnpooled(length: number): Uint8Array {
+    if (length >= MIN_WATCHED_BYTES && this.#host !== undefined) {
+      const externalBytes = this.#host.externalBytes();
+      this.#baseExternalBytes = Math.min(this.#baseExternalBytes, externalBytes);
+      if (externalBytes - this.#baseExternalBytes >= MAX_EXTERNAL_GROWTH_BYTES) this.#collectSoon();
+    }
+    return new Uint8Array(length);
+  }
+
+  /**
    * Reports shared memory that this thread no longer uses. V8 does not count shared memory when it decides to collect
    * garbage, so any amount of it could otherwise stay resident.
    */
   discardedShared(sizeBytes: number): void {
-    const host = this.#host;
-    if (host === undefined || this.#discardedSharedBytes >= COLLECT_BYTES) return;
     this.#discardedSharedBytes += sizeBytes;
-    if (this.#discardedSharedBytes < COLLECT_BYTES) return;
-    // Collect in a later turn, because the caller may still hold a reference to the memory.
+    if (this.#discardedSharedBytes >= COLLECT_BYTES) this.#collectSoon();
+  }
+
+  /** Collects in a later turn, because the caller may still hold a reference to the memory. */
+  #collectSoon(): void {
+    const host = this.#host;
+    if (host === undefined || this.#isCollectionSet) return;
+    this.#isCollectionSet = true;
     host.setTimer(0, () => {
+      this.#isCollectionSet = false;
       this.#discardedSharedBytes = 0;
       host.collectGarbage();
+      this.#baseExternalBytes = host.externalBytes();
     });
   }
 

@@ -7,6 +7,7 @@
  */
 import { ByteRange } from './byte-range.ts';
 import { copyBytes, dataViewOf } from './bytes.ts';
+import { LARGE_BUFFER_BYTES, largeBuffers } from './large-buffers.ts';
 
 const SLAB_BYTES = 8192;
 /**
@@ -21,7 +22,7 @@ let used = 0;
 
 /** Returns `length` zeroed bytes. Slab memory is never reused. */
 export function allocateSlabBytes(length: number): Uint8Array {
-  if (length > MAX_SLAB_ARRAY_BYTES) return new Uint8Array(length);
+  if (length > MAX_SLAB_ARRAY_BYTES) return largeBuffers.allocateUnpooled(length);
   const start = reserve(length);
   return slab.subarray(start, used);
 }
@@ -31,13 +32,13 @@ export function allocateSlabBytes(length: number): Uint8Array {
  * a typed-array view.
  */
 export function allocateSlabByteRange(length: number): ByteRange {
-  if (length > MAX_SLAB_ARRAY_BYTES) return ByteRange.of(new Uint8Array(length));
+  if (length > MAX_SLAB_ARRAY_BYTES) return ByteRange.of(largeBuffers.allocateUnpooled(length));
   const start = reserve(length);
   return new ByteRange(slab, slabWords, start, used);
 }
 
 export function copyToSlab(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  if (end - start > MAX_SLAB_ARRAY_BYTES) return bytes.slice(start, end);
+  if (end - start > MAX_SLAB_ARRAY_BYTES && end - start <= LARGE_BUFFER_BYTES) return bytes.slice(start, end);
   const copy = allocateSlabBytes(end - start);
   copyBytes(bytes, start, end, copy, 0);
   return copy;

@@ -5,11 +5,19 @@ import { LargeBufferPool } from '../src/large-buffers.ts';
 
 const MIB = 1024 * 1024;
 
-function enabledPool(): { pool: LargeBufferPool; fireTimers: () => void; collections: () => number } {
+function enabledPool(externalBytes = () => 0): {
+  pool: LargeBufferPool;
+  fireTimers: () => void;
+  collections: () => number;
+} {
   const pool = new LargeBufferPool();
   const timers: (() => void)[] = [];
   let count = 0;
-  pool.enable({ setTimer: (_, callback) => void timers.push(callback), collectGarbage: () => void (count += 1) });
+  pool.enable({
+    setTimer: (_, callback) => void timers.push(callback),
+    collectGarbage: () => void (count += 1),
+    externalBytes,
+  });
   return { pool, fireTimers: () => timers.splice(0).forEach((fire) => fire()), collections: () => count };
 }
 
@@ -41,12 +49,12 @@ test('foreign arrays and a second return are ignored, and a pool without a host 
   assert.equal(disabled.spareBytes, 0);
 });
 
-test('spare buffers are limited to 96 MiB, and freed after an interval without use', () => {
+test('spare buffers are limited to 54 MiB, and freed after an interval without use', () => {
   const { pool, fireTimers } = enabledPool();
   for (const bytes of Array.from({ length: 8 }, () => pool.take(16 * MIB))) pool.give(bytes);
   pool.give(pool.take(16 * MIB));
   fireTimers();
-  assert.equal(pool.spareBytes, 96 * MIB);
+  assert.equal(pool.spareBytes, 48 * MIB);
   fireTimers();
   assert.equal(pool.spareBytes, 0);
 });
@@ -59,4 +67,16 @@ test('discarded shared memory causes one collection once it reaches 32 MiB', () 
     return collections();
   });
   assert.deepEqual(counts, [0, 1, 1]);
+});
+
+test('arrays outside the pool cause a collection only if V8 has not freed them', () => {
+  let externalMib = 500;
+  const { pool, fireTimers, collections } = enabledPool(() => externalMib * MIB);
+  const counts = [500, 540, 490, 530, 540, 560].map((mib) => {
+    externalMib = mib;
+    pool.allocateUnpooled(2 * MIB);
+    fireTimers();
+    return collections();
+  });
+  assert.deepEqual(counts, [0, 0, 0, 0, 1, 1]);
 });

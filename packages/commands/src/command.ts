@@ -8,6 +8,7 @@ import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/ring-api';
 import type { RoutedRequest } from '@torc/node/request';
 import type { KeyLock, LockedKeySet } from '@torc/node/store/key-lock';
+import type { Reservation } from '@torc/node/memory/run-size-meter';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { CommandArgs, CommandArgValues } from './args.ts';
@@ -135,7 +136,9 @@ export interface CommandPreparationResult {
   readonly result?: unknown;
   readonly failure?: Error;
   /** How often a page of a collection has been loaded for this command. */
-  readonly pageLoads?: number;
+  readonly pageLoads?: number | undefined;
+  /** Present if the command has waited for memory. */
+  readonly reservation?: Reservation | undefined;
   /**
    * The result of a long run, which is called instead of `run`. It returns false, and changes nothing, if the command
    * must be executed from the start.

@@ -13,7 +13,9 @@
  * 5. A command, transaction or script that runs long is also abandoned, and runs again in slices
  *    (`slicing/long-running-command.ts`). Conflicting commands wait meanwhile.
  * 6. A command that meets the lock or intent of a command across slots is abandoned too, and runs again after that.
+ * 7. So is a command that turns out to be large while the node has no memory for it (`@torc/node/memory/work-memory`).
  */
+import { NEEDS_MEMORY_ERROR } from '@torc/node/memory/run-size-meter';
 import { keysOfPageRange } from '@torc/node/store/collections/page-key';
 import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';
@@ -48,6 +50,44 @@ const MAX_PAGE_LOADS = 8;
  * command's own.
  */
 export function execute(
+  call: Call,
+  command: Command,
+  prepared?: CommandPreparationResult,
+  keysAhead?: () => readonly EngineKey[],
+): Promise<CommandPreparationResult> | undefined {
+  const { runSize } = call.node;
+  runSize.begin(
+    !command.isRead,
+    call.origin.isForwarded ? 2 * requestBytesOf(call, command) : 0,
+    prepared?.reservation,
+  );
+  if (!mayWaitForMemory(command)) runSize.exempt();
+  let waiting: Promise<CommandPreparationResult> | undefined;
+  try {
+    waiting = attempt(call, command, prepared, keysAhead);
+  } finally {
+    runSize.end(waiting === undefined);
+  }
+  return waiting;
+}
+
+/**
+ * The size of a command's arguments, or of the transaction that it runs. The sender of a forwarded command has admitted
+ * these bytes. If they waited again at the leader, a write could miss its time limit and become a hint.
+ */
+export function requestBytesOf({ args, session }: Call, { runsQueue }: Command): number {
+  if (runsQueue === true) return session.transaction?.keptBytes ?? 0;
+  return (args.ends[args.count - 1] as number) - (args.starts[0] as number);
+}
+
+/** Only commands on keys are written so that they can be abandoned at any read. */
+function mayWaitForMemory({ begin, keys, opensCollections, runsQueue, script }: Command): boolean {
+  return (
+    begin === undefined && (keys[0] > 0 || opensCollections === true || runsQueue === true || script !== undefined)
+  );
+}
+
+function attempt(
   call: Call,
   command: Command,
   prepared?: CommandPreparationResult,
@@ -89,7 +129,10 @@ function loadFor(
   const loading = loadKeysFromDisk(call, pages.length === 0 ? keys : [...keys, ...pages], keysAhead);
   const mayLoadAgain =
     (command.opensCollections === true || mayReadStringPages(call, command)) && pageLoads < MAX_PAGE_LOADS;
-  return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
+  const { reservation } = call.node.runSize;
+  if (!mayLoadAgain && reservation === undefined) return loading;
+  const next = { pageLoads: mayLoadAgain ? pageLoads + 1 : undefined, reservation };
+  return (reservation?.keepDuring(loading) ?? loading).then(() => next);
 }
 
 /** Returns a promise if a long run has locked the command's keys. After the wait, it resolves to `next`. */
@@ -113,9 +156,13 @@ function waitForCollections({ node, session }: Call, command: Command): Promise<
     : undefined;
 }
 
-/** Continues a command that has thrown a `CommandRestartSignal` or a `KeyConflict`. Other exceptions are rethrown. */
+/** Continues a command that has been abandoned because it must wait. Other exceptions are rethrown. */
 function restart(call: Call, command: Command, error: unknown): Promise<CommandPreparationResult> {
-  const { keyLocks, workBudget } = call.node;
+  const { keyLocks, runSize, workBudget } = call.node;
+  if (error === NEEDS_MEMORY_ERROR) {
+    call.node.probe.reached('command: waits for memory');
+    return runSize.reserve().then((reservation) => ({ reservation, pageLoads: 0 }));
+  }
   if (error instanceof KeyConflict || error === RESTART_ACROSS_SLOTS_SIGNAL) {
     // Only a routed command has an age and a deadline, and can be returned to its sender.
     if (!call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
@@ -139,6 +186,9 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
 
 function runLong(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparationResult> {
   if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
+  const { workMemory } = call.node;
+  const work = { stage: workMemory.execution, mayWrite: !command.isRead, hasWaited };
+  if (!workMemory.admits(work)) return workMemory.waitForRoom(work, 0).then(() => RETRY_AS_LONG_RUNNING);
   const run = startLongRunningCommand(call, command, hasWaited);
   return call.ringHost === undefined ? run : run.catch((error: unknown) => restart(call, command, error));
 }
@@ -186,13 +236,14 @@ function finishLong(
   finish: (call: Call) => boolean,
 ): Promise<CommandPreparationResult> | undefined {
   let isFinished: boolean;
+  call.node.runSize.exempt();
   try {
     isFinished = finish(call);
   } catch (error) {
     if (errorReplyOfException(error) === undefined) throw error;
     return replyWithDiscarded(call, command, error);
   }
-  if (!isFinished) return execute(call, command);
+  if (!isFinished) return Promise.resolve(RETRY_COMMAND_AFTER_WAIT);
   sendEvents(call);
   return undefined;
 }

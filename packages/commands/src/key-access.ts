@@ -114,6 +114,16 @@ export function lookUpStringOrHead(call: Call, arg: number): boolean {
   return found;
 }
 
+/** Like `lookUpStringOrHead`, for a command that uses only the length or a few bytes of the string. */
+export function lookUpStringPart(call: Call, arg: number): boolean {
+  call.view.isPartial = true;
+  try {
+    return lookUpStringOrHead(call, arg);
+  } finally {
+    call.view.isPartial = false;
+  }
+}
+
 /** Like `requireStringType` for `call.view`, which then shows the whole string. */
 export function requireWholeString(call: Call, arg: number): void {
   requireStringType(call.view);

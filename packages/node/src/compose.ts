@@ -40,6 +40,8 @@ import { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-wri
 import { resetReplicationState } from './replication/replica-store/reset-state.ts';
 import { FlushMarkWriter } from './store/flush-mark-writer.ts';
 import { KeyLocks } from './store/key-locks.ts';
+import { RunSizeMeter } from './memory/run-size-meter.ts';
+import { WorkMemory, workMemoryLimitsOf } from './memory/work-memory.ts';
 import { Keyspace } from './store/keyspace.ts';
 import { TorcNode } from './node.ts';
 import { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
@@ -165,21 +167,22 @@ export async function composeNodeParts(
   role: Role,
 ): Promise<NodeParts> {
   checkBuckets(options);
+  const { limits, buckets } = options;
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
   const pacer = new BackgroundWorkPacer(ports.clock, ports.probe);
   const broker = new Broker(ports.probe, options.eventClasses);
+  const workMemory = newWorkMemory(ports, options, () => engine.isFlushBehind);
+  const onCommit = [workMemory, pacer, broker];
   const events: CommitLogBatchListener = {
     durable: (batch) => {
-      if (role.isStandalone) {
-        pacer.committed(batch);
-        broker.committed(batch);
-      }
+      if (role.isStandalone) for (const part of onCommit) part.committed(batch);
       listener.durable(batch);
     },
     refused: (batch) => {
       if (!keepFloor) recordStore.writer.raiseLineageFloor();
       keyLocks.closeAll('outdated');
       for (const part of [sweep, collector, evictor]) part.onRefused();
+      workMemory.committed(batch);
       broker.abandoned(batch - 1);
       listener.refused(batch);
     },
@@ -192,8 +195,7 @@ export async function composeNodeParts(
   const stamps = stampSource(ports, engine, clock);
   const actor = engine.state(STATE_VERSION_VECTOR_ACTOR_ID) || role.actor;
   const boot = Math.max(engine.state(STATE_BOOT_COUNT) + 1, role.boot ?? 1);
-  const { limits, buckets } = options;
-  const recordStore = newRecordStore({ ports, engine, stamps, clock }, options, actor);
+  const recordStore = newRecordStore({ ports, engine, stamps, clock, workMemory }, options, actor);
   const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, recordStore });
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker, keyChanges }));
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore });
@@ -201,7 +203,7 @@ export async function composeNodeParts(
   const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
   const base = { ports, clock, engine, pacer, recordStore, expirer, backgroundWriter, broker, stamps, keyLocks };
   const [sweep, collector] = [new ExpirySweep(base), new PageGarbageCollector({ ...base, buckets })];
-  const parts = { ...base, sweep, collector };
+  const parts = { ...base, sweep, collector, workMemory };
   const evictor = new Evictor({ ...parts, buckets, actor, random: ports.random.fork('eviction') }, settings);
   // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
   recordStart(engine, { actor, boot });
@@ -237,6 +239,14 @@ function withFlushParts(parts: PartsBeforeFlush, role: Role): PartsBeforeFlush &
     if (role.isStandalone) flushMarks.saveKeyCounts();
   });
   return { ...parts, flushCollector, flushMarkWriter: new FlushMarkWriter(parts) };
+}
+
+/** With the simulator's scarce budget, most commands are large, and only one of them fits into a stage. */
+function newWorkMemory({ clock, probe }: NodePorts, options: NodeOptions, isFlushBehind: () => boolean): WorkMemory {
+  const scarce = { largeBytes: 32, turnBytes: 64, forwardingBytes: 64, executionBytes: 64 };
+  const limits = workMemoryLimitsOf(options.engine.memoryBytes);
+  const changes = options.workMemory ?? (probe.cruel('scarce-work-memory') ? scarce : {});
+  return new WorkMemory(clock, { ...limits, ...changes }, isFlushBehind);
 }
 
 function connectPacer(engine: Engine, pacer: BackgroundWorkPacer): void {
@@ -293,10 +303,11 @@ function recordBugs({
 }
 
 function newRecordStore(
-  { ports, engine, stamps, clock }: Pick<NodeParts, 'engine' | 'stamps' | 'clock'> & { readonly ports: NodePorts },
+  parts: Pick<NodeParts, 'engine' | 'stamps' | 'clock' | 'workMemory'> & { readonly ports: NodePorts },
   options: NodeOptions,
   actor: number,
 ): RecordStore {
+  const { ports, engine, stamps, clock } = parts;
   // A version vector lists a node's writes as intervals of timestamps. Make the writes of this boot start a new
   // interval instead of extending one from an earlier boot. Some writes of earlier boots may have been lost, and an
   // extended interval would claim to include them.
@@ -304,8 +315,9 @@ function newRecordStore(
   const { limits, buckets } = options;
   const treeSizes = treeSizesOf(ports, options);
   const random = ports.random.fork('collections');
+  const runSize = new RunSizeMeter(ports.clock, engine, parts.workMemory);
   return new RecordStore(
-    { engine, stamps, clock, limits, buckets, treeSizes, random, probe: ports.probe, ...recordBugs(ports) },
+    { engine, stamps, clock, limits, buckets, treeSizes, random, runSize, probe: ports.probe, ...recordBugs(ports) },
     { actor, lineageFloor },
   );
 }

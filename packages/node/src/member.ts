@@ -278,15 +278,17 @@ function exchangesOf(
 
 /** Reports the outcome of log batches, first to the keyspace events that wait for them and then to the replies. */
 function commitListener({
-  parts: { broker },
+  parts: { broker, workMemory },
   listener,
 }: Opened): Pick<ReplicationHostDeps, 'onCommitted' | 'onAbandoned'> {
   return {
     onCommitted: (batch) => {
+      workMemory.committed(batch);
       broker.committed(batch);
       listener.durable(batch);
     },
     onAbandoned: (above) => {
+      workMemory.committed(Number.POSITIVE_INFINITY);
       broker.abandoned(above);
       listener.abandoned?.(above);
     },

@@ -12,6 +12,7 @@ import type { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.t
 import type { Evictor } from './eviction/evictor.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './limits.ts';
+import type { WorkMemory } from './memory/work-memory.ts';
 import type { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import type { Broker } from './pubsub/broker.ts';
 import type { BackgroundWriter } from './store/background-writer.ts';
@@ -71,6 +72,7 @@ export interface NodeParts {
   readonly stamps: HybridTimestampSource;
   readonly keyspace: Keyspace;
   readonly keyLocks: KeyLocks;
+  readonly workMemory: WorkMemory;
   readonly workBudget: CommandWorkBudget;
   readonly waiters: Waiters;
   readonly waits: ClientWaits;

@@ -4,6 +4,7 @@ import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/option
 import { DEFAULT_BUCKETS, type Bucket } from './bucket.ts';
 import type { BudgetFlags } from './eviction/budget-flags.ts';
 import { DEFAULT_LIMITS, type NodeLimits } from './limits.ts';
+import type { WorkMemoryLimits } from './memory/work-memory.ts';
 
 export interface NodeOptions {
   readonly engine: EngineOptions;
@@ -17,6 +18,8 @@ export interface NodeOptions {
   readonly frozenExpiryClockMs?: number;
   /** The page sizes of collections. Default: `DEFAULT_TREE_SIZE_LIMITS`. Tests use tiny pages. */
   readonly treeSizes?: TreeSizeLimits;
+  /** Overrides the budget for work in progress, which follows from the engine's memory. Tests lower it. */
+  readonly workMemory?: Partial<WorkMemoryLimits> | undefined;
 }
 
 export const DEFAULT_NODE_OPTIONS: NodeOptions = {

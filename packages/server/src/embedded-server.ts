@@ -48,7 +48,6 @@ export function embeddedServer(node: TorcNode, clock: Clock, options: EmbeddedSe
         ? { list: () => Promise.resolve([]), remove: () => Promise.resolve() }
         : savedCheckpoints(directory),
     random: Math.random,
-    memoryBytes: 0,
     ...(member && { ringHost: { ring: new RingApi(member, clock), leaders: member.router, listed: [], placeOf } }),
   });
 }

@@ -484,7 +484,6 @@ export function toRespServerOptions(
     random: () => randomInt(2 ** 47) / 2 ** 47,
     shutdown: runtime.requestShutdown,
     mayReply: runtime.holdsDirectory,
-    memoryBytes: runtime.options.engine.memoryBytes,
     onClientNamed: options.clusterEnabled === undefined ? clusterModeAdvisor(runtime.log) : undefined,
     onEviction: (cut) => throttle.emit((untold) => runtime.log.emit('client-cut', { ...cut, untold })),
   };

@@ -176,7 +176,10 @@ export const FEATURE_EVICTION = 'eviction';
 /** Feature: the node reads topologies in which the replication factor changes. */
 export const FEATURE_REPLICATION_CHANGES = 'replication-changes';
 
-/** Feature: the node runs commands across slots, and reads topologies that allow them. */
+/**
+ * Feature: the node runs commands across slots, and accepts offers of large replies. It stands for all additions of
+ * release 0.4, because earlier releases accept only 32 features in a handshake.
+ */
 export const FEATURE_TRANSACTIONS = 'transactions';
 
 /** Feature: the node stores function libraries. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */

@@ -7,7 +7,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
-import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
+import { MALLOC_LAUNCH_ENV, V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { liveHolderPid } from '@torc/server/directory/lock-holder';
@@ -108,7 +108,7 @@ export class DevCluster {
       {
         stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
         detached: true,
-        env: { ...process.env, ...this.#settings.secrets },
+        env: { ...MALLOC_LAUNCH_ENV, ...process.env, ...this.#settings.secrets },
       },
     );
     const ended = new Promise<void>((resolve) => {

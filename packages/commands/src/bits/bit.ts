@@ -1,6 +1,6 @@
 /** GETBIT, SETBIT, BITCOUNT and BITPOS. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
-import { countWrite, lookUpStringOrHead } from '../key-access.ts';
+import { countWrite, lookUpStringOrHead, lookUpStringPart } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { shouldEditInPages } from '../values/paged-string-edits.ts';
@@ -20,7 +20,7 @@ const getbit: CommandTableRow = {
     const { reply, view } = call;
     const bit = parseBitOffsetArg(call, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
-    if (!lookUpStringOrHead(call, 1)) return reply.integer(0);
+    if (!lookUpStringPart(call, 1)) return reply.integer(0);
     if (isPagedString(view)) return getPagedBit(call, bit);
     reply.integer(bitAt(view.bytes, view.valueStart, view.valueEnd, bit));
   },

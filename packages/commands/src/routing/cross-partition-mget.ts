@@ -4,6 +4,8 @@
  * depends on the sizes of the values that the connection has read before.
  */
 import type { ByteRange } from '@torc/base/byte-range';
+import type { MemoryHolding } from '@torc/node/memory/stage-memory';
+import type { WorkMemory } from '@torc/node/memory/work-memory';
 import type { RequestOutcome } from '@torc/node/request';
 import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import type { CommandArgs } from '../args.ts';
@@ -13,7 +15,7 @@ import type { Session } from '../session.ts';
 import { encodeForwardedCommand } from './wire-format.ts';
 import { encodeErrorReply, replyFromLeaderResult } from './reply-from-leader-result.ts';
 import { elementByteRanges, isErrorReplyBytes } from './reply-parsing.ts';
-import { sendRequestsToLeaders, type ForwardedRequestSettings } from './send.ts';
+import { sendRequestsToLeaders } from './send.ts';
 import { encodeRespArray, type PerLeaderCommandPart } from './split.ts';
 
 /**
@@ -25,9 +27,6 @@ const MAX_KEYS = 256;
 const WAVE_BYTES = 2 * 1024 * 1024;
 
 const TOO_LONG = encodeErrorReply(`ERR ${new ReplyTooLong(MAX_REPLY_BYTES).message}`);
-const NO_ROOM = encodeErrorReply(
-  'OOM other calls are reading many large values, leaving too little memory: retry, or request fewer keys',
-);
 
 /** The keys of one hash range that are still to be read. */
 interface Keys {
@@ -38,9 +37,6 @@ interface Keys {
    */
   readonly picks: number[];
 }
-
-/** The total size of the values that a node's unfinished MGETs hold. */
-const held = new WeakMap<RingAccess, { bytes: number }>();
 
 /**
  * Runs an MGET whose keys span several partitions. Returns the encoded reply, and the outcomes of the last batch of
@@ -54,15 +50,18 @@ export async function readAcrossPartitions(
 ): Promise<readonly [Uint8Array, readonly RequestOutcome[]]> {
   const { db, session } = call;
   const { protocol } = call.reply;
-  const deadlineMs = call.origin.deadlineMs ?? ringHost.ring.monotonicMs() + ringHost.ring.options.deadlineMs;
-  const terms: ForwardedRequestSettings = { session, writes: false, level: session.readLevel, deadlineMs };
+  const { workMemory } = call.node;
+  const { deadlineMs: givenDeadlineMs } = call.origin;
+  const terms = { session, writes: false, level: session.readLevel, deadlineMs: 0 };
   const left = parts.map(({ rangeId, picks = [] }) => ({ rangeId, picks }));
   const values = new Array<ByteRange>(args.count - 1);
-  const all = held.get(ringHost) ?? { bytes: 0 };
-  held.set(ringHost, all);
+  const held = workMemory.forwarding.growingHolding();
   let [bytes, largest] = [0, 1];
   try {
     for (let size = firstWaveKeys(session); ; size = Math.min(MAX_KEYS, Math.ceil(WAVE_BYTES / largest))) {
+      // A large read may wait for memory, so each of its waves has a deadline of its own.
+      if (terms.deadlineMs === 0 || bytes > workMemory.largeBytes)
+        terms.deadlineMs = givenDeadlineMs ?? ringHost.ring.monotonicMs() + ringHost.ring.options.deadlineMs;
       const wave = takeWave(left, size);
       const requests = wave.map(({ rangeId, picks }) => ({
         rangeId,
@@ -79,17 +78,24 @@ export async function readAcrossPartitions(
           values[(picks[at + 1] as number) - 1] = value;
           largest = Math.max(largest, value.length);
           bytes += value.length;
-          all.bytes += value.length;
         }
       }
       session.largestValueBytes = largest;
       if (bytes > MAX_REPLY_BYTES) return [TOO_LONG, outcomes];
       if (left.length === 0) return [encodeRespArray(values), outcomes];
-      if (bytes > WAVE_BYTES && all.bytes > MAX_REPLY_BYTES) return [NO_ROOM, outcomes];
+      held.set(bytes);
+      if (bytes > workMemory.largeBytes) await waitForRoom(workMemory, held);
     }
   } finally {
-    all.bytes -= bytes;
+    held.release();
   }
+}
+
+/** The values need room while they are gathered, and then as a reply. */
+async function waitForRoom(workMemory: WorkMemory, held: MemoryHolding): Promise<void> {
+  if (!held.mayGrow) await new Promise<void>((resolve) => workMemory.whenMayGrow(held, resolve));
+  const { output } = workMemory;
+  if (output.isFull) await workMemory.waitForRoom({ stage: output, mayWrite: false, hasWaited: false }, 0);
 }
 
 /**

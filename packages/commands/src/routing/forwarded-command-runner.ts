@@ -40,9 +40,6 @@ import { appendBlockingRetryArgs } from './empty-attempt.ts';
 import { ScriptResendNeededError } from './script-context.ts';
 import { unroutableError } from './shared-hash-range.ts';
 
-/** A reply buffer that has grown beyond this size is released. */
-const KEEP_BYTES: number = 256 * 1024;
-
 /** Maximum number of a command's keys that are loaded in advance. */
 const MAX_PRELOADED_KEYS = 16;
 
@@ -59,7 +56,7 @@ export class ForwardedCommandRunner implements CommandRunner {
   readonly #dropsLongReplies: boolean;
   /** The session in which the conditions of waiters are evaluated. It never gets a reply. */
   readonly #waitersSession = new Session(new ReplyBuffer());
-  #call: Call;
+  readonly #call: Call;
   /** The kind of the body that was decoded last. */
   #kind = 0;
   /** Whether that body has a command that opens collections. */
@@ -157,7 +154,6 @@ export class ForwardedCommandRunner implements CommandRunner {
     const published = outbox.size > 0;
     const endedMs = clock.monotonicMs();
     const tookUs = Math.max(0, Math.round((endedMs - beganMs) * 1000));
-    if (reply.bytes.length > KEEP_BYTES) this.#call = this.#newCall();
     return {
       reply: encodeResult(call, tookUs),
       endedMs,
@@ -257,7 +253,9 @@ function encodeResult(call: Call, tookUs: number): ByteRange {
     reply.error(`ERR ${excess.message}`);
   }
   if (session.outbox.size === 0) return encodeLeaderResult(reply, tookUs);
-  return encodeLeaderResultWithPubSub(reply, tookUs, session.outbox.take());
+  const result = encodeLeaderResultWithPubSub(reply, tookUs, session.outbox.take());
+  reply.discard(reply.end, false);
+  return result;
 }
 
 /** If a script asks to be sent again, replaces its error reply with that request, and returns true. */

@@ -282,7 +282,7 @@ export function decodeArgs(body: Uint8Array): CommandArgs {
 }
 
 export function encodeLeaderResult(reply: ReplyBuffer, tookUs: number): ByteRange {
-  const result = reply.copyFrom(0, TIME_BYTES);
+  const result = reply.takeAll(TIME_BYTES);
   result.words.setUint32(result.end - TIME_BYTES, Math.min(tookUs, MAX_TIME_US), true);
   return result;
 }

@@ -50,6 +50,7 @@ function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): 
   const host = new InlineHost(commands, allowance, script);
   try {
     node.withFrozenClock(() => server.scripts.interpreter.run(scriptInvocationOf(call, script), host, commands.reply));
+    node.runSize.add(commands.reply.end);
     reply.reserveValues(commands.reply.end);
     reply.append(commands.reply);
     commands.finish();

@@ -60,6 +60,8 @@ export class LongRunningCommand implements LongRunningCommandContext {
     this.call.keyspace = this.lock.keyspace;
     this.#slicer = new KeyLockTimeSlicer(node, outer.server.clock, this.lock);
     this.#keepsKilledWrites = node.probe.planted('killed-script-leaves-writes');
+    // A command across slots holds locks on other nodes, and has been admitted with its records.
+    if (origin.crossSlot === undefined) this.#slicer.countMemory(node.workMemory, () => this.call.reply.end);
     node.probe.reached(this.lock.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
   }
 
@@ -189,6 +191,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     try {
       const endReply = END_REPLIES[this.lock.end ?? 'released'];
       if (endReply !== undefined) throw new CommandAborted(endReply);
+      call.node.runSize.add(reply.end + this.lock.keyspace.pendingBytes);
       call.reply.reserveValues(reply.end);
       const outcome = this.lock.apply();
       if (outcome === 'outdated') return false;
@@ -198,6 +201,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
       this.lock.close('released');
     }
     call.reply.raw(reply.bytes.subarray(0, reply.end));
+    reply.discard(reply.end, false);
     session.outbox.copyTo(call.session.outbox, true);
     this.#work.onApplied?.(call, session.db);
     return true;

@@ -12,6 +12,7 @@ import {
   lookUpKey,
   lookUpString,
   lookUpStringOrHead,
+  lookUpStringPart,
   readKey,
   removeKey,
   requireWholeString,
@@ -112,7 +113,7 @@ const strlen: CommandTableRow = {
   syntax: 'key',
   run(call): void {
     const { reply, view } = call;
-    reply.integer(lookUpStringOrHead(call, 1) ? stringLengthOf(view) : 0);
+    reply.integer(lookUpStringPart(call, 1) ? stringLengthOf(view) : 0);
   },
 };
 

@@ -4,12 +4,12 @@ import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import { argLength, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
-import { lookUpStringOrHead } from '../key-access.ts';
+import { lookUpStringOrHead, lookUpStringPart } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { editInPages, shouldEditInPages, writeInSteps } from '../values/paged-string-edits.ts';
-import { isPagedString, replyWithPagedRange, stringLengthOf } from '../values/paged-string-reads.ts';
+import { isPagedString, replyWithPagedRange, STRING_STEP_BYTES, stringLengthOf } from '../values/paged-string-reads.ts';
 import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
 
 const getrange: CommandTableRow = {
@@ -101,7 +101,8 @@ function answerRange(call: Call): void {
   const first = call.int64(2);
   const last = call.int64(3);
   if (first === undefined || last === undefined) return reply.error(NOT_AN_INTEGER);
-  if (!lookUpStringOrHead(call, 1)) return reply.bulk(view.bytes, 0, 0);
+  const isShort = first < 0 === last < 0 && Number(last) - Number(first) < STRING_STEP_BYTES;
+  if (!(isShort ? lookUpStringPart : lookUpStringOrHead)(call, 1)) return reply.bulk(view.bytes, 0, 0);
   const length = stringLengthOf(view);
   if (first < 0 && last < 0 && first > last) return reply.bulk(view.bytes, 0, 0);
   let from = clampToSafeInteger(first);

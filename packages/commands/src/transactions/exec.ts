@@ -5,6 +5,7 @@
  * (`failsOnlyItsCommand`). EXEC takes one event-loop turn, unless it runs long (`long-exec.ts`). On a ring, it runs on
  * the leader of the keys (`forward-exec.ts`).
  */
+import { NEEDS_MEMORY_ERROR } from '@torc/node/memory/run-size-meter';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
@@ -74,7 +75,7 @@ const exec: CommandTableRow = {
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
     // That must happen before any queued command runs, because commands such as CONFIG SET cannot be undone.
     const keys = node.engine.isInMemory || call.origin.crossSlot !== undefined ? [] : transactionKeys(call);
-    for (const { bucket, bytes, start, end } of keys) keyspace.read(bucket, bytes, start, end, view);
+    for (const { bucket, bytes, start, end } of keys) keyspace.readMetadata(bucket, bytes, start, end, view);
     session.transaction = undefined;
     if (transaction.hasFailed) return reply.error('EXECABORT Transaction discarded because of previous errors.');
     // Call `prepare` before checking the watched keys, because `prepare` can change them. It may sync the commit log,
@@ -114,7 +115,7 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
     if (call.keyspace.atomically(() => runQueue(call, transaction))) holdReplyUntilWriteCommits(call);
   } catch (error) {
     call.session.db = call.db;
-    if (error instanceof CommandRestartSignal) call.session.transaction = transaction;
+    if (error instanceof CommandRestartSignal || error === NEEDS_MEMORY_ERROR) call.session.transaction = transaction;
     const text = errorReplyOfException(error);
     if (text === undefined) throw error;
     outbox.truncate(savepoint);
@@ -132,6 +133,7 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
   const call = outer.nested(outer.args, outer.db);
   call.slicing.mayRunLong = mayRunLong(outer, transaction);
   markCallAsInTransaction(call, transaction);
+  if (call.transaction?.isRepeatable !== true) call.node.runSize.exempt();
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
     beginQueuedCommand(call, queued, step);

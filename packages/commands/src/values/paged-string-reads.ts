@@ -36,6 +36,7 @@ function readPagedRange(call: Call, value: PagedString, from: number, to: number
   // The disk reads of a transaction or script block the event loop, unless it runs in slices.
   const mayBlock = (call.transaction !== undefined || call.session.isScript) && !call.node.engine.isInMemory;
   if (mayBlock && to - from > MAX_INLINE_BYTES && mayRestartCommand(call)) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+  call.node.runSize.expect(to - from);
   call.node.warnOfStall(to - from);
   try {
     return value.read(from, to);

@@ -37,7 +37,8 @@ export class MessageIo {
     const length = encodedMessageBytes(message);
     // Nothing else from this node arrives on the connection until a large message has been transmitted.
     this.#stallWarnings.announce(length);
-    const bytes = length <= OUT.length ? OUT : largeBuffers.take(length);
+    const inPlace = length <= OUT.length ? OUT : withHeadroom(message, length);
+    const bytes = inPlace ?? largeBuffers.take(length);
     try {
       encodeMessageInto(message, bytes, 0);
     } catch (error) {
@@ -46,7 +47,7 @@ export class MessageIo {
       return false;
     }
     const result = connection.send(bytes, 0, length, isHeld);
-    largeBuffers.give(bytes);
+    if (inPlace === undefined) largeBuffers.give(bytes);
     return result !== 'refused';
   }
 
@@ -75,4 +76,11 @@ export class MessageIo {
     this.#stallWarnings.announce(end - start);
     return receiveMessage(bytes, start, end, this.#stamps);
   }
+}
+
+/** Returns the memory in which a message can be encoded around its body, if its sender has left room for that. */
+function withHeadroom(message: PeerMessage, length: number): Uint8Array | undefined {
+  if ((message.kind !== 'lead' && message.kind !== 'run') || message.hasHeadroom !== true) return undefined;
+  const { buffer, byteOffset } = message.body;
+  return new Uint8Array(buffer, byteOffset - REPLICATION_BODY_OFFSET, length);
 }

@@ -25,6 +25,7 @@ import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluste
 import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
+import { REPLICATION_BODY_OFFSET } from '@torc/wire/peer/codec';
 import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/message-io.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
@@ -536,7 +537,9 @@ export class ReplicationHost {
     const recordBytes = recordBytesOfMessage(message);
     const isLarge = recordBytes >= LARGE_BUFFER_BYTES;
     const room = isLarge ? largeBuffers.take(recordBytes + LARGE_BUFFER_SLACK_BYTES) : REPLICATION_SEND_BUFFER;
-    const lead = { kind: 'lead', stamp: node.stamps.last, body: encodeReplicationMessage(message, room) } as const;
+    const body = encodeReplicationMessage(message, isLarge ? room.subarray(REPLICATION_BODY_OFFSET) : room);
+    const hasHeadroom = isLarge && body.buffer === room.buffer;
+    const lead = { kind: 'lead', stamp: node.stamps.last, body, hasHeadroom } as const;
     let isQueued: boolean;
     if (message.type === 'ack') isQueued = peers.sendBack(to, lead);
     else isQueued = isDeferred === true ? peers.sendDeferred(to, lead) : peers.send(to, lead);

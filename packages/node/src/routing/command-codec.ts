@@ -13,6 +13,7 @@ import type { RequestRole, SlotRanges } from '../request.ts';
 const VERSION = 1;
 const COMMANDS = 0;
 const RESULTS = 1;
+const ACCEPTANCES = 2;
 
 const WRITES = 1;
 const IS_RETRY = 2;
@@ -81,6 +82,7 @@ export interface ForwardedCommand {
  *   sender's hints.
  * - `cross-slot`: the command did not run, because it uses other slots. It must be sent again with that role.
  * - `in-doubt`: the command did not run, because a key has an intent whose outcome cannot be determined now.
+ * - `offered`: the command ran, and its reply is sent once it is accepted. `leader` holds the size of the reply.
  */
 export const RESULT_KINDS = [
   'answered',
@@ -94,6 +96,7 @@ export const RESULT_KINDS = [
   'behind',
   'cross-slot',
   'in-doubt',
+  'offered',
 ] as const;
 
 export type ResultKind = (typeof RESULT_KINDS)[number];
@@ -120,6 +123,25 @@ export interface ResultsMessage {
   /** The time on the sending node's monotonic clock when it sent this message. */
   readonly nowMs: number;
   readonly results: readonly ForwardedResult[];
+}
+
+/** Identifies one attempt of a request among those of its sender. */
+export type AttemptId = Pick<ForwardedResult, 'count' | 'attempt'>;
+
+export interface AcceptancesMessage {
+  readonly type: 'acceptances';
+  /** The attempts whose offered replies the sender has room for. */
+  readonly attempts: readonly AttemptId[];
+}
+
+export function writeAcceptances(writer: ByteWriter, attempts: readonly AttemptId[]): void {
+  writer.u8(VERSION);
+  writer.u8(ACCEPTANCES);
+  writer.varint(attempts.length);
+  for (const { count, attempt } of attempts) {
+    writer.varint(count);
+    writer.varint(attempt);
+  }
 }
 
 /** Writes the message header. It must be followed by `count` calls of `writeCommand`. */
@@ -179,23 +201,37 @@ export function writeResult(writer: ByteWriter, { count, attempt, kind, leader, 
   writer.range(reply);
 }
 
-export function decodeCommandMessage(bytes: Uint8Array): CommandsMessage | ResultsMessage {
+type CommandMessage = CommandsMessage | ResultsMessage | AcceptancesMessage;
+
+export function decodeCommandMessage(bytes: Uint8Array): CommandMessage {
   const reader: ByteReader = new ByteReader('a forwarded-command message', bytes);
   const version = reader.u8();
   if (version !== VERSION) throw reader.error(`unsupported version ${version}; this node supports version ${VERSION}`);
-  const type = reader.u8();
-  reader.require(type <= RESULTS, 'unknown message type');
-  const message: CommandsMessage | ResultsMessage =
-    type === COMMANDS
-      ? {
-          type: 'commands',
-          bootId: reader.varint(),
-          sentMs: reader.varint(),
-          commands: readList(reader, readCommand),
-        }
-      : { type: 'results', nowMs: reader.varint(), results: readResults(reader, bytes) };
+  const message = readMessage(reader, bytes);
   reader.require(reader.isDone, 'bytes are left over');
   return message;
+}
+
+function readMessage(reader: ByteReader, bytes: Uint8Array): CommandMessage {
+  switch (reader.u8()) {
+    case COMMANDS:
+      return {
+        type: 'commands',
+        bootId: reader.varint(),
+        sentMs: reader.varint(),
+        commands: readList(reader, readCommand),
+      };
+    case RESULTS:
+      return { type: 'results', nowMs: reader.varint(), results: readResults(reader, bytes) };
+    case ACCEPTANCES:
+      return { type: 'acceptances', attempts: readList(reader, readAttemptId) };
+    default:
+      throw reader.error('unknown message type');
+  }
+}
+
+function readAttemptId(reader: ByteReader): AttemptId {
+  return { count: reader.varint(), attempt: reader.varint() };
 }
 
 function readList<T>(reader: ByteReader, read: (reader: ByteReader, index: number) => T): T[] {

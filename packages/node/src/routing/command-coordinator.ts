@@ -239,6 +239,7 @@ export class CommandCoordinator {
       case 'in-doubt':
         return this.#onKeyInDoubt(request);
       case 'running':
+      case 'offered':
         return this.#onStillRunning(request);
       case 'short':
         return this.#onTooFewReplicas(request);

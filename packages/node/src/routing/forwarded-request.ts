@@ -5,6 +5,7 @@
 import { ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { RequestId } from '@torc/cluster/replication/messages';
+import type { MemoryHolding } from '../memory/stage-memory.ts';
 import type { CommandResult, RequestRole, SlotRanges } from '../request.ts';
 import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-codec.ts';
 import type { ReadRepliesAwaitingReplication } from './read-replies-awaiting-replication.ts';
@@ -62,6 +63,8 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   unlogged: ReadRepliesAwaitingReplication | undefined = undefined;
   kind: ResultKind = 'answered';
   reply: ByteRange = EMPTY_RANGE;
+  /** The memory of a large reply, until the request ends. */
+  replyMemory: MemoryHolding | undefined = undefined;
   leader = 0;
   heldBy: CommandResult['heldBy'] = undefined;
   /** The sequence number of the replication append that carries the request's changes. */
@@ -119,6 +122,7 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   /** Sends the request's recorded outcome, with `reply`, to the node that sent the request. */
   answer(reply: ByteRange = this.reply): void {
     this.reply = reply;
+    this.replyMemory?.release();
     this.#sender.onEnd(this);
   }
 

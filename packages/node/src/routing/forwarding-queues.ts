@@ -7,6 +7,8 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
 import { largeBuffers } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
+import { REPLICATION_BODY_OFFSET } from '@torc/wire/peer/codec';
+import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import {
@@ -55,11 +57,11 @@ class MessageBatch {
    * Copies the header `head` in front of this batch's contents, and returns the whole message. The returned bytes are
    * valid until this batch is reused.
    */
-  withHeader(head: ByteWriter): Uint8Array {
+  toMessage(head: ByteWriter, stamp: number): PeerMessage {
     const { bytes, end } = this.writer;
     const start = MAX_COMMAND_MESSAGE_HEADER_BYTES - head.end;
     copyBytes(head.bytes, 0, head.end, bytes, start);
-    return bytes.subarray(start, end);
+    return { kind: 'run', stamp, body: bytes.subarray(start, end), hasHeadroom: start >= REPLICATION_BODY_OFFSET };
   }
 }
 
@@ -174,7 +176,7 @@ export class ForwardingQueues {
     for (let run = commands.shift(); run !== undefined; run = commands.shift()) {
       this.#head.end = 0;
       writeCommandsHeader(this.#head, bootId, Math.floor(this.clocks.at(node, run.sinceMs)), run.counts.length);
-      hasRoom &&= peers.send(node, { kind: 'run', stamp: stamps.last, body: run.withHeader(this.#head) });
+      hasRoom &&= peers.send(node, run.toMessage(this.#head, stamps.last));
       if (!hasRoom) onUnsent(node, run.counts);
       this.#release(run);
     }
@@ -185,7 +187,7 @@ export class ForwardingQueues {
     for (let run = results[0]; run !== undefined; run = results[0]) {
       this.#head.end = 0;
       writeResultsHeader(this.#head, Math.floor(nowMs), run.counts.length);
-      if (!peers.sendBack(node, { kind: 'run', stamp: stamps.last, body: run.withHeader(this.#head) })) return;
+      if (!peers.sendBack(node, run.toMessage(this.#head, stamps.last))) return;
       results.shift();
       this.#release(run);
     }

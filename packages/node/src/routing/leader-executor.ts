@@ -260,6 +260,7 @@ export class LeaderExecutor implements TransactionExecutor {
     for (const request of beyond) {
       request.untilMs ??= nowMs + request.withinMs;
       if (nowMs <= request.untilMs) this.#answer(request);
+      else request.replyMemory?.release();
     }
   }
 
@@ -312,6 +313,8 @@ export class LeaderExecutor implements TransactionExecutor {
     }
     const endedMs = result?.endedMs ?? nowMs;
     if (result !== undefined) request.ran(result);
+    if (request.reply.length > node.workMemory.largeBytes)
+      request.replyMemory = node.workMemory.execution.hold(request.reply.length);
     const hasChanges = changes !== undefined;
     let number: number;
     if (hasChanges) {
@@ -450,8 +453,9 @@ export class LeaderExecutor implements TransactionExecutor {
   }
 
   #scheduleReport(): void {
-    const { keyLocks, ports, recordStore, workBudget } = this.#deps.node;
-    const mayWaitLong = keyLocks.any || workBudget.hasWaiters || recordStore.slotLocks.any;
+    const { keyLocks, ports, recordStore, workBudget, workMemory } = this.#deps.node;
+    const mayWaitLong =
+      keyLocks.any || workBudget.hasWaiters || workMemory.waiterCount > 0 || recordStore.slotLocks.any;
     if (this.#isReportDue || !mayWaitLong || this.#loading.size === 0) return;
     this.#isReportDue = true;
     ports.clock.setTimer(REPORT_MS, () => {

@@ -8,7 +8,7 @@
  * replication.
  */
 import { assert } from '@torc/base/assert';
-import { ByteRange } from '@torc/base/byte-range';
+import { ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
 import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
@@ -43,6 +43,7 @@ import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from
 import { CommandCoordinator } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
 import type { LeaderToClientAffinity } from '../balancing/leader-to-client-affinity.ts';
+import { ReceivedOffers, WithheldReplies } from './reply-offers.ts';
 import { PARTITIONS_SPLIT_ERROR_MESSAGE } from './request-failures.ts';
 import { ShardingLayoutSwitchCommandGate } from './sharding-layout-switch-command-gate.ts';
 import { LocalCommandFastPath } from './local-command-fast-path.ts';
@@ -109,6 +110,8 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #coordinator: CommandCoordinator;
   readonly #executor: LeaderExecutor;
   readonly #forwarding: ForwardingQueues;
+  readonly #withheld: WithheldReplies;
+  readonly #offers: ReceivedOffers;
   readonly #leaderlessHost: LeaderlessCommandHost;
   readonly #pause: ShardingLayoutSwitchCommandGate;
   readonly #callers = new Map<number, Caller>();
@@ -138,6 +141,7 @@ export class Router implements RouterApi, ReplicationObserver {
       allSupportScripts: () => deps.ring.others.every((peer) => peers.knownFeatures.has(peer, FEATURE_SCRIPTS)),
     });
     this.#forwarding = new ForwardingQueues({ ...deps, clock, stamps });
+    [this.#withheld, this.#offers] = this.#makeReplyOffers();
     this.#leaderlessHost = this.#makeLeaderlessHost();
     this.#coordinator = new CommandCoordinator({
       ...deps,
@@ -318,6 +322,7 @@ export class Router implements RouterApi, ReplicationObserver {
   onTick(nowMs: number): void {
     const { affinity, leaders } = this.#deps;
     this.routes.updateReachability(nowMs);
+    this.#offers.tick();
     this.#coordinator.tick(nowMs);
     const { leadership } = leaders;
     if (leadership !== undefined) affinity.tick(leadership, this.counts, this.#executor.servesAny, nowMs);
@@ -328,6 +333,8 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#executor.endTurn(nowMs);
     this.#coordinator.endTurn(nowMs);
     this.#deps.node.keyChanges.relay?.flush();
+    this.#withheld.flush();
+    this.#offers.flush();
     this.#forwarding.flush(nowMs, this.#onUnsent);
     this.#earlierOwnCount += this.#ownRequests.length;
     if (this.#ownRequests.length > 0) this.#ownRequests = [];
@@ -407,24 +414,33 @@ export class Router implements RouterApi, ReplicationObserver {
       const message = decodeCommandMessage(body);
       this.#coordinator.onMessage(from);
       if (message.type === 'commands') this.#serve(from, message, nowMs);
+      else if (message.type === 'acceptances') this.#withheld.onAccepted(from, message.attempts);
       else {
         this.#forwarding.clocks.update(from, message.nowMs, nowMs);
-        for (const end of message.results) this.#coordinator.onResult(from, end);
+        for (const end of message.results) this.#onResult(from, end);
       }
       return true;
     };
     return tryDecode(receive) === true;
   }
 
+  #onResult(from: number, end: ForwardedResult): void {
+    if (end.kind === 'offered') return this.#offers.add(from, end);
+    if (this.#offers.any && end.kind === 'answered') this.#offers.onAnswered(from, end);
+    this.#coordinator.onResult(from, end);
+  }
+
   #onLost(peer: number): void {
     this.routes.updateReachability(this.#deps.node.ports.clock.monotonicMs());
     this.#forwarding.lost(peer);
+    this.#offers.lost(peer);
     this.#coordinator.lost(peer);
   }
 
   #onLeft(peer: number): void {
     this.#callers.delete(peer);
     this.#forwarding.left(peer);
+    this.#withheld.left(peer);
   }
 
   #serve(from: number, { commands, bootId, sentMs }: CommandsMessage, receivedMs: number): void {
@@ -471,12 +487,29 @@ export class Router implements RouterApi, ReplicationObserver {
     if (known !== undefined) return known;
     const onEnd = (end: ForwardedResult): void => {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
-      this.#forwarding.answer(node, end);
+      if (this.#isLargeClientReply(end)) this.#withheld.add(node, end);
+      else this.#forwarding.answer(node, end);
       this.#deps.wake();
     };
     const caller = { sinceMs: Math.floor(nowMs), onEnd };
     this.#callers.set(node, caller);
     return caller;
+  }
+
+  /** The step of a transaction holds locks, so its reply must not wait for a client that reads slowly. */
+  #isLargeClientReply(end: ForwardedResult): end is ForwardedRequest {
+    if (end.reply.length <= this.#deps.node.workMemory.largeBytes || end.kind !== 'answered') return false;
+    return end instanceof ForwardedRequest && end.role !== 'transaction-step';
+  }
+
+  #makeReplyOffers(): [WithheldReplies, ReceivedOffers] {
+    const { ports, stamps, workMemory } = this.#deps.node;
+    const answer = (to: number, result: ForwardedResult): void => this.#forwarding.answer(to, result);
+    const deps = { ...this.#deps, clock: ports.clock, stamps, workMemory, answer };
+    const offers = new ReceivedOffers(deps, (leader, { count, attempt }) =>
+      this.#coordinator.onResult(leader, { count, attempt, kind: 'running', reply: EMPTY_RANGE, leader: 0 }),
+    );
+    return [new WithheldReplies(deps), offers];
   }
 
   #fetch(request: ForwardedRequest): void {

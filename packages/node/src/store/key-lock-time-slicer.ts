@@ -3,6 +3,7 @@
  * scripts and the relocation of collections all run this way.
  */
 import type { Clock } from '@torc/base/ports/clock';
+import type { WorkMemory } from '../memory/work-memory.ts';
 import { sleep } from '../time/sleep.ts';
 import type { KeyLock } from './key-lock.ts';
 import { CollectionPageBuilder, type CollectionPageBuilderHost } from './collection-page-builder.ts';
@@ -23,6 +24,8 @@ export class KeyLockTimeSlicer {
   /** The simulator makes slices tiny, so that faults can fall between them. */
   readonly #isTiny: boolean;
   #builder: CollectionPageBuilder | undefined;
+  /** Reports the memory of the work, and returns a promise if it must wait before it grows further. */
+  #reportMemory: (() => Promise<void> | undefined) | undefined;
   #sliceMs = 0;
   #sliceSteps = 0;
 
@@ -36,6 +39,17 @@ export class KeyLockTimeSlicer {
   /** Makes `pause` store the pages of new collections. That invalidates savepoints, so the work must not need any. */
   storePagesEarly(): void {
     this.#builder = new CollectionPageBuilder(this.#node, this.#clock, this.#lock, this.#isTiny);
+  }
+
+  /** Counts the lock's writes and `replyBytes` as work in progress. `pause` then waits until they may grow. */
+  countMemory(workMemory: WorkMemory, replyBytes: () => number): void {
+    const lock = this.#lock;
+    const holding = workMemory.execution.growingHolding();
+    void lock.ended.then(() => holding.release());
+    this.#reportMemory = () => {
+      if (lock.end === undefined) holding.set(lock.keyspace.pendingBytes + replyBytes());
+      return holding.mayGrow ? undefined : new Promise((resolve) => workMemory.whenMayGrow(holding, resolve));
+    };
   }
 
   /**
@@ -76,6 +90,8 @@ export class KeyLockTimeSlicer {
   /** Waits until the next slice may begin. */
   async pause(): Promise<void> {
     await this.#builder?.storePages();
+    const room = this.#reportMemory?.();
+    if (room !== undefined) await room;
     await (this.#isTiny ? sleep(this.#clock, 1) : this.#node.engine.pause());
     this.#sliceMs = 0;
     this.#sliceSteps = 0;

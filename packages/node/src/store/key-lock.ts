@@ -77,6 +77,7 @@ export class KeyLock {
   readonly keyspace: Keyspace;
   /** Resolves when waiting commands should try again, because the lock has ended or has become busy. */
   readonly waited: Promise<void>;
+  readonly ended: Promise<void>;
   /** Whether the lock is exclusive, and so old that commands no longer wait for it. */
   isBusy = false;
   /** Whether a write waits for this lock. Further long runs on its keys then wait too, or the write could starve. */
@@ -97,6 +98,7 @@ export class KeyLock {
   /** The earliest expiry of a hash field that the lock's commands have postponed or removed. */
   #prolongedFieldMs = Infinity;
   #wake: () => void = () => {};
+  #resolveEnded: () => void = () => {};
 
   constructor(deps: KeyLockDeps, options: KeyLockOptions) {
     const { partition, scope, isReadOnly = false, isBarrier = false, source, scratch } = options;
@@ -112,6 +114,7 @@ export class KeyLock {
     this.#lineageFloor = deps.recordStore.writer.lineageFloor;
     this.#age = deps.recordStore.running.sentStamp;
     this.waited = new Promise((resolve) => (this.#wake = resolve));
+    this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
   }
 
   get writes(): Pick<KeyLockWriteSet, 'finalPages' | 'finalWrites' | 'keepPages' | 'dropKeptPages'> {
@@ -235,6 +238,7 @@ export class KeyLock {
     }
     this.#deps.onClosed();
     this.#wake();
+    this.#resolveEnded();
     this.onEnd();
   }
 }

@@ -26,6 +26,7 @@ import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
 import type { NodeLimits } from '../limits.ts';
+import type { RunSizeMeter } from '../memory/run-size-meter.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import { CollectionFeatureGate } from './collections/collection-feature-gate.ts';
@@ -52,6 +53,7 @@ export interface RecordStoreDeps extends StoredCollectionsDeps {
   readonly engine: Engine;
   readonly clock: ExpiryClock;
   readonly limits: NodeLimits;
+  readonly runSize: RunSizeMeter;
   readonly probe: TestInstrumentationProbe;
   /** Injects a bug, to test the simulator's checkers: a merge keeps at most two siblings. */
   readonly dropsSiblings?: boolean;
@@ -71,6 +73,7 @@ export class RecordStore {
   readonly writer: RecordWriter;
   readonly merger: RecordMerger;
   readonly running: RunningCommand;
+  readonly runSize: RunSizeMeter;
   readonly slotLocks: SlotLocks;
   readonly expiries: ExpiredKeyAccessReporter;
   readonly pages: StoredPages;
@@ -95,10 +98,11 @@ export class RecordStore {
   constructor(deps: RecordStoreDeps, identity: VersionVectorWriterIdentity) {
     const { engine, limits, stamps, dropsSiblings = false, keepsType = false } = deps;
     this.#engine = engine;
+    this.runSize = deps.runSize;
     this.running = new RunningCommand(engine, limits.changeBytes);
     this.expiries = new ExpiredKeyAccessReporter(deps.clock);
     const patcher = new InPlaceRecordPatcher(engine, this.running);
-    this.pages = new StoredPages(engine, this.running, patcher, identity.actor);
+    this.pages = new StoredPages(engine, this, patcher, identity.actor);
     this.collections = new StoredCollections(deps, this.pages, this.gate, identity.actor);
     this.writeSetBug = deps.writeSetBug;
     this.#stamps = stamps;
@@ -109,7 +113,7 @@ export class RecordStore {
     const publisher = new RecordPublisher(engine, running, keyWrites);
     const shared = { engine, limits, expiries, garbage, running, publisher, view: this.#view };
     this.slotLocks = new SlotLocks(running, keyWrites, deps.probe);
-    this.admission = new WriteAdmission({ ...shared, slotLocks: this.slotLocks });
+    this.admission = new WriteAdmission({ ...shared, slotLocks: this.slotLocks, runSize: this.runSize });
     this.writer = new RecordWriter(
       { ...shared, stamps, patcher, keyWrites, keepsType, admission: this.admission, values: this.#values },
       identity,
@@ -128,7 +132,7 @@ export class RecordStore {
     this.#pendingValues.forget();
   }
 
-  /** Reads the key's newest live value. Throws `NEEDS_DISK_ERROR` or a `KeyConflict` if the command must wait. */
+  /** Reads the key's newest live value. Throws if the command must wait for the disk, a lock or memory. */
   read(key: EngineKey, into: KeyReadResultView): boolean {
     const view = this.#view;
     if (this.slotLocks.any) this.slotLocks.requireReadable(key);
@@ -157,6 +161,7 @@ export class RecordStore {
     into.bytes = bytes;
     into.valueStart = winningSiblingValueOffset(bytes, start);
     into.valueEnd = into.valueStart + winningSiblingValueLength(bytes, start);
+    if (into.needsValue && !into.isPartial) this.runSize.add(into.valueEnd - into.valueStart);
     into.expiresAtMs = expiresAtMs;
     into.type = winningSiblingType(bytes, start);
     into.words = words ?? (into.type === STRING ? undefined : this.#engine.lend(view));
@@ -235,7 +240,9 @@ export class RecordStore {
   record(key: EngineKey): TorcRecord | undefined {
     const view = this.#view;
     if (this.slotLocks.any) this.slotLocks.requireReadable(key);
-    return this.#engine.read(key, view) ? decodeRecord(view.bytes, view.start, view.end) : undefined;
+    if (!this.#engine.read(key, view)) return undefined;
+    this.runSize.add(view.end - view.start);
+    return decodeRecord(view.bytes, view.start, view.end);
   }
 
   /** Returns a copy of the record's bytes, if any. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */

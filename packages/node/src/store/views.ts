@@ -17,6 +17,8 @@ export class KeyReadResultView {
   live = false;
   /** False during a read of metadata only. A cross-slot command then does not fetch an omitted value. */
   needsValue = true;
+  /** True during a read that uses only a few bytes of the value, which therefore does not make its command large. */
+  isPartial = false;
   /**
    * The commit log batch that must be committed before this read's result is sent, or 0 if the read need not wait. It
    * can be set even if the key is absent.

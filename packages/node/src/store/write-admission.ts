@@ -11,6 +11,7 @@ import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { RecordView } from '@torc/storage/read/record-view';
 import type { NodeLimits } from '../limits.ts';
+import type { RunSizeMeter } from '../memory/run-size-meter.ts';
 import type { ExpiredKeyAccessReporter, KeyOrHashFieldsTtlKind } from './expired-key-access-reporter.ts';
 import type { RunningCommand } from './running-command.ts';
 import type { SlotLocks } from './slot-locks.ts';
@@ -39,6 +40,7 @@ interface WriteAdmissionDeps {
   readonly running: RunningCommand;
   readonly expiries: ExpiredKeyAccessReporter;
   readonly slotLocks: SlotLocks;
+  readonly runSize: RunSizeMeter;
 }
 
 export class WriteAdmission {
@@ -48,6 +50,7 @@ export class WriteAdmission {
   readonly #running: RunningCommand;
   readonly #expiries: ExpiredKeyAccessReporter;
   readonly #slotLocks: SlotLocks;
+  readonly #runSize: RunSizeMeter;
   /**
    * Whether writes skip their check for free space. True only while `withRoom` runs, whose caller has already made that
    * check for all of its writes.
@@ -61,6 +64,7 @@ export class WriteAdmission {
     this.#running = deps.running;
     this.#expiries = deps.expiries;
     this.#slotLocks = deps.slotLocks;
+    this.#runSize = deps.runSize;
   }
 
   get hasRoom(): boolean {
@@ -107,6 +111,7 @@ export class WriteAdmission {
     if (this.#running.isActive) this.#running.requireRoom(next.valueEnd - next.valueStart);
     if (this.#hasRoom) return;
     this.#engine.admit(next.tombstone);
+    this.#runSize.add(next.valueEnd - next.valueStart);
     if (this.#slotLocks.any) this.#slotLocks.requireWritable(key);
   }
 
@@ -128,6 +133,7 @@ export class WriteAdmission {
    */
   withRoom(work: () => void): void {
     this.#hasRoom = true;
+    this.#runSize.exempt();
     try {
       this.#engine.withLoaded(work);
     } finally {

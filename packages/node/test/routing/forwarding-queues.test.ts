@@ -64,6 +64,7 @@ class World {
     assert(message.kind === 'run');
     if (!this.hasRoom) return false;
     const run = decodeCommandMessage(message.body);
+    assert(run.type !== 'acceptances');
     const items = run.type === 'commands' ? run.commands : run.results;
     this.sent.push(`${to} ${run.type} ${items.map(({ count }) => count).join()}`);
     return true;

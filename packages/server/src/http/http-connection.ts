@@ -3,17 +3,17 @@
  *
  * 1. Requests are served one at a time, even if the client pipelines them, because they share one session.
  * 2. No request inherits the user, database or level of an earlier one. A proxy may mix the requests of many clients.
- * 3. Bodies and unread responses count towards the node's memory limits for client buffers.
+ * 3. Bodies and unread responses count as work in progress, like the buffers of a RESP connection.
  * 4. Both connections end together. If the node ends the RESP connection, the current response is sent first.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Session } from '@torc/commands/session';
+import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import type { ServerInfo } from '../admin/server-info.ts';
-import type { ClientSocket } from '../net/client-socket.ts';
+import { type ClientSocket, queuedBytesOf } from '../net/client-socket.ts';
 import type { Connection } from '../resp/connection.ts';
 import type { ConnectionHostServer } from '../resp/connection/connection-host.ts';
-import { type EvictableBufferOwner, ConnectionBufferUsage } from '../resp/connection/buffer-memory-limit.ts';
 import { InMemoryClientSocket } from './in-memory-client-socket.ts';
 import { HttpError } from './http-error.ts';
 import { MAX_BODY_BYTES, MAX_QUEUED_REQUESTS } from './limits.ts';
@@ -22,7 +22,7 @@ import { HttpSessionAuthenticator } from './login.ts';
 /** Resolves when the whole response has been handed to the socket. */
 export type RequestListener = (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void>;
 
-export class HttpConnection implements EvictableBufferOwner {
+export class HttpConnection {
   readonly info: ServerInfo;
   readonly session: Session;
   readonly link: InMemoryClientSocket;
@@ -34,8 +34,8 @@ export class HttpConnection implements EvictableBufferOwner {
   readonly #resp: Connection;
   readonly #listener: RequestListener;
   readonly #queue: ServerResponse[] = [];
-  readonly #held: ConnectionBufferUsage<EvictableBufferOwner>;
-  readonly #unsent: ConnectionBufferUsage<EvictableBufferOwner>;
+  readonly #held: MemoryHolding;
+  readonly #unsent: MemoryHolding;
   #cancellation: AbortController | undefined;
   #failBody: ((error: HttpError) => void) | undefined;
 
@@ -49,14 +49,25 @@ export class HttpConnection implements EvictableBufferOwner {
     this.#host = host;
     this.#socket = socket;
     this.#listener = listener;
-    this.#held = new ConnectionBufferUsage(host.inputMemory, this);
-    this.#unsent = new ConnectionBufferUsage(host.outputMemory, this);
     this.link = new InMemoryClientSocket(socket, {
-      onBufferedBytes: (bytes) => this.#held.set(bytes, true),
+      onBufferedBytes: (bytes) => this.#held.set(bytes),
       ended: () => this.#ended(),
     });
     this.#resp = connect(this.link);
     this.session = this.#resp.session;
+    const { session } = this;
+    const { queued, output } = host.node.workMemory;
+    this.#held = queued.growingHolding({
+      session,
+      progressBytes: () =>
+        this.#failBody === undefined || this.current?.req.isPaused() ? undefined : socket.bytesRead,
+      evict: () => this.#evictInput(),
+    });
+    this.#unsent = output.holding({
+      session,
+      progressBytes: () => socket.bytesWritten - queuedBytesOf(socket),
+      evict: () => this.#evictOutput(),
+    });
     this.session.isHttp = true;
     this.session.libraryName = 'http';
     this.login = new HttpSessionAuthenticator(host.info.access, this.session);
@@ -85,7 +96,7 @@ export class HttpConnection implements EvictableBufferOwner {
       const settle = (error?: HttpError): void => {
         incoming.off('data', take).off('end', settle);
         this.#failBody = undefined;
-        this.#held.set(0, false);
+        this.#held.release();
         if (error === undefined) resolve(Buffer.concat(chunks, bytes));
         else reject(error);
       };
@@ -93,23 +104,27 @@ export class HttpConnection implements EvictableBufferOwner {
         bytes += chunk.length;
         if (bytes > MAX_BODY_BYTES) return settle(bodyTooLarge());
         chunks.push(chunk);
-        this.#held.set(bytes + chunks.length * CHUNK_OVERHEAD_BYTES, true);
+        this.#held.set(bytes + chunks.length * CHUNK_OVERHEAD_BYTES);
+        if (this.#held.mayGrow) return;
+        incoming.pause();
+        this.#host.node.workMemory.whenMayGrow(this.#held, () => incoming.resume());
       };
       this.#failBody = settle;
       incoming.on('data', take).on('end', settle);
     });
   }
 
-  dropInput(): void {
+  #evictInput(): true {
     this.#host.onEvicted(this.#resp, 'half-sent', this.#held.bytes);
     const cause = 'other clients needed the memory of this unfinished request';
     if (this.#failBody !== undefined) this.#failBody(new HttpError('OOM', `${cause}: send it again without pausing`));
     else this.link.abort(new HttpError('UNKNOWN', `${cause}, and some of its commands have run`));
+    return true;
   }
 
-  dropOutput(): boolean {
+  #evictOutput(): true {
     this.#host.onEvicted(this.#resp, 'not-reading', this.#unsent.bytes);
-    this.#unsent.set(0, false);
+    this.#unsent.release();
     this.link.destroy();
     return true;
   }
@@ -121,12 +136,12 @@ export class HttpConnection implements EvictableBufferOwner {
     await this.#listener(outgoing.req, outgoing);
     const { httpResponses } = this.info;
     httpResponses.set(outgoing.statusCode, (httpResponses.get(outgoing.statusCode) ?? 0) + 1);
-    if (this.current === outgoing) this.#unsent.set(this.#socket.writableLength, true);
+    if (this.current === outgoing) this.#unsent.set(this.#socket.writableLength);
   }
 
   readonly #served = (): void => {
     this.current = undefined;
-    this.#unsent.set(0, false);
+    this.#unsent.release();
     this.#failBody?.(bodyIncomplete());
     this.#cancellation?.abort();
     this.#cancellation = undefined;

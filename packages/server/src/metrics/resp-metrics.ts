@@ -30,10 +30,21 @@ export const ERROR_CODES: readonly string[] = [
   'NOTBUSY',
 ];
 
+const WORK_STAGES = ['queued', 'receiving', 'forwarding', 'execution', 'output'] as const;
+
 export const RESP_METRICS: readonly Metric[] = defineMetrics({
   torc_connections: {
     help: 'Open client connections.',
     read: ({ info }) => info.connections(),
+  },
+  torc_work_memory_bytes: {
+    help: 'Memory of work in progress. Large commands wait while a stage has reached its limit.',
+    labels: ['stage'],
+    read: ({ info }) => WORK_STAGES.map((stage) => [{ stage }, info.node.workMemory[stage].bytes]),
+  },
+  torc_work_memory_waiting: {
+    help: 'Large commands and replies that are waiting for memory, for a flush or for the next turn of the event loop.',
+    read: ({ info }) => info.node.workMemory.waiterCount,
   },
   torc_connections_limit: {
     help: 'Maximum number of client connections (--max-connections).',

@@ -21,3 +21,12 @@ export interface ClientSocket extends EventEmitter, SocketAddresses {
   end(): unknown;
   destroy(): unknown;
 }
+
+/**
+ * The written bytes that the kernel has not taken yet. `writableLength` changes only when a whole write is complete, so
+ * the progress within a large write is read from an undocumented field, as Node's own socket timeout does.
+ */
+export function queuedBytesOf(socket: Pick<ClientSocket, 'writableLength'>): number {
+  const { _handle: handle } = socket as { readonly _handle?: { readonly writeQueueSize?: number } | null };
+  return handle?.writeQueueSize ?? socket.writableLength;
+}

@@ -1,5 +1,5 @@
 /** Explicit garbage collection, for memory that V8 would otherwise free too late. */
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { largeBuffers } from '@torc/base/large-buffers';
 
@@ -17,5 +17,9 @@ export function collectGarbage(): void {
 
 /** Enables this thread's pool of large buffers. It may force collections, so the thread must belong to Torc. */
 export function reuseLargeBuffers(): void {
-  largeBuffers.enable({ setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(), collectGarbage });
+  largeBuffers.enable({
+    setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
+    collectGarbage,
+    externalBytes: () => getHeapStatistics().external_memory,
+  });
 }

@@ -1,5 +1,5 @@
 /**
- * Re-executes Node.js with the limits of V8 that can only be set when it starts.
+ * Re-executes Node.js with the settings of V8 and glibc that can only be set when it starts.
  *
  * The process keeps its pid and standard streams. It is not re-executed in these cases:
  * - Node.js does not support re-execution (before 22.15, or on Windows).
@@ -22,6 +22,16 @@ export const V8_LAUNCH_FLAGS: readonly string[] = [
   '--max-semi-space-size=8',
   ...(process.versions.node.startsWith('26.') ? ['--concurrent-turbofan-max-threads=1'] : []),
 ];
+
+/**
+ * Makes glibc return buffers of 4 MiB or more to the system when they are freed. By default it raises that threshold to
+ * the size of the largest freed buffer, and the gaps that large values leave in its heap then stay resident. The second
+ * setting is the one that it would derive from the first.
+ */
+export const MALLOC_LAUNCH_ENV: Readonly<Record<string, string>> = {
+  MALLOC_MMAP_THRESHOLD_: String(4 * 1024 * 1024),
+  MALLOC_TRIM_THRESHOLD_: String(8 * 1024 * 1024),
+};
 
 type Execve = (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never;
 
@@ -55,5 +65,6 @@ export function relaunchWithV8Flags(): void {
     words: [...argv, ...Object.values(env)],
     hasChannel: process.send !== undefined,
   };
-  if (shouldRelaunch(launch)) execve(execPath, [execPath, ...V8_LAUNCH_FLAGS, ...execArgv, ...argv.slice(1)], env);
+  const args = [execPath, ...V8_LAUNCH_FLAGS, ...execArgv, ...argv.slice(1)];
+  if (shouldRelaunch(launch)) execve(execPath, args, { ...MALLOC_LAUNCH_ENV, ...env });
 }

@@ -1,4 +1,6 @@
 /** Builds the `ServerInfo` through which commands see the server: its settings, statistics, services and clients. */
+import type { BufferMemoryStats } from '@torc/commands/admin/admin-server';
+import type { WorkMemory } from '@torc/node/memory/work-memory';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Command } from '@torc/commands/command';
 import { ScanCursors } from '@torc/commands/keys/scan-cursors';
@@ -31,7 +33,7 @@ import type { RedisEmulationOptions, RespServerOptions } from './resp-server-opt
 
 const MONITOR = COMMANDS.findByName('monitor') as Command;
 
-type Server = Pick<ConnectionHostServer, 'clock' | 'node' | 'inputMemory' | 'outputMemory' | 'inboxes' | 'onEvicted'>;
+type Server = Pick<ConnectionHostServer, 'clock' | 'node' | 'inboxes' | 'onEvicted'>;
 
 export function createServerInfo(
   server: Server,
@@ -78,8 +80,8 @@ export function createServerInfo(
     refusedBatches: 0,
     connections: () => connections.size,
     ...initialServerCounters(),
-    inputMemory: server.inputMemory,
-    outputMemory: server.outputMemory,
+    inputMemory: inputMemoryOf(server.node.workMemory),
+    outputMemory: server.node.workMemory.output,
     inboxes: server.inboxes,
     newSubscriber: (id) => connections.get(id)?.output.newSubscriber(),
     traffic: { inputBytes: 0, outputBytes: 0, socketWrites: 0 },
@@ -211,4 +213,16 @@ function savesOf(node: TorcNode, { saves }: RespServerOptions): CheckpointSaver 
 
 function passwordlessAccess(clock: Clock): ClientAuthenticator<Users> {
   return new ClientAuthenticator(new Users({ catalog: ACL_COMMAND_CATALOG, wallMs: () => clock.wallMs() }), clock);
+}
+
+function inputMemoryOf({ queued, receiving }: WorkMemory): BufferMemoryStats {
+  return {
+    get bytes() {
+      return queued.bytes + receiving.bytes;
+    },
+    maxBytes: queued.maxBytes + receiving.maxBytes,
+    get evictions() {
+      return queued.evictions + receiving.evictions;
+    },
+  };
 }

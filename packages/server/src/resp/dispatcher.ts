@@ -7,7 +7,7 @@ import {
 import type { Call } from '@torc/commands/call';
 import type { Command, CommandPreparationResult } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
-import { execute } from '@torc/commands/execute';
+import { execute, requestBytesOf } from '@torc/commands/execute';
 import { MUST_FORWARD_TO_LEADER } from '@torc/commands/restart';
 import { readConsistencyLevelFor } from '@torc/commands/routing/levels';
 import { HashRangeOfKeysFinder, mustRunOnPartitionLeaders } from '@torc/commands/routing/shared-hash-range';
@@ -18,7 +18,6 @@ import type { RespDecoder } from '@torc/wire/resp/decoder';
 import type { ServerCommandCall, ServerInfo } from '../admin/server-info.ts';
 import { keysOfBufferedCommands } from './connection/pipeline-prefetch.ts';
 import type { CrossNodeCommandPipeline } from './ring/cross-node-command-pipeline.ts';
-import { SMALL_COMMAND_BYTES } from './ring/large-command-limiter.ts';
 
 /**
  * Receives a call when a command has to wait, for example for a disk read, and another call when the command can be
@@ -52,6 +51,7 @@ export class Dispatcher {
   readonly #ring: CrossNodeCommandPipeline;
   readonly #listener: CommandWaitAndRetryListener;
   #local: RouterApi['local'] | undefined;
+  #hasWaitedForMemory = false;
   readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
     return keysOfBufferedCommands(this.#decoder, this.#call.db);
@@ -117,9 +117,7 @@ export class Dispatcher {
 
   #route(command: Command, local: RouterApi['local']): boolean {
     const ring = this.#ring;
-    const sizeBytes = sizeOf(this.#call, command);
-    const isLarge = sizeBytes > SMALL_COMMAND_BYTES;
-    if (isLarge && this.#waitsForRoom(command)) return false;
+    const sizeBytes = requestBytesOf(this.#call, command);
     this.#call.node.warnOfStall(sizeBytes);
     if (ring.any && ring.mustWaitForEarlier(command)) this.#decoder.rewind();
     else if (!ring.followsPending && this.#beginsLocally(command, local)) {
@@ -129,7 +127,6 @@ export class Dispatcher {
       this.#call.origin.localScriptAt = undefined;
       const isAnswered = hasRun && endLocal(this.#call, local);
       broker.endDeferral(isAnswered);
-      if (isAnswered && isLarge) this.#countUntilCommitted(sizeBytes);
       if (isAnswered) return true;
       if (hasRun) this.#forward(command, sizeBytes);
       else local.cancel();
@@ -138,20 +135,19 @@ export class Dispatcher {
     return false;
   }
 
-  /**
-   * Postpones a large command while too many are in progress, and returns whether it did. A command that is being
-   * retried after it has waited for its keys is not postponed.
-   */
-  #waitsForRoom(command: Command): boolean {
-    if (this.prepared !== undefined || !mustRunOnPartitionLeaders(this.#call, command)) return false;
-    const room = this.#ring.largeCommands.waitForRoom();
-    if (room !== undefined) this.#waitFor(room, false);
-    return room !== undefined;
-  }
-
-  #countUntilCommitted(sizeBytes: number): void {
-    const { node, waitBatch } = this.#call;
-    if (waitBatch > node.agreedBatch) this.#ring.largeCommands.ranLocally(sizeBytes, waitBatch);
+  /** Postpones a large command while there is no memory to forward it, and returns whether it did. */
+  #waitsForMemory(command: Command, sizeBytes: number): boolean {
+    const { workMemory } = this.#call.node;
+    const { prepared } = this;
+    const work = { stage: workMemory.forwarding, mayWrite: !command.isRead, hasWaited: this.#hasWaitedForMemory };
+    this.#hasWaitedForMemory = mustRunOnPartitionLeaders(this.#call, command) && !workMemory.admits(work);
+    if (!this.#hasWaitedForMemory) return false;
+    const room = workMemory.waitForRoom(work, sizeBytes);
+    this.#waitFor(
+      room.then(() => (prepared === MUST_FORWARD_TO_LEADER ? prepared : undefined)),
+      false,
+    );
+    return true;
   }
 
   #beginsLocally(command: Command, local: RouterApi['local']): boolean {
@@ -193,8 +189,9 @@ export class Dispatcher {
   }
 
   #forward(command: Command, sizeBytes: number): void {
-    this.#forgetWait();
     this.#server.monitors.abandon(this.#call.session);
+    if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(command, sizeBytes)) return;
+    this.#forgetWait();
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#waitFor(layoutPause, false);
     this.#feedMonitors(command);
@@ -232,12 +229,6 @@ export class Dispatcher {
     });
     void runInBackground(this.#server.clock, resumed);
   }
-}
-
-/** The size in bytes of a command's arguments, or of the transaction that it runs. */
-function sizeOf({ args, session }: Call, { runsQueue }: Command): number {
-  if (runsQueue === true) return session.transaction?.keptBytes ?? 0;
-  return (args.ends[args.count - 1] as number) - (args.starts[0] as number);
 }
 
 /**

@@ -47,11 +47,6 @@ export interface RespServerOptions extends ClientPortOptions, RedisEmulationOpti
    * Whether the node still holds the lock on its data directory. Checked each time before buffered replies are sent.
    */
   readonly mayReply?: () => boolean;
-  /**
-   * The storage engine's memory budget. The limits on connection buffers are computed as a fraction of this value, but
-   * the buffers use memory in addition to the budget.
-   */
-  readonly memoryBytes: number;
   /** Called when a connection is closed because of its memory use. */
   readonly onEviction?: (onEviction: ClientEviction) => void;
   /** Called with the name that a client gives to its library or its connection. */

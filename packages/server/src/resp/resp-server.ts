@@ -21,11 +21,9 @@ import { ClientAdmission } from './client-admission.ts';
 import { Connection } from './connection.ts';
 import type { ConnectionHostServer, ConnectionAsSeenByServer } from './connection/connection-host.ts';
 import { DeferredFlushes } from './connection/deferred-flushes.ts';
-import { type EvictableBufferOwner, BufferMemoryLimit } from './connection/buffer-memory-limit.ts';
 import { LatencyBudget } from './connection/load-shedder.ts';
 import { ConnectionScheduler } from './connection/connection-scheduler.ts';
 import { createServerInfo } from './create-server-info.ts';
-import { LargeCommandLimiter } from './ring/large-command-limiter.ts';
 import { SubscriberInboxes } from './pubsub/inboxes.ts';
 import type { RespServerOptions } from './resp-server-options.ts';
 import { notifyClientsWhenDrained } from './ring/drain-redirector.ts';
@@ -39,20 +37,12 @@ const CLOSE_MS = 2000;
 /** Interval between samples of the peaks and rates that INFO reports. */
 const SAMPLE_MS = 1000;
 
-/**
- * The next three constants limit the total buffer memory of all connections. The limit for input buffers is half of the
- * node's memory budget, clamped to the range from `MIN_INPUT_MEMORY_BYTES` to `MAX_INPUT_MEMORY_BYTES`.
- */
-const MIN_INPUT_MEMORY_BYTES: number = 64 * 1024 * 1024;
-const MAX_INPUT_MEMORY_BYTES: number = 256 * 1024 * 1024;
-const MAX_OUTPUT_MEMORY_BYTES: number = 48 * 1024 * 1024;
-
 /** Maximum total size of the idle input buffers that are kept for reuse. */
 const IDLE_INPUT_BYTES: number = 4 * 1024 * 1024;
 
 /**
  * A client that is not reading its replies may keep sending commands, which are buffered. One connection may buffer
- * this fraction of the input memory limit that all connections share.
+ * this fraction of the memory for queued input that all connections share.
  */
 const WAITING_SHARE = 0.25;
 
@@ -60,12 +50,6 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool = new BufferPool(IDLE_INPUT_BYTES);
-  readonly inputMemory: BufferMemoryLimit<EvictableBufferOwner>;
-  readonly outputMemory: BufferMemoryLimit<EvictableBufferOwner> = new BufferMemoryLimit(
-    MAX_OUTPUT_MEMORY_BYTES,
-    (one) => one.dropOutput(),
-  );
-  readonly largeCommands: LargeCommandLimiter = new LargeCommandLimiter();
   readonly inboxes: SubscriberInboxes;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
@@ -88,10 +72,8 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.limits = options.limits;
     this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
     this.#options = options;
-    const half = Math.max(MIN_INPUT_MEMORY_BYTES, options.memoryBytes / 2);
-    this.inputMemory = new BufferMemoryLimit(Math.min(half, MAX_INPUT_MEMORY_BYTES), (one) => one.dropInput());
-    this.inboxes = new SubscriberInboxes(clock, this.inputMemory.maxBytes);
-    this.maxWaitingBytes = this.inputMemory.maxBytes * WAITING_SHARE;
+    this.inboxes = new SubscriberInboxes(clock, node.workMemory.queued.maxBytes);
+    this.maxWaitingBytes = node.workMemory.queued.maxBytes * WAITING_SHARE;
     this.admission = new ClientAdmission(clock, options, {
       connectionCount: () => this.#connections.size,
       connect: (socket) => this.#connect(socket),
@@ -142,14 +124,12 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   durable(batch: number): void {
     this.scheduler.release(batch);
     this.info.stats.sampler.committed(batch);
-    this.largeCommands.settled(batch);
     this.scheduler.resumeLater();
   }
 
   refused(batch: number): void {
     this.info.refusedBatches += 1;
     this.scheduler.refuse(batch, false);
-    this.largeCommands.settled(batch);
     this.scheduler.resumeLater();
   }
 
@@ -159,7 +139,6 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
    */
   abandoned(above: number): void {
     this.scheduler.refuse(above, true);
-    this.largeCommands.settled(Number.POSITIVE_INFINITY);
     this.scheduler.resumeLater();
   }
 
@@ -181,7 +160,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
 
   stalled(connection: ConnectionAsSeenByServer): void {
     this.onEvicted(connection, 'sends-without-reading', connection.inputBytes + connection.output.unsentBytes);
-    this.outputMemory.evictions += 1;
+    this.node.workMemory.output.evictions += 1;
     connection.socket.destroy();
   }
 

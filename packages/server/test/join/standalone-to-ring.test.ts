@@ -76,7 +76,6 @@ class World {
       directory: '',
       sync: 'always',
       debugAllowed: false,
-      memoryBytes: ENGINE.memoryBytes,
       random: () => 0.5,
       shutdown: () => {},
       saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },

@@ -6,12 +6,10 @@ import { sendCommandOrFail } from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
-import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { leadershipOf, OVERHEAD_MIB } from './concurrent-clients.ts';
 
 const MIB = 1024 * 1024;
-
-/** The memory that large values may add to `--memory` (`docs/operating/install.md#sizing`). */
-const LARGE_VALUE_MIB = 640;
 
 /** Database 0 is unsharded, and database 1 is sharded. */
 const DATABASES = [0, 1];
@@ -34,7 +32,7 @@ export async function writeContinuously({ memoryMib, valueCount, usesTls = false
     flagsOf: async ({ name }) => (await authority?.node(name))?.flags ?? [],
   });
   await ring.waitUntilBalanced();
-  const leadership = await leadershipOf(ring);
+  const leadership = await leadershipOf(ring.nodes);
   const meters = ring.nodes.map(({ pid }) => new ResidentMemoryMeter(pid));
   const logged = ring.nodes.map(({ output }) => output.length);
   const done = new AbortController();
@@ -48,12 +46,12 @@ export async function writeContinuously({ memoryMib, valueCount, usesTls = false
     assert.doesNotMatch(output.slice(logged[n]), /"event":"(peer-lost|member-down)"/);
     assert.doesNotMatch(output, /"event":"client-cut"/);
   }
-  assert.deepEqual(await leadershipOf(ring), leadership, 'there was an election, or a command without a leader');
+  assert.deepEqual(await leadershipOf(ring.nodes), leadership, 'there was an election, or a command without a leader');
   const [waitsMs] = await Promise.all([bystanders, written]);
-  const grownMib = Math.ceil(Math.max(...meters.map(({ peakGrownBytes }) => peakGrownBytes)) / MIB);
-  assert.ok(grownMib <= memoryMib + LARGE_VALUE_MIB, `resident memory grew by ${grownMib} MiB`);
+  const peakMib = Math.ceil(Math.max(...meters.map(({ peakBytes }) => peakBytes)) / MIB);
+  assert.ok(peakMib <= memoryMib + OVERHEAD_MIB, `resident memory reached ${peakMib} MiB`);
   const longestMs = Math.max(...waitsMs);
-  return `${eachMs.toFixed(0)} ms per value; others waited up to ${longestMs.toFixed(0)} ms; memory grew by ${grownMib} MiB`;
+  return `${eachMs.toFixed(0)} ms per value; others waited up to ${longestMs.toFixed(0)} ms; memory reached ${peakMib} MiB`;
 }
 
 /** Sends each node's values as one pipeline, so that the client never waits for the ring. */
@@ -88,12 +86,4 @@ async function countUntil(port: number, signal: AbortSignal): Promise<number> {
     await delay(20);
   }
   return longestMs;
-}
-
-async function leadershipOf({ nodes }: TorcRing): Promise<unknown[]> {
-  const statuses = await Promise.all(nodes.map(fetchTorcProcessStatus));
-  return statuses.map(({ ring }) => {
-    const { terms, elections, sloppyCommands } = ring?.leaders ?? assert.fail('the node has no leaders');
-    return { terms, elections, sloppyCommands };
-  });
 }

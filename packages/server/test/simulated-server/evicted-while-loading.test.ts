@@ -23,9 +23,11 @@ test('a connection that waits for a disk read is closed if memory pressure evict
   await world.scheduler.runFor(10);
   assert.equal(one.replies.length, 0, 'its key is on the way');
   // Simulate other clients that use up the whole memory budget for incomplete commands.
-  const others = { session: { noEvict: false } } as never;
-  world.server.inputMemory.changed(others, 0, 300 * 1024 * 1024, true);
-  world.server.inputMemory.changed(others, 300 * 1024 * 1024, 0, true);
+  const { queued } = world.node.workMemory;
+  const others = queued.holding({ session: { noEvict: false }, progressBytes: () => undefined, evict: () => false });
+  others.set(300 * 1024 * 1024);
+  await world.scheduler.runFor(1);
+  others.release();
   await world.scheduler.runFor(10_000);
   assert.ok(one.socket.ended, 'the node has closed its side');
 });

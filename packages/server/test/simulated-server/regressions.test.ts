@@ -103,7 +103,7 @@ test('a pipelined SET, no-op DEL and GET are answered correctly after the clock 
 });
 
 test('clients that are paused because too many writes await a disk sync resume after the sync', async () => {
-  const world = await RespWorld.open(SLOW_POOL);
+  const world = await RespWorld.open({ ...SLOW_POOL, workMemory: { largeBytes: 4 * MIB } });
   const [writer, reader, idle] = [world.connect(), world.connect(), world.connect()];
   reader.send(get('nokey'));
   writer.send(set('a'));

@@ -31,6 +31,7 @@ export interface RespWorldOptions {
   /** Names of rarely used code paths that are forced every time. */
   readonly always?: SimCoverageAndFaultProbeOptions['always'];
   readonly engine?: Partial<EngineOptions>;
+  readonly workMemory?: NodeOptions['workMemory'];
   readonly disk?: SimDiskOptions;
   readonly planted?: readonly PlantedBug[];
   readonly latencyBudgetMs?: number;
@@ -52,7 +53,8 @@ export class RespWorld {
   #node: TorcNode | undefined;
   #server: RespServer | undefined;
 
-  private constructor({ seed = 1, cruelty = 0, always = [], engine = {}, disk = {}, planted = [] }: RespWorldOptions) {
+  private constructor(options: RespWorldOptions) {
+    const { seed = 1, cruelty = 0, always = [], engine = {}, disk = {}, planted = [], workMemory } = options;
     this.random = new SimRandom(seed);
     this.clock = new SimClock(this.scheduler, { wallStartMs: WALL_START_MS });
     this.disk = new SimDisk({ clock: this.clock, random: this.random.fork('disk') }, disk);
@@ -66,7 +68,7 @@ export class RespWorld {
       memtableBytes: 4 * MIB,
     };
     const sizes = { ...DEFAULT_NODE_OPTIONS.engine, ...small, ...engine };
-    this.#options = { ...DEFAULT_NODE_OPTIONS, limits, engine: sizes };
+    this.#options = { ...DEFAULT_NODE_OPTIONS, limits, engine: sizes, workMemory };
   }
 
   static async open(options: RespWorldOptions = {}): Promise<RespWorld> {
@@ -145,7 +147,6 @@ export class RespWorld {
       saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
       random: () => commandRandom.fraction(),
       shutdown: () => undefined,
-      memoryBytes: this.#options.engine.memoryBytes,
       scriptWorkers: new SimScriptWorkers(clock, this.random.fork('scripts')),
       onEviction: (cut) => this.cuts.push(cut),
     });

@@ -32,6 +32,7 @@ export function messageLines(bytes: Uint8Array): readonly string[] {
   if (message.kind !== 'run') return [];
   const run = decodeCommandMessage(message.body);
   if (run.type === 'commands') return run.commands.map(commandText);
+  if (run.type === 'acceptances') return ['send the offered reply'];
   return run.results.map(
     ({ kind: what, reply }) => `result: ${what === 'answered' && reply.length > 0 ? replyText(reply.view()) : what}`,
   );

@@ -87,7 +87,6 @@ export function simulatedServerOptions(clock: Clock, random: SimRandom): RespSer
     saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
     random: () => random.fraction(),
     shutdown: () => {},
-    memoryBytes: 0,
     scriptWorkers: new SimScriptWorkers(clock, random.fork('scripts')),
   };
 }

@@ -94,6 +94,11 @@ function between(low: number, high: number, value: number): number {
   return Math.min((value - low) / (high - low), 1);
 }
 
+/** Whether so much data is unflushed that write throttling is past half of its range. */
+export function isFlushBehind(usedBytes: number, memtableBytes: number): boolean {
+  return usedBytes > ((FREE_MEMTABLES + FULL_MEMTABLES) / 2) * memtableBytes;
+}
+
 /** Writes are rejected when the unflushed data exceeds this many full memtables. */
 const MAX_MEMTABLES = 8;
 

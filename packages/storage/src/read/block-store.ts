@@ -46,9 +46,11 @@ const TURN_BLOCKS = 128;
 
 /**
  * Maximum number of concurrent block reads on the thread pool. The limit bounds the work in one event-loop turn: many
- * reads may complete in the same turn, and each block is then decompressed on the event loop.
+ * reads may complete in the same turn, and each block is then decompressed on the event loop. A large block
+ * counts as one read for each `POOL_READ_BYTES`.
  */
 const MAX_POOL_READS = 16;
+const POOL_READ_BYTES: number = 512 * 1024;
 
 const RENEWED_ENTRIES = 1024;
 
@@ -102,7 +104,7 @@ export class BlockStore implements BlockSource {
   readonly #serve = (): void => this.#serveReaders();
   #poolReads = 0;
   /** Reads waiting for a free slot on the thread pool. */
-  readonly #poolWaits: (() => void)[] = [];
+  readonly #poolWaits: { readonly slots: number; readonly start: () => void }[] = [];
   #diskReads = 0;
   #diskBytes = 0;
 
@@ -206,6 +208,11 @@ export class BlockStore implements BlockSource {
     return block;
   }
 
+  /** Keeps a large block that `loadForLookup` has just returned valid until the end of the event-loop turn. */
+  keepLargeBlock(): void {
+    this.#buffers.keepLarge();
+  }
+
   /**
    * Completes a lookup synchronously: loads the block that it needs, calls `retry`, and repeats until no block is
    * missing. The loaded blocks stay pinned until the lookup ends. Otherwise a full cache could evict one of them to
@@ -263,10 +270,9 @@ export class BlockStore implements BlockSource {
   }
 
   async #readOnThePool(owner: TableIdentity, handle: BlockHandle): Promise<Uint8Array> {
-    // Limit the number of concurrent reads on the thread pool, as a semaphore would. `#poolReads` counts the slots in
-    // use. If none is free, wait until a finishing read hands over its slot, which leaves the count unchanged.
-    if (this.#poolReads < MAX_POOL_READS) this.#poolReads += 1;
-    else await new Promise<void>((resolve) => this.#poolWaits.push(resolve));
+    const slots = Math.min(Math.ceil(handle.storedBytes / POOL_READ_BYTES), MAX_POOL_READS / 2);
+    if (this.#poolReads < MAX_POOL_READS) this.#poolReads += slots;
+    else await new Promise<void>((start) => this.#poolWaits.push({ slots, start }));
     try {
       const block = await readBlockAsync(fileOf(owner), owner, handle, this.#ports.compressor);
       this.#keep(owner, handle, block);
@@ -275,9 +281,17 @@ export class BlockStore implements BlockSource {
       if (error instanceof DamageError) this.onDamage?.(error);
       throw error;
     } finally {
+      this.#poolReads -= slots;
+      this.#startPoolReads();
+    }
+  }
+
+  #startPoolReads(): void {
+    while (this.#poolReads < MAX_POOL_READS) {
       const next = this.#poolWaits.shift();
-      if (next === undefined) this.#poolReads -= 1;
-      else next();
+      if (next === undefined) return;
+      this.#poolReads += next.slots;
+      next.start();
     }
   }
 

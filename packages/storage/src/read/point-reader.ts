@@ -5,6 +5,7 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
+import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import { copyToSlab } from '@torc/base/slab';
 import type { BlockRequest, Cursor } from '../cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
@@ -88,10 +89,11 @@ export class PointReader {
   /**
    * If `view` points into the most recently loaded block, copies the record out of that block's buffer. The buffer is
    * reused for the next disk read. Without the copy, passing the record to a write could corrupt it, because a write
-   * may also read from disk.
+   * may also read from disk. A large record keeps its buffer instead.
    */
   #copyOutOfLoaded(view: RecordView): void {
-    if (view.bytes === this.#loaded) {
+    if (view.bytes === this.#loaded && view.end - view.start > LARGE_BUFFER_BYTES) this.#parts.blocks.keepLargeBlock();
+    else if (view.bytes === this.#loaded) {
       view.bytes = copyToSlab(view.bytes, view.start, view.end);
       view.start = 0;
       view.end = view.bytes.length;

@@ -27,7 +27,7 @@ export function readBlockSync(
   handle: TypedBlockHandle,
   compressor: Compressor,
 ): Uint8Array {
-  const bytes = new Uint8Array(checkedSize(owner, handle));
+  const bytes = largeBuffers.allocateUnpooled(checkedSize(owner, handle));
   const read = file.readNow(bytes, 0, bytes.length, handle.offset);
   return checkBlock(bytes, 0, read, owner, handle, compressor);
 }
@@ -40,17 +40,24 @@ export class BlockReadBuffers {
   readonly stored: Uint8Array = new Uint8Array(ROOM_BYTES);
   readonly raw: Uint8Array = new Uint8Array(ROOM_BYTES);
   #large: Uint8Array | undefined;
+  readonly #kept: Uint8Array[] = [];
 
   /** Returns a buffer for a block that does not fit into `stored`. It replaces the previous such buffer. */
   takeLarge(length: number): Uint8Array {
-    this.releaseLarge();
+    if (this.#large !== undefined) largeBuffers.give(this.#large);
     this.#large = largeBuffers.take(length);
     return this.#large;
   }
 
-  releaseLarge(): void {
-    if (this.#large !== undefined) largeBuffers.give(this.#large);
+  /** Makes the last large block stay valid until `releaseLarge`. */
+  keepLarge(): void {
+    if (this.#large !== undefined) this.#kept.push(this.#large);
     this.#large = undefined;
+  }
+
+  releaseLarge(): void {
+    this.keepLarge();
+    for (let kept = this.#kept.pop(); kept !== undefined; kept = this.#kept.pop()) largeBuffers.give(kept);
   }
 }
 
@@ -74,7 +81,7 @@ export async function readBlockAsync(
   handle: TypedBlockHandle,
   compressor: Compressor,
 ): Promise<Uint8Array> {
-  const bytes = new Uint8Array(checkedSize(owner, handle));
+  const bytes = largeBuffers.allocateUnpooled(checkedSize(owner, handle));
   const read = await file.readLater(bytes, 0, bytes.length, handle.offset);
   return checkBlock(bytes, 0, read, owner, handle, compressor);
 }

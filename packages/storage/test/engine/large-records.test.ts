@@ -6,7 +6,7 @@ import { largeBuffers } from '@torc/base/large-buffers';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { keyOf, put, readRecord, readValue, recordOf, World } from '../support/world.ts';
 
-largeBuffers.enable({ setTimer: () => {}, collectGarbage: () => {} });
+largeBuffers.enable({ setTimer: () => {}, collectGarbage: () => {}, externalBytes: () => 0 });
 
 const LARGE = randomBytes(600_000).toString('base64');
 

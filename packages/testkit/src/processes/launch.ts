@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
+import { MALLOC_LAUNCH_ENV, V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 import { torcArgs } from './torc-command.ts';
 
 export interface LaunchCommand {
@@ -48,7 +48,8 @@ export async function launchCommandFor(
   if (isTestingRedis) return launchRedis(folder);
   const args = [...startArgs(checkout), '--port', '0', '--data', folder, ...flags];
   // An earlier release runs from its sources, which take seconds to compile. The cache is stored beside them.
-  const env = checkout === REPOSITORY_ROOT ? {} : { NODE_COMPILE_CACHE: join(checkout, 'compile-cache') };
+  const env =
+    checkout === REPOSITORY_ROOT ? MALLOC_LAUNCH_ENV : { NODE_COMPILE_CACHE: join(checkout, 'compile-cache') };
   return { file: process.execPath, args, cwd: checkout, env, ready: /^torc ready resp=\S+:(\d+)/m };
 }
 

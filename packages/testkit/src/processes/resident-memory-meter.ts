@@ -22,8 +22,12 @@ export class ResidentMemoryMeter {
     return this.#field('VmRSS') - this.#baseBytes;
   }
 
+  get peakBytes(): number {
+    return this.#field('VmHWM');
+  }
+
   get peakGrownBytes(): number {
-    return this.#field('VmHWM') - this.#baseBytes;
+    return this.peakBytes - this.#baseBytes;
   }
 
   #field(name: 'VmRSS' | 'VmHWM'): number {

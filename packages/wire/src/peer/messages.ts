@@ -173,6 +173,8 @@ export interface StallWarningMessage extends MessageHeader {
 /** Carries a replication message, which has its own encoding (`docs/internals/protocols/leader-messages.md`). */
 export interface ReplicationEnvelope extends MessageHeader {
   readonly kind: 'lead';
+  /** Not sent. Says that the `REPLICATION_BODY_OFFSET` bytes before `body` in its buffer may be overwritten. */
+  readonly hasHeadroom?: boolean;
   readonly body: Uint8Array;
 }
 
@@ -182,6 +184,8 @@ export interface ReplicationEnvelope extends MessageHeader {
  */
 export interface ForwardedCommandsEnvelope extends MessageHeader {
   readonly kind: 'run';
+  /** Not sent. Says that the `REPLICATION_BODY_OFFSET` bytes before `body` in its buffer may be overwritten. */
+  readonly hasHeadroom?: boolean;
   readonly body: Uint8Array;
 }
 

@@ -5,8 +5,9 @@
  * The array has a size limit. Writing a value that would exceed it throws `ReplyTooLong`. One-line replies, such as
  * statuses and errors, are exempt from the limit.
  */
-import type { ByteRange } from '@torc/base/byte-range';
-import { asciiBytes, copyBytes, copyBetweenDataViews, freeBufferNow, dataViewOf, writeLatin1 } from '@torc/base/bytes';
+import { ByteRange } from '@torc/base/byte-range';
+import { asciiBytes, copyBytes, copyBetweenDataViews, dataViewOf, writeLatin1 } from '@torc/base/bytes';
+import { LARGE_BUFFER_BYTES, largeBuffers } from '@torc/base/large-buffers';
 import { allocateSlabByteRange } from '@torc/base/slab';
 
 /** Initial size. It is small because ten thousand mostly idle connections each have a buffer. */
@@ -244,9 +245,9 @@ export class ReplyBuffer {
     if (needed <= this.bytes.length) return;
     // `bulk` checks the limit only when the array is full, so growth must stop at the limit.
     const doubled = needed <= this.#maxBytes ? Math.min(2 * this.bytes.length, this.#maxBytes) : 2 * this.bytes.length;
-    const larger = new Uint8Array(Math.max(needed, doubled));
+    const larger = largeBuffers.take(Math.max(needed, doubled));
     copyBytes(this.bytes, 0, this.end, larger, 0);
-    if (this.bytes.length > KEEP_BYTES) freeBufferNow(this.bytes);
+    largeBuffers.give(this.bytes);
     this.bytes = larger;
     this.#words = undefined;
   }
@@ -256,7 +257,7 @@ export class ReplyBuffer {
    * socket has finished those writes.
    */
   releaseLentBuffers(): void {
-    for (const array of this.#lent) freeBufferNow(array);
+    for (const array of this.#lent) largeBuffers.give(array);
     this.#lent.length = 0;
   }
 
@@ -271,7 +272,7 @@ export class ReplyBuffer {
       copyBytes(this.bytes, count, this.end, fresh, 0);
       if (this.bytes.length > KEEP_BYTES) {
         if (lent) this.#lent.push(this.bytes);
-        else freeBufferNow(this.bytes);
+        else largeBuffers.give(this.bytes);
       }
       this.bytes = fresh;
       this.#words = undefined;
@@ -320,6 +321,24 @@ export class ReplyBuffer {
     const copy = allocateSlabByteRange(this.end - start + extraBytes);
     copyBetweenDataViews(this.#dataView(), start, this.end, copy.words, copy.start);
     return copy;
+  }
+
+  /**
+   * Removes and returns all buffered bytes, followed by `extraBytes` with arbitrary contents. A large result is not
+   * copied, and its array may be given to `largeBuffers` after use.
+   */
+  takeAll(extraBytes: number): ByteRange {
+    if (this.end <= LARGE_BUFFER_BYTES) {
+      const copy = this.copyFrom(0, extraBytes);
+      this.discard(this.end, false);
+      return copy;
+    }
+    this.reserve(extraBytes);
+    const all = new ByteRange(this.bytes, this.#dataView(), 0, this.end + extraBytes);
+    this.bytes = new Uint8Array(FIRST_BYTES);
+    this.#words = undefined;
+    this.end = 0;
+    return all;
   }
 
   #dataView(): DataView {

@@ -23,6 +23,7 @@ import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
+import type { RunSizeMeter } from '../../memory/run-size-meter.ts';
 import type { RunningCommand } from '../running-command.ts';
 import { PageLookupCache } from './page-lookup-cache.ts';
 import { PageKey, type PageRange } from './page-key.ts';
@@ -39,6 +40,11 @@ export interface PageWrite {
   readonly storedBytes: number;
 }
 
+interface CurrentCommand {
+  readonly running: RunningCommand;
+  readonly runSize: RunSizeMeter;
+}
+
 /** The size of a page's record without the page. */
 const METADATA_BYTES: number = RECORD_HEADER_BYTES + VERSION_VECTOR_INTERVAL_BYTES;
 
@@ -52,6 +58,7 @@ export class StoredPages {
   readonly releases: PageMemoryReleaseCounter;
   readonly #engine: Engine;
   readonly #running: RunningCommand;
+  readonly #runSize: RunSizeMeter;
   readonly #patcher: InPlaceRecordPatcher;
   readonly #key = new PageKey();
   readonly #entries = new PageLookupCache(this.#key);
@@ -63,7 +70,8 @@ export class StoredPages {
   #hasMissed = false;
   #missedRange: PageRange | undefined;
 
-  constructor(engine: Engine, running: RunningCommand, patcher: InPlaceRecordPatcher, actor: number) {
+  constructor(engine: Engine, { running, runSize }: CurrentCommand, patcher: InPlaceRecordPatcher, actor: number) {
+    this.#runSize = runSize;
     this.#patcher = patcher;
     this.#engine = engine;
     this.releases = engine.parts.memtables.releases;
@@ -96,7 +104,9 @@ export class StoredPages {
     const start = memtable.recordAt(ref);
     if (winningSiblingType(bytes, start) !== COLLECTION_PAGE_VALUE_TYPE) return undefined;
     const valueAt = winningSiblingValueOffset(bytes, start);
-    return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winningSiblingValueLength(bytes, start));
+    const valueBytes = winningSiblingValueLength(bytes, start);
+    this.#runSize.add(valueBytes);
+    return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + valueBytes);
   }
 
   #readBelow(key: EngineKey, mustCopy: boolean): ByteRange | undefined {
@@ -108,6 +118,7 @@ export class StoredPages {
     if (!isFound || winningSiblingType(bytes, start) !== COLLECTION_PAGE_VALUE_TYPE) return undefined;
     const valueAt = winningSiblingValueOffset(bytes, start);
     const valueEnd = valueAt + winningSiblingValueLength(bytes, start);
+    this.#runSize.add(valueEnd - valueAt);
     const words = mustCopy ? undefined : this.#engine.lend(view);
     return words === undefined ? this.copy(bytes, valueAt, valueEnd) : new ByteRange(bytes, words, valueAt, valueEnd);
   }

@@ -7,10 +7,13 @@
  */
 import type { BufferPool } from '@torc/base/buffer-pool';
 import { copyBytes } from '@torc/base/bytes';
+import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import type { Session } from '@torc/commands/session';
+import type { MemoryHolding } from '@torc/node/memory/stage-memory';
+import type { MemoryClient } from '@torc/node/memory/stalled-client-evictor';
+import type { LargeWork, WorkMemory } from '@torc/node/memory/work-memory';
 import { NEED_MORE, RespDecoder, type DecodeResult } from '@torc/wire/resp/decoder';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import type { EvictableBufferOwner, ConnectionBufferUsage } from './buffer-memory-limit.ts';
 
 /**
  * Minimum size of a newly allocated input buffer. The more input is already buffered, the larger the next buffer is, up
@@ -19,6 +22,12 @@ import type { EvictableBufferOwner, ConnectionBufferUsage } from './buffer-memor
 const FIRST_PIECE_BYTES = 4 * 1024;
 const LARGEST_PIECE_BYTES = 64 * 1024;
 
+interface InputHost {
+  readonly limits: RespLimits;
+  readonly inputBuffers: BufferPool;
+  readonly node: { readonly workMemory: WorkMemory };
+}
+
 interface Chunk {
   readonly bytes: Uint8Array;
   end: number;
@@ -26,8 +35,6 @@ interface Chunk {
 
 export class CommandInput {
   readonly decoder: RespDecoder;
-  /** This connection's share of the node's input memory. */
-  readonly usage: ConnectionBufferUsage<EvictableBufferOwner>;
   /** The number of received bytes that are queued here and have not been passed to the decoder yet. */
   waitingBytes = 0;
   #chunks: Chunk[] = [];
@@ -37,26 +44,59 @@ export class CommandInput {
    */
   #fed: Chunk | undefined;
   readonly #pool: BufferPool;
+  readonly #memory: WorkMemory;
+  /** The decoder's buffer while it is large. */
+  readonly #largeBuffer: MemoryHolding;
+  /** All other input, and the session's transaction. */
+  readonly #queued: MemoryHolding;
+  #hasWaitedForBuffer = false;
   readonly #onMove: () => void;
 
   /**
    * `onMove` is called just before the method `next` relocates the bytes in the decoder's input buffer. Saved offsets
    * into that buffer are invalid afterwards.
    */
-  constructor(
-    limits: RespLimits,
-    pool: BufferPool,
-    usage: ConnectionBufferUsage<EvictableBufferOwner>,
-    onMove: () => void,
-  ) {
-    this.usage = usage;
-    this.#pool = pool;
+  constructor({ inputBuffers, limits, node }: InputHost, client: MemoryClient, onMove: () => void) {
+    this.#pool = inputBuffers;
+    this.#memory = node.workMemory;
+    this.#largeBuffer = node.workMemory.receiving.growingHolding(client);
+    this.#queued = node.workMemory.queued.growingHolding(client);
     this.#onMove = onMove;
-    this.decoder = new RespDecoder(limits, pool);
+    this.decoder = new RespDecoder(limits, inputBuffers);
+  }
+
+  get heldBytes(): number {
+    return this.#largeBuffer.bytes + this.#queued.bytes;
   }
 
   get unreadBytes(): number {
     return this.decoder.unreadBytes + this.waitingBytes;
+  }
+
+  /** Whether the node has memory for more input. A connection that has a large buffer must be able to fill it. */
+  get mayQueue(): boolean {
+    return this.#queued.mayGrow || this.#largeBuffer.bytes > 0;
+  }
+
+  /** Whether the decoder would allocate a large buffer for `length` more bytes. They must then pass through `add`. */
+  needsLargeBuffer(length: number): boolean {
+    const { heldBytes, spareBytes } = this.decoder;
+    const usedBytes = heldBytes - spareBytes;
+    return length > spareBytes && usedBytes > 0 && usedBytes + length > LARGE_BUFFER_BYTES;
+  }
+
+  /** Calls `wake` when `mayQueue` has become true. */
+  whenMayQueue(wake: () => void): void {
+    this.#memory.whenMayGrow(this.#queued, wake);
+  }
+
+  /** Calls `wake` when `next` can use the input that it has left over. */
+  whenBufferMayGrow(wake: () => void): void {
+    if (this.#largeBuffer.bytes > 0) return this.#memory.whenMayGrow(this.#largeBuffer, wake);
+    this.#memory.reserve(this.#bufferWork(), 0, () => {
+      this.#hasWaitedForBuffer = true;
+      wake();
+    });
   }
 
   /** Buffers a copy of the first `length` bytes of a chunk. */
@@ -72,19 +112,34 @@ export class CommandInput {
     this.waitingBytes += length;
   }
 
-  /** Decodes the next command. When the decoder runs out of input, it is fed the chunks that were buffered here. */
+  /**
+   * Decodes the next command. When the decoder runs out of input, it is fed the chunks that were buffered here. Some
+   * are left over if a large command has no memory to grow.
+   */
   next(): DecodeResult {
     let progress = this.decoder.next();
     while (progress === NEED_MORE && this.waitingBytes > 0) {
-      const piece = this.#chunks.shift() as Chunk;
-      this.waitingBytes -= piece.end;
+      const piece = this.#chunks[0] as Chunk;
       this.#onMove();
       this.keep();
+      if (this.needsLargeBuffer(piece.end) && !this.#takeRoomForBuffer()) break;
+      this.#chunks.shift();
+      this.waitingBytes -= piece.end;
       this.decoder.feed(piece.bytes, piece.end);
       this.#fed = piece;
       progress = this.decoder.next();
     }
     return progress;
+  }
+
+  #takeRoomForBuffer(): boolean {
+    const hasRoom = this.#largeBuffer.bytes > 0 ? this.#largeBuffer.mayGrow : this.#memory.admits(this.#bufferWork());
+    if (hasRoom) this.#hasWaitedForBuffer = false;
+    return hasRoom;
+  }
+
+  #bufferWork(): LargeWork {
+    return { stage: this.#memory.receiving, mayWrite: false, hasWaited: this.#hasWaitedForBuffer };
   }
 
   /**
@@ -98,9 +153,12 @@ export class CommandInput {
     this.#fed = undefined;
   }
 
-  /** Reports the memory of the buffered input and of the session's transaction. This may evict other connections. */
+  /** Reports the memory of the buffered input and of the session's transaction. */
   reportUsage({ transaction }: Session): void {
-    this.usage.set(this.decoder.heldBytes + this.waitingBytes + (transaction?.keptBytes ?? 0), true);
+    const { heldBytes } = this.decoder;
+    const largeBytes = heldBytes > LARGE_BUFFER_BYTES ? heldBytes : 0;
+    this.#largeBuffer.set(largeBytes);
+    this.#queued.set(heldBytes - largeBytes + this.waitingBytes + (transaction?.keptBytes ?? 0));
   }
 
   /** Discards all input. */
@@ -109,6 +167,7 @@ export class CommandInput {
     this.#chunks = [];
     this.#fed = undefined;
     this.waitingBytes = 0;
-    this.usage.set(0, false);
+    this.#largeBuffer.release();
+    this.#queued.release();
   }
 }

@@ -109,11 +109,12 @@ export class ConnectionCloser {
   }
 
   /** Frees the buffered input. The client gets an error, and the connection is closed. */
-  evictInput(): void {
+  evictInput(): true {
     const { connection, host, input } = this.#parts;
     const isBehind = input.waitingBytes > 0;
-    host.onEvicted(connection, isBehind ? 'sends-without-reading' : 'half-sent', input.usage.bytes);
+    host.onEvicted(connection, isBehind ? 'sends-without-reading' : 'half-sent', input.heldBytes);
     this.#endWith(isBehind ? errors.EVICTED_FOR_UNREAD_REPLIES_ERROR : errors.EVICTED_FOR_INCOMPLETE_COMMAND_ERROR);
+    return true;
   }
 
   /** Called when the client has closed its side. The commands that it has sent still run. */

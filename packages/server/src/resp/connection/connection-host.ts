@@ -8,14 +8,12 @@ import type { ClientEviction } from './client-eviction.ts';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
-import type { LargeCommandLimiter } from '../ring/large-command-limiter.ts';
 import type { ConnectionScheduler, ScheduledConnection } from './connection-scheduler.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
-import type { EvictableBufferOwner, BufferMemoryLimit } from './buffer-memory-limit.ts';
 import type { LatencyBudget } from './load-shedder.ts';
 import type { ReplyOutput } from './reply-output.ts';
 
-export interface ConnectionAsSeenByServer extends EvictableBufferOwner, ScheduledConnection {
+export interface ConnectionAsSeenByServer extends ScheduledConnection {
   readonly session: Session;
   readonly socket: ClientSocket;
   readonly output: ReplyOutput;
@@ -27,13 +25,6 @@ export interface ConnectionHostServer {
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool;
-  /**
-   * The memory that all connections use for incomplete commands and transactions. `outputMemory` likewise tracks the
-   * memory of unread replies.
-   */
-  readonly inputMemory: BufferMemoryLimit<EvictableBufferOwner>;
-  readonly outputMemory: BufferMemoryLimit<EvictableBufferOwner>;
-  readonly largeCommands: LargeCommandLimiter;
   readonly inboxes: SubscriberInboxes;
   /** Maximum bytes of commands that one connection buffers while its replies are unread. */
   readonly maxWaitingBytes: number;

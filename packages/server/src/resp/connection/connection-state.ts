@@ -8,6 +8,7 @@
  * | awaiting-ring   | earlier commands are pending at other nodes                | one of them is answered            |
  * | awaiting-client | the client has too many unread replies                     | it reads them, or sends more input |
  * | awaiting-commit | too many writes, replies or messages wait for a commit     | a write batch commits or fails     |
+ * | awaiting-memory | the node has no memory for more of its input               | other work frees some              |
  * | awaiting-turn   | commands have used up this event-loop turn's work budget   | the next turn begins               |
  * | closing         | the remaining input is rejected or discarded               | never                              |
  *
@@ -23,13 +24,21 @@ export type PauseReason =
   | 'awaiting-ring'
   | 'awaiting-client'
   | 'awaiting-commit'
+  | 'awaiting-memory'
   | 'awaiting-turn';
 
 /** A `running` connection runs each command as soon as it has arrived. */
 export type ConnectionState = 'running' | PauseReason | 'closing';
 
 /** The states that can follow a pause. They exclude the pauses that only an attempt to run a command can cause. */
-const AFTER_PAUSE = ['running', 'awaiting-ring', 'awaiting-client', 'awaiting-commit', 'closing'] as const;
+const AFTER_PAUSE = [
+  'running',
+  'awaiting-ring',
+  'awaiting-client',
+  'awaiting-commit',
+  'awaiting-memory',
+  'closing',
+] as const;
 
 const TRANSITIONS: Readonly<Record<ConnectionState, readonly ConnectionState[]>> = {
   running: [
@@ -39,6 +48,7 @@ const TRANSITIONS: Readonly<Record<ConnectionState, readonly ConnectionState[]>>
     'awaiting-ring',
     'awaiting-client',
     'awaiting-commit',
+    'awaiting-memory',
     'closing',
   ],
   'awaiting-work': [...AFTER_PAUSE, 'awaiting-work'],
@@ -47,6 +57,7 @@ const TRANSITIONS: Readonly<Record<ConnectionState, readonly ConnectionState[]>>
   'awaiting-ring': AFTER_PAUSE,
   'awaiting-client': AFTER_PAUSE,
   'awaiting-commit': AFTER_PAUSE,
+  'awaiting-memory': AFTER_PAUSE,
   'awaiting-turn': AFTER_PAUSE,
   closing: ['closing'],
 };

@@ -16,6 +16,8 @@ type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
 
 export class FlowControl {
   #state: ConnectionState = 'running';
+  /** Whether the socket is not being read, because the node has no memory for more of its input. */
+  #lacksMemory = false;
   readonly #parts: ConnectionParts;
   readonly #stall: ClientReadStallDetector<ConnectionAsSeenByServer>;
 
@@ -32,6 +34,12 @@ export class FlowControl {
     return this.#state !== 'running' && this.#state !== 'closing';
   }
 
+  /** Whether the connection holds its input only because the client is not sending or reading. */
+  get waitsForClient(): boolean {
+    const state = this.#state;
+    return state === 'blocked' || (!this.#lacksMemory && (!this.isPaused || state === 'awaiting-client'));
+  }
+
   /** Returns the reason why the next command cannot run now, if there is one. */
   obstacle(): Obstacle | undefined {
     const { blocked, dispatcher, host, output, ring } = this.#parts;
@@ -44,7 +52,8 @@ export class FlowControl {
       output.holdsTooManyMessages ||
       output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES ||
       host.node.engine.openBytes >= OPEN_BYTES;
-    return isFull ? 'awaiting-commit' : undefined;
+    if (isFull) return 'awaiting-commit';
+    return this.#lacksMemory && this.#state === 'awaiting-memory' ? 'awaiting-memory' : undefined;
   }
 
   /** Only `awaiting-commit` needs the server. The other pauses end with an event of the connection itself. */
@@ -57,6 +66,20 @@ export class FlowControl {
   yieldTurn(hadShare: boolean): void {
     this.#enterPause('awaiting-turn');
     this.#parts.host.scheduler.resumeNextTurn(this.#parts.connection, hadShare);
+  }
+
+  /** Stops reading the socket until `whenRoom` calls back. If the connection is paused, that pause ends as usual. */
+  waitForMemory(whenRoom: (wake: () => void) => void): void {
+    const { connection } = this.#parts;
+    const wasWaiting = this.#lacksMemory;
+    this.#lacksMemory = true;
+    if (this.#state === 'running') this.#enterPause('awaiting-memory');
+    if (wasWaiting) return;
+    whenRoom(() => {
+      this.#lacksMemory = false;
+      if (this.#state === 'awaiting-memory') connection.resume();
+      else this.updateReading();
+    });
   }
 
   /** Called when a blocking command has its reply. The connection is still running if the command never waited. */
@@ -102,7 +125,7 @@ export class FlowControl {
     const { host, input, output, socket } = this.#parts;
     const isFull = input.waitingBytes >= host.maxWaitingBytes;
     const { isBlocked } = output;
-    if (isBlocked ? !isFull : this.#readsAhead()) socket.resume();
+    if (!this.#lacksMemory && (isBlocked ? !isFull : this.#readsAhead())) socket.resume();
     else socket.pause();
     if (isBlocked && isFull) this.#stall.begin();
     else this.#stall.end();
@@ -113,7 +136,8 @@ export class FlowControl {
     const { blocked, call, host, input, loadShedder } = this.#parts;
     if (blocked.isActive) return input.waitingBytes <= blocked.readAheadBytes;
     if (loadShedder === undefined || call.session.account === undefined) return false;
-    return host.inputMemory.bytes < host.inputMemory.maxBytes / 2 && loadShedder.mayReadAhead();
+    const { bytes, maxBytes } = host.node.workMemory.queued;
+    return bytes < maxBytes / 2 && loadShedder.mayReadAhead();
   }
 
   #enterPause(reason: PauseReason): void {

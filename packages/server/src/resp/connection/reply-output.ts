@@ -7,6 +7,7 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { Call } from '@torc/commands/call';
 import type { SessionTracking } from '@torc/commands/session';
 import type { ReplyProgress } from '@torc/commands/tracking/pending-commands';
+import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import { PublishAfterCommitQueue } from '@torc/node/pubsub/publish-after-commit-queue';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -17,7 +18,6 @@ import type { SubscriberInbox, SubscriberConnectionOutput } from '../pubsub/inbo
 import type { CrossNodeCommandPipeline } from '../ring/cross-node-command-pipeline.ts';
 import type { CommandInput } from './command-input.ts';
 import type { ConnectionHostServer, ConnectionAsSeenByServer } from './connection-host.ts';
-import { type EvictableBufferOwner, ConnectionBufferUsage } from './buffer-memory-limit.ts';
 import { RepliesAwaitingCommit } from './replies-awaiting-commit.ts';
 
 /** Buffered replies are sent once they reach this size, even if more commands of the same read have yet to run. */
@@ -35,12 +35,22 @@ const REPLY_SHARE = 0.25;
 /** A connection stops running commands while this many bytes of its published messages wait for a commit. */
 const HELD_MESSAGE_BYTES = 1024 * 1024;
 
+interface ReplyOutputParts {
+  readonly host: ConnectionHostServer;
+  readonly connection: ConnectionAsSeenByServer;
+  readonly call: Call;
+  readonly input: CommandInput;
+  readonly ring: CrossNodeCommandPipeline;
+}
+
 export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   readonly reply: ReplyBuffer;
   /** Whether the client is reading too slowly, so that replies must wait until the socket drains. */
   isBlocked = false;
   /** Whether this output is on the server's list of those that wait for a write batch to become durable. */
   isWaiting = false;
+  /** The total that has been passed to the socket. */
+  sentBytes = 0;
   readonly held: RepliesAwaitingCommit = new RepliesAwaitingCommit();
   /** Present once the connection has subscribed, or has been sent an invalidation. */
   inbox: SubscriberInbox | undefined;
@@ -50,20 +60,18 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   readonly #call: Call;
   readonly #input: CommandInput;
   readonly #ring: CrossNodeCommandPipeline;
-  readonly #unsent: ConnectionBufferUsage<EvictableBufferOwner>;
+  /** The replies that wait for the client or for a commit. */
+  readonly #unsent: MemoryHolding;
+  /** The replies that wait for those of other nodes. */
+  readonly #queued: MemoryHolding;
   #published: PublishAfterCommitQueue | undefined;
   /** Copies of the received messages that follow held replies, each with the last batch that those wait for. */
   #heldMessages: { readonly batch: number; readonly bytes: Uint8Array }[] | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
+  readonly #onWritten = (): void => this.reportUsage();
 
-  constructor(
-    host: ConnectionHostServer,
-    connection: ConnectionAsSeenByServer,
-    call: Call,
-    input: CommandInput,
-    ring: CrossNodeCommandPipeline,
-  ) {
+  constructor({ host, connection, call, input, ring }: ReplyOutputParts, unsent: MemoryHolding) {
     this.reply = call.reply;
     this.#host = host;
     this.#socket = connection.socket;
@@ -71,7 +79,8 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     this.#call = call;
     this.#input = input;
     this.#ring = ring;
-    this.#unsent = new ConnectionBufferUsage(host.outputMemory, connection);
+    this.#unsent = unsent;
+    this.#queued = host.node.workMemory.forwarding.holding();
   }
 
   /** Whether any reply is waiting for a write batch to become durable. */
@@ -167,10 +176,11 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   /** Writes to the socket the replies that no longer wait for a commit. */
   send(): void {
     const bytes = this.held.sendableBytes(this.reply.end);
-    if (bytes === 0) return;
+    if (bytes === 0) return this.reportUsage();
     const socket = this.#socket;
     const sentBytes = writeToSocketSync(socket, this.reply.bytes, bytes);
-    if (sentBytes < bytes) socket.write(this.reply.bytes.subarray(sentBytes, bytes));
+    if (sentBytes < bytes) socket.write(this.reply.bytes.subarray(sentBytes, bytes), this.#onWritten);
+    this.sentBytes += bytes;
     this.#host.info.traffic.outputBytes += bytes;
     this.#host.info.traffic.socketWrites += 1;
     const isLent = sentBytes < bytes && socket.writableLength > 0;
@@ -180,7 +190,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     this.held.shift(bytes);
     this.#call.replyBegin -= bytes;
     this.isBlocked = sentBytes < bytes && socket.writableNeedDrain;
-    if (isLent || this.#unsent.bytes > 0) this.reportUsage(!isLent);
+    if (isLent || this.reply.end > 0 || this.#unsent.bytes > 0) this.reportUsage();
   }
 
   /** Returns a new subscriber that fills the connection's inbox. */
@@ -225,6 +235,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
 
   sendShared(bytes: Uint8Array, onSent: () => void): void {
     this.#sharedBytes += bytes.length;
+    this.sentBytes += bytes.length;
     this.#host.info.traffic.outputBytes += bytes.length;
     this.#host.info.traffic.socketWrites += 1;
     this.#socket.write(bytes, () => {
@@ -254,16 +265,20 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   drained(): void {
     this.isBlocked = false;
     this.reply.releaseLentBuffers();
-    this.reportUsage(true);
+    this.reportUsage();
     this.inbox?.wake();
   }
 
   /**
-   * Reports the size of this connection's unread replies to the server's memory accounting. `madeProgress` is true if
-   * the client has just read some of them.
+   * Reports the memory of the connection's replies. Those behind a pending command do not count as output, because that
+   * command may itself be waiting for room there.
    */
-  reportUsage(madeProgress: boolean): void {
-    this.#unsent.set(this.unsentBytes, madeProgress);
+  reportUsage(): void {
+    if (this.#socket.destroyed) return this.drop();
+    const queuedBytes = this.isBlocked ? 0 : this.#ring.heldBytes;
+    const bufferedBytes = this.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES ? this.reply.end : 0;
+    this.#queued.set(queuedBytes);
+    this.#unsent.set(this.unsentBytes - queuedBytes + bufferedBytes);
   }
 
   /**
@@ -271,6 +286,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
    */
   drop(): void {
     this.reply.releaseLentBuffers();
-    this.#unsent.set(0, false);
+    this.#unsent.release();
+    this.#queued.release();
   }
 }

@@ -85,7 +85,7 @@ export class ReplySequencer implements DeferredFlushConnection {
     // connection's commands, so there may be no further write, and therefore no commit to trigger the flush.
     if (output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES) connection.flush();
     host.scheduler.sendLater(connection);
-    output.reportUsage(false);
+    output.reportUsage();
     return true;
   }
 

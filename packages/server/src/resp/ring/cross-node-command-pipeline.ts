@@ -19,6 +19,7 @@ import { targetHashRangeIdOf, forward, type ClientRedirectReplyCallback } from '
 import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
+import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import type { RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -26,7 +27,6 @@ import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/comm
 import type { ServerRingAccess } from '../../admin/server-ring-access.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 import { NodeDrainClientRedirector } from './drain-redirector.ts';
-import { type LargeCommandLimiter, SMALL_COMMAND_BYTES } from './large-command-limiter.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
 
@@ -56,8 +56,8 @@ class PendingSlot extends ReplySlot implements ReplySink {
   previous: RoutedRequest | undefined = undefined;
   /** The request that carries the whole command, if there is one. */
   request: RoutedRequest | undefined = undefined;
-  /** The size with which the command counts in `LargeCommandLimiter`, or 0. */
-  largeBytes = 0;
+  /** The memory of a large request. */
+  requestMemory: MemoryHolding | undefined = undefined;
   readonly #pipeline: CrossNodeCommandPipeline;
 
   constructor(line: CrossNodeCommandPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
@@ -94,7 +94,6 @@ export class CrossNodeCommandPipeline {
   /** Whether the next command is pipelined, meaning that the client sent it together with the previous command. */
   isPipelined = false;
   readonly departure: NodeDrainClientRedirector;
-  readonly largeCommands: LargeCommandLimiter;
   readonly #call: ServerCommandCall;
   readonly #listener: CrossNodePipelineListener;
   readonly #replies: ReplyQueue;
@@ -104,8 +103,7 @@ export class CrossNodeCommandPipeline {
   #awaited: ReplySlot | undefined = undefined;
   readonly redirect: ClientRedirectReplyCallback = (command) => movedReply(this.#call, command, this.departure);
 
-  constructor(call: ServerCommandCall, largeCommands: LargeCommandLimiter, listener: CrossNodePipelineListener) {
-    this.largeCommands = largeCommands;
+  constructor(call: ServerCommandCall, listener: CrossNodePipelineListener) {
     this.departure = new NodeDrainClientRedirector(call.ringHost);
     this.#call = call;
     this.#listener = listener;
@@ -224,17 +222,15 @@ export class CrossNodeCommandPipeline {
     this.#listener.underWay(1);
     if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
-    if (sizeBytes > SMALL_COMMAND_BYTES) {
-      slot.largeBytes = sizeBytes;
-      this.largeCommands.forwarded(sizeBytes);
-    }
+    if (sizeBytes > call.node.workMemory.largeBytes)
+      slot.requestMemory = call.node.workMemory.forwarding.hold(sizeBytes);
     slot.endSample = server.stats.countRouted(command, call);
     forward(call, host, command, slot, this.redirect);
   }
 
   /** @internal The reply of a forwarded command has arrived. */
   onForwarded(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
-    if (slot.largeBytes > 0) this.largeCommands.answered(slot.largeBytes);
+    slot.requestMemory?.release();
     if (typeof reply === 'function' || slot.replies === 0) return this.#settleLater(slot, reply, tookUs, caller);
     this.#count(slot, tookUs, caller, reply.bytes, reply.start, reply.end);
     this.#settle(slot, reply);

@@ -1,0 +1,131 @@
+/** The memory of the work in one stage of `work-memory.ts`, and the holdings into which it is divided. */
+import type { Clock } from '@torc/base/ports/clock';
+import { type MemoryClient, StalledClientEvictor } from './stalled-client-evictor.ts';
+
+/** A client that holds at most this much is never evicted, so its memory must not make other work wait either. */
+const EVICTION_EXEMPT_BYTES: number = 16 * 1024;
+
+export interface StageMemoryDeps {
+  readonly clock: Clock;
+  /** Work above this size is large. */
+  readonly largeBytes: number;
+  /** Returns the next position in the order of arrival. */
+  nextTicket(): number;
+  onFreed(): void;
+}
+
+export class StageMemory {
+  readonly maxBytes: number;
+  bytes = 0;
+  /** The number of clients that were disconnected to free memory. */
+  evictions = 0;
+  /** The number of commands, replies and holdings that wait for room in this stage. */
+  waiterCount = 0;
+  /** The part of `bytes` that belongs to clients below `EVICTION_EXEMPT_BYTES`. */
+  #exemptBytes = 0;
+  readonly #deps: StageMemoryDeps;
+  readonly #evictor: StalledClientEvictor;
+  /** The large holdings that are still growing, oldest first. */
+  readonly #growing = new Set<MemoryHolding>();
+
+  constructor(maxBytes: number, deps: StageMemoryDeps) {
+    this.maxBytes = maxBytes;
+    this.#deps = deps;
+    this.#evictor = new StalledClientEvictor(deps.clock, this);
+  }
+
+  /** It is negative while the stage has room. */
+  get excessBytes(): number {
+    return this.bytes - this.#exemptBytes - this.maxBytes;
+  }
+
+  get isFull(): boolean {
+    return this.excessBytes >= 0;
+  }
+
+  get oldestGrowing(): MemoryHolding | undefined {
+    return this.#growing.values().next().value;
+  }
+
+  /** Counts `bytes` until the holding is released. */
+  hold(bytes: number): MemoryHolding {
+    const holding = new MemoryHolding(this, false, undefined);
+    holding.set(bytes);
+    return holding;
+  }
+
+  /** Returns an empty holding for work that asks `mayGrow` before each step. */
+  growingHolding(client?: MemoryClient): MemoryHolding {
+    return new MemoryHolding(this, true, client);
+  }
+
+  /** Returns an empty holding for memory that has been admitted in another way. */
+  holding(client?: MemoryClient): MemoryHolding {
+    return new MemoryHolding(this, false, client);
+  }
+
+  isLarge(bytes: number): boolean {
+    return bytes > this.#deps.largeBytes;
+  }
+
+  /** @internal */
+  onResized(holding: MemoryHolding, beforeBytes: number): void {
+    const { bytes, client } = holding;
+    this.bytes += bytes - beforeBytes;
+    if (holding.grows && (this.isLarge(bytes) || this.isLarge(beforeBytes))) this.#updateOrder(holding, beforeBytes);
+    if (client !== undefined) this.#updateClient(client, beforeBytes, bytes);
+    if (bytes < beforeBytes) this.#deps.onFreed();
+    else if (this.isFull) this.#evictor.watch();
+  }
+
+  #updateClient(client: MemoryClient, beforeBytes: number, bytes: number): void {
+    const wasExempt = beforeBytes <= EVICTION_EXEMPT_BYTES;
+    const isExempt = bytes <= EVICTION_EXEMPT_BYTES;
+    this.#exemptBytes += (isExempt ? bytes : 0) - (wasExempt ? beforeBytes : 0);
+    if (wasExempt && !isExempt) this.#evictor.add(client);
+    if (isExempt && !wasExempt) this.#evictor.delete(client);
+  }
+
+  /** A holding that loses most of its size has finished one piece of work, so its next piece goes to the back. */
+  #updateOrder(holding: MemoryHolding, beforeBytes: number): void {
+    const isLarge = this.isLarge(holding.bytes);
+    if (!isLarge || holding.bytes < beforeBytes / 4) this.#growing.delete(holding);
+    if (!isLarge || this.#growing.has(holding)) return;
+    holding.ticket = this.#deps.nextTicket();
+    this.#growing.add(holding);
+  }
+}
+
+/** The memory that one connection, command or reply has in a stage. */
+export class MemoryHolding {
+  readonly stage: StageMemory;
+  readonly grows: boolean;
+  readonly client: MemoryClient | undefined;
+  bytes = 0;
+  /** The position of a large, growing holding in the order of arrival. */
+  ticket = 0;
+
+  constructor(stage: StageMemory, grows: boolean, client: MemoryClient | undefined) {
+    this.stage = stage;
+    this.grows = grows;
+    this.client = client;
+  }
+
+  /** Small work may always grow, and so may the oldest large work, which can therefore always finish. */
+  get mayGrow(): boolean {
+    const { stage } = this;
+    return !stage.isFull || !stage.isLarge(this.bytes) || stage.oldestGrowing === this;
+  }
+
+  set(bytes: number): void {
+    const beforeBytes = this.bytes;
+    if (bytes === beforeBytes) return;
+    this.bytes = bytes;
+    this.stage.onResized(this, beforeBytes);
+  }
+
+  /** It may be called more than once. */
+  release(): void {
+    this.set(0);
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Disconnects clients that hold memory in a full stage of `work-memory.ts`, and have stopped reading or sending.
+ *
+ * 1. A client that makes progress, or that waits for the node, is not evicted.
+ * 2. Clients are evicted only until the stage has room, starting with the one that has been idle longest.
+ * 3. Each round of evictions shortens the timeout, which then recovers slowly. Many stalled clients thus cannot delay
+ *    other work by one timeout each.
+ * 4. Small work is not admitted, so thousands of connections can overfill a stage. Beyond `MAX_EXCESS_BYTES`, rule 1
+ *    and the timeout do not apply.
+ * 5. CLIENT NO-EVICT only makes a client the last to be evicted, because any client may send it.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+
+/** Published in `docs/reference/limits.md`. */
+const TIMEOUT_MS = 2000;
+const MIN_TIMEOUT_MS = 250;
+const MAX_EXCESS_BYTES: number = 96 * 1024 * 1024;
+
+const CHECK_MS = 125;
+
+/** Less than this within the timeout is no progress. */
+const MIN_PROGRESS_BYTES = 4096;
+
+export interface MemoryClient {
+  readonly session: { readonly noEvict: boolean };
+  /** The total that the client has sent and read so far, or `undefined` while it is waiting for the node. */
+  progressBytes(): number | undefined;
+  /** Frees the client's memory in this stage, and disconnects it. Returns false if there was nothing to free. */
+  evict(): boolean;
+}
+
+interface WatchedStage {
+  evictions: number;
+  readonly excessBytes: number;
+  readonly isFull: boolean;
+  readonly waiterCount: number;
+  readonly oldestGrowing: { readonly bytes: number } | undefined;
+}
+
+interface LastProgress {
+  readonly bytes: number;
+  readonly atMs: number;
+}
+
+export class StalledClientEvictor {
+  readonly #clock: Clock;
+  readonly #stage: WatchedStage;
+  /** The progress of a client is first observed when the stage is full. */
+  readonly #clients = new Map<MemoryClient, LastProgress | undefined>();
+  /** The timeout just after the last eviction. It doubles with every `TIMEOUT_MS` since. */
+  #reducedTimeoutMs = TIMEOUT_MS;
+  #evictedAtMs = 0;
+  #isTimerSet = false;
+  #isUrgentCheckSet = false;
+
+  constructor(clock: Clock, stage: WatchedStage) {
+    this.#clock = clock;
+    this.#stage = stage;
+  }
+
+  add(client: MemoryClient): void {
+    this.#clients.set(client, undefined);
+  }
+
+  delete(client: MemoryClient): void {
+    this.#clients.delete(client);
+  }
+
+  /** Call when a full stage has grown. */
+  watch(): void {
+    if (this.#clients.size === 0) return;
+    if (this.#isOverfull && !this.#isUrgentCheckSet) {
+      this.#isUrgentCheckSet = true;
+      this.#clock.onTurnEnd(() => {
+        this.#isUrgentCheckSet = false;
+        this.#check();
+      });
+    }
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
+    this.#clock.setTimer(CHECK_MS, () => {
+      this.#isTimerSet = false;
+      this.#check();
+      if (this.#stage.isFull) this.watch();
+    });
+  }
+
+  get #isOverfull(): boolean {
+    const { excessBytes, oldestGrowing } = this.#stage;
+    return excessBytes - (oldestGrowing?.bytes ?? 0) > MAX_EXCESS_BYTES;
+  }
+
+  #check(): void {
+    const stage = this.#stage;
+    // A single client may fill the stage for as long as no other work needs it.
+    if (!stage.isFull || (stage.waiterCount === 0 && this.#clients.size === 1)) return;
+    const nowMs = this.#clock.monotonicMs();
+    const timeoutMs = Math.min(TIMEOUT_MS, this.#reducedTimeoutMs * 2 ** ((nowMs - this.#evictedAtMs) / TIMEOUT_MS));
+    for (const { client, idleMs } of this.#byIdleTime(nowMs)) {
+      if (!stage.isFull || (idleMs < timeoutMs && !this.#isOverfull)) break;
+      if (!client.evict()) continue;
+      stage.evictions += 1;
+      this.#reducedTimeoutMs = Math.max(MIN_TIMEOUT_MS, timeoutMs / 4);
+      this.#evictedAtMs = nowMs;
+    }
+  }
+
+  /** Returns the clients in the order of their eviction. The idle time of a NO-EVICT client counts half. */
+  #byIdleTime(nowMs: number): { readonly client: MemoryClient; readonly idleMs: number }[] {
+    const all = Array.from(this.#clients.keys(), (client) => {
+      const idleMs = nowMs - this.#observe(client, nowMs);
+      return { client, idleMs: client.session.noEvict ? (idleMs - 1) / 2 : idleMs };
+    });
+    return all.toSorted((a, b) => b.idleMs - a.idleMs);
+  }
+
+  /** Returns the time of the client's last progress. */
+  #observe(client: MemoryClient, nowMs: number): number {
+    const last = this.#clients.get(client);
+    const bytes = client.progressBytes();
+    if (bytes !== undefined && last !== undefined && bytes - last.bytes < MIN_PROGRESS_BYTES) return last.atMs;
+    this.#clients.set(client, bytes === undefined ? undefined : { bytes, atMs: nowMs });
+    return nowMs;
+  }
+}
