@@ -31,6 +31,7 @@ export interface RespWorldOptions {
   /** Names of rarely used code paths that are forced every time. */
   readonly always?: SimCoverageAndFaultProbeOptions['always'];
   readonly engine?: Partial<EngineOptions>;
+  readonly valueBytes?: number;
   readonly workMemory?: NodeOptions['workMemory'];
   readonly disk?: SimDiskOptions;
   readonly planted?: readonly PlantedBug[];
@@ -59,7 +60,7 @@ export class RespWorld {
     this.clock = new SimClock(this.scheduler, { wallStartMs: WALL_START_MS });
     this.disk = new SimDisk({ clock: this.clock, random: this.random.fork('disk') }, disk);
     this.probe = new SimCoverageAndFaultProbe({ random: this.random.fork('probe'), cruelty, always, planted });
-    const limits = { ...DEFAULT_NODE_OPTIONS.limits, valueBytes: 4 * 1024 * 1024 };
+    const limits = { ...DEFAULT_NODE_OPTIONS.limits, valueBytes: options.valueBytes ?? 4 * MIB };
     const small = {
       reserveBytes: 4096,
       aheadBytes: 0,
