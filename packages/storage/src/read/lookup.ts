@@ -19,7 +19,7 @@ import type { RefCountedMemtable, MemtableSet } from '../memtable/memtable-set.t
 import type { Memtable } from '../memtable/memtable.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { TableLookup } from '../sstable/table-lookup.ts';
-import type { VersionSet } from '../version/version-set.ts';
+import type { Version, VersionSet } from '../version/version-set.ts';
 import { isKeyInRanges, type LiveTable, type SortedRun, findTableForKey } from '../version/version.ts';
 import type { ReadTrace } from './read-trace.ts';
 import {
@@ -37,6 +37,8 @@ export const LOOKUP_NEEDS_DISK_READ = 2;
 
 export type LookupResultCode = typeof LOOKUP_KEY_ABSENT | typeof LOOKUP_KEY_FOUND | typeof LOOKUP_NEEDS_DISK_READ;
 
+const MAX_RANK: number = Number.POSITIVE_INFINITY;
+
 /** The components that a lookup searches. */
 export interface PointLookupDeps {
   readonly memtables: MemtableSet;
@@ -47,6 +49,13 @@ export interface PointLookupDeps {
   readonly hashKey1: number;
   readonly probe: TestInstrumentationProbe;
   readonly pending: PendingBatches;
+}
+
+/** How far the search for one key has come, so that it need not start again at the newest run after each disk read. */
+export class LookupProgress {
+  version: Version | undefined;
+  /** The runs of `version` with a higher rank do not have the key. */
+  rank = 0;
 }
 
 export class PointLookup {
@@ -72,6 +81,10 @@ export class PointLookup {
   #wasAbsent = false;
   /** The address at which the last lookup found its record in the last flushed memtable or the record cache. */
   #cachedRef = 0;
+  /** Runs with a higher rank are skipped. */
+  #maxRank = MAX_RANK;
+  /** The rank of the run that `wants` belongs to. */
+  #wantedRank = 0;
 
   constructor(deps: PointLookupDeps) {
     this.#deps = deps;
@@ -99,6 +112,20 @@ export class PointLookup {
     view.pendingBatch = this.#deps.pending.forUnknownBatch;
     this.#wasAbsent = true;
     return LOOKUP_KEY_ABSENT;
+  }
+
+  /** Like `peek`, for a caller that repeats it with the same key and the same `progress`. */
+  peekAgain(key: EngineKey, view: RecordView, progress: LookupProgress): LookupResultCode {
+    const version = this.#deps.versionSet.current;
+    this.#maxRank = progress.version === version ? progress.rank : MAX_RANK;
+    try {
+      const code = this.peek(key, view);
+      progress.version = code === LOOKUP_NEEDS_DISK_READ ? version : undefined;
+      progress.rank = this.#wantedRank;
+      return code;
+    } finally {
+      this.#maxRank = MAX_RANK;
+    }
   }
 
   /** Implements `Engine.lend`. */
@@ -185,10 +212,12 @@ export class PointLookup {
     if (this.#wasAbsent) return LOOKUP_KEY_ABSENT;
     this.#writeKey(key);
     for (const run of isNew ? version.unfilteredRuns : version.runs) {
+      if (run.rank > this.#maxRank) continue;
       this.runSearches += 1;
       const code = this.#inRun(run, trace, blocks);
       if (code === LOOKUP_NEEDS_DISK_READ) {
         this.wants = lookup.wants;
+        this.#wantedRank = run.rank;
         return LOOKUP_NEEDS_DISK_READ;
       }
       if (code === LOOKUP_KEY_FOUND)

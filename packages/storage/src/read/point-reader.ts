@@ -11,7 +11,7 @@ import type { BlockRequest, Cursor } from '../cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import type { EngineKey } from '../key.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
-import { LOOKUP_KEY_ABSENT, LOOKUP_KEY_FOUND, LOOKUP_NEEDS_DISK_READ } from './lookup.ts';
+import { LOOKUP_KEY_ABSENT, LOOKUP_KEY_FOUND, LOOKUP_NEEDS_DISK_READ, LookupProgress } from './lookup.ts';
 import { NEEDS_DISK_ERROR } from './needs-disk.ts';
 import type { ReadTrace } from './read-trace.ts';
 import { RECORD_FROM_FLUSHED_MEMTABLE, RECORD_FROM_TABLES, type RecordView } from './record-view.ts';
@@ -175,7 +175,8 @@ export class PointReader {
   #fetch(key: EngineKey, view: RecordView, held: BlockRequest[], own: boolean): void {
     const { lookup, blocks } = this.#parts;
     this.#requireOpen();
-    while (lookup.peek(key, view) === LOOKUP_NEEDS_DISK_READ) {
+    const progress = new LookupProgress();
+    while (lookup.peekAgain(key, view, progress) === LOOKUP_NEEDS_DISK_READ) {
       const want = lookup.wants as BlockRequest;
       lookup.diskReads += 1;
       blocks.pin(want, own ? blocks.loadOwned(want) : blocks.loadNow(want));
@@ -186,9 +187,10 @@ export class PointReader {
 
   async #loadOnThePool(key: EngineKey, view: RecordView, held: BlockRequest[]): Promise<void> {
     const { versionSet, lookup, blocks } = this.#parts;
+    const progress = new LookupProgress();
     for (;;) {
       this.#requireOpen();
-      if (lookup.peek(key, view) !== LOOKUP_NEEDS_DISK_READ) break;
+      if (lookup.peekAgain(key, view, progress) !== LOOKUP_NEEDS_DISK_READ) break;
       const want = lookup.wants as BlockRequest;
       lookup.diskReads += 1;
       // Pin the current set of tables, so that the table stays open during the read.
