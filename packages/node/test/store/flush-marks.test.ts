@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
@@ -10,6 +11,7 @@ import { encodeFlushMark, FlushMarkKey, withoutFlushedVersions } from '@torc/sto
 import { keyText } from '@torc/storage/inspect/key-text';
 import { EngineKey, flushMarkBucketOf } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
+import { tableName } from '@torc/storage/sstable/names';
 import { encodeChangeList } from '../../src/hints/merged-replica-and-hint-records.ts';
 import { ChangeListReader } from '../../src/replication/replica-store/change-list.ts';
 import { LocalRecordOverwriter } from '../../src/store/local-record-overwriter.ts';
@@ -120,4 +122,32 @@ test("a hint is flushed if it ranks before the flush, and a leader's write only 
   const hinter = actorIdForHintedHandoffWrites(1);
   assert.deepEqual([survives(1, 100, 90), survives(1, 110, 90)], [false, true]);
   assert.deepEqual([survives(hinter, 110, 90), survives(hinter, 110, 101)], [false, true]);
+});
+
+test('a mark in a damaged block makes its keys unreadable, and never visible, until the next flush', async () => {
+  const names = Array.from({ length: 2000 }, (_, n) => `k${n}`);
+  const world = await opened(...names);
+  await flush(world);
+  await world.scheduler.settle(world.node.flush());
+  const [table] = world.node.engine.parts.manifest.contents.tables.values();
+  const { number, fileBytes } = table?.meta ?? assert.fail('no table was written');
+  for (const share of [0.4, 0.5, 0.6, 0.7]) world.disk.flipBit(tableName(number), Math.floor(fileBytes * share), 0);
+  const node = await world.restart('dropped', 0, OPTIONS);
+  const outcomes = (): string[] =>
+    names.map((name) => {
+      try {
+        return node.withLoaded(() => world.value(name)) ?? 'absent';
+      } catch (error) {
+        if (!(error instanceof DamageError)) throw error;
+        return 'damaged';
+      }
+    });
+  assert.ok(node.engine.flushMarks.any);
+  assert.deepEqual(new Set(outcomes()), new Set(['absent', 'damaged']));
+  await world.pass(1000);
+  assert.ok(node.engine.flushMarks.any && !outcomes().includes('old'));
+  await flush(world);
+  assert.deepEqual(new Set(outcomes()), new Set(['absent']));
+  await world.pass(1000);
+  assert.deepEqual([node.engine.flushMarks.any, node.engine.valueCount(0)], [false, 0]);
 });

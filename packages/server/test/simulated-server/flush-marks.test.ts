@@ -205,3 +205,21 @@ test('a flush that a full disk rejects hides nothing, and works once there is ro
   await world.scheduler.runFor(5000);
   assert.deepEqual(await ask(world, 'FLUSHDB', 'DBSIZE'), ['OK', '0']);
 });
+
+test('a backup that begins after a flush has no hidden key or page', async () => {
+  const world = await filled();
+  const client = new PlainClient(world);
+  const replies = await answer(
+    world,
+    client,
+    `RPUSH list ${ELEMENTS}`,
+    'FLUSHDB',
+    'SET k1 new',
+    'TORC.BACKUP OPEN 0 0',
+  );
+  const [snapshot] = /[\da-f-]{36}/.exec(replies.join()) ?? [];
+  const batch = (await answer(world, client, `TORC.BACKUP DIGESTS 0 0 ${snapshot} 0`)).join();
+  assert.ok(world.node.engine.flushMarks.any);
+  // After the digests, the reply has the batch's totals, and last the number of keys in each database.
+  assert.ok(batch.endsWith(', 1, 10, 1, [[0, 1]]]'), batch);
+});
