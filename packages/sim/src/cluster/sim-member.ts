@@ -194,6 +194,8 @@ export class SimMember {
   async start(): Promise<void> {
     await this.#stopping;
     if (this.#member !== undefined || this.#isStarting || this.#isRetired) return;
+    // `revive` has skipped a node that was stopped after it had crashed in a disk operation.
+    if (this.#isKeptStopped && this.#disk.crashed !== undefined) this.#prepareRestart('process');
     this.#isStarting = true;
     this.#isKeptStopped = false;
     this.#incarnation += 1;

@@ -124,7 +124,9 @@ class Bench {
 
   private constructor(context: TestContext, world: RespWorld) {
     const { engine } = world.node;
-    const [readRecord, readPage] = [engine.read.bind(engine), StoredPages.prototype.read];
+    const readRecord = engine.read.bind(engine);
+    // oxlint-disable-next-line typescript/unbound-method -- it is called with `apply`
+    const readPage = StoredPages.prototype.read;
     const count = (bytes = 0): void => void (this.#cost.readBytes += bytes);
     this.#world = world;
     this.#client = new PlainClient(world, 1024 * MIB);
