@@ -61,6 +61,11 @@ export interface CommandStatsObserver {
 class CallOrigin {
   /** Whether another node forwarded the command to this one, the leader of its keys. */
   isForwarded = false;
+  /**
+   * Whether the application that embeds this node has called the command. It then does not wait for memory, because no
+   * connection would keep later calls from overtaking it.
+   */
+  isEmbedded = false;
   /** The partition to which a forwarded command, or a script on the fast path, was routed. */
   partition = 0;
   /** Present if a forwarded command or transaction runs scripts. */

@@ -30,6 +30,7 @@ import {
   MUST_FORWARD_TO_LEADER,
   RETRY_COMMAND_AFTER_WAIT,
   RETRY_AS_LONG_RUNNING,
+  START_AS_LONG_RUNNING,
   RESTART_AS_LONG_RUNNING_SIGNAL,
   RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL,
   KEY_IS_IN_DOUBT,
@@ -56,18 +57,24 @@ export function execute(
   keysAhead?: () => readonly EngineKey[],
 ): Promise<CommandPreparationResult> | undefined {
   const { runSize } = call.node;
+  const { stats } = call.server;
+  const { keyspaceHits, keyspaceMisses } = stats;
   runSize.begin(
     !command.isRead,
     call.origin.isForwarded ? 2 * requestBytesOf(call, command) : 0,
     prepared?.reservation,
   );
-  if (!mayWaitForMemory(command)) runSize.exempt();
+  if (call.origin.isEmbedded || !mayWaitForMemory(command)) runSize.exempt();
   let waiting: Promise<CommandPreparationResult> | undefined;
   try {
     waiting = attempt(call, command, prepared, keysAhead);
   } finally {
     runSize.end(waiting === undefined);
   }
+  if (waiting === undefined) return undefined;
+  // The next attempt counts its lookups again.
+  stats.keyspaceHits = keyspaceHits;
+  stats.keyspaceMisses = keyspaceMisses;
   return waiting;
 }
 
@@ -181,14 +188,22 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
   if (error === RESTART_AFTER_FORMAT_UPGRADE_SIGNAL)
     return Promise.resolve(call.node.formatGate.opening()).then(() => RETRY_COMMAND_AFTER_WAIT);
   if (error !== RESTART_AS_LONG_RUNNING_SIGNAL) throw error;
-  return runLong(call, command, false);
+  return runLong(call, command, undefined);
 }
 
-function runLong(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparationResult> {
+/** `prepared` is the result of the command's last wait, or `undefined` if it has only just turned out to be long. */
+function runLong(
+  call: Call,
+  command: Command,
+  prepared: CommandPreparationResult | undefined,
+): Promise<CommandPreparationResult> {
   if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
   const { workMemory } = call.node;
+  const hasWaited = prepared !== undefined;
   const work = { stage: workMemory.execution, mayWrite: !command.isRead, hasWaited };
-  if (!workMemory.admits(work)) return workMemory.waitForRoom(work, 0).then(() => RETRY_AS_LONG_RUNNING);
+  // A run whose turn has come does not ask again, because the commands that were woken with it have taken the room.
+  if (prepared !== START_AS_LONG_RUNNING && !workMemory.admits(work))
+    return workMemory.waitForRoom(work, 0).then(() => START_AS_LONG_RUNNING);
   const run = startLongRunningCommand(call, command, hasWaited);
   return call.ringHost === undefined ? run : run.catch((error: unknown) => restart(call, command, error));
 }
@@ -212,8 +227,8 @@ function runPrepared(
       finishLong(call, command, finish)
     );
   }
-  if (prepared === RETRY_AS_LONG_RUNNING)
-    return waitForKeyLocks(call, command, RETRY_AS_LONG_RUNNING) ?? runLong(call, command, true);
+  if (prepared === RETRY_AS_LONG_RUNNING || prepared === START_AS_LONG_RUNNING)
+    return waitForKeyLocks(call, command, RETRY_AS_LONG_RUNNING) ?? runLong(call, command, prepared);
   const wait = command.begin === undefined ? waitForKeyLocks(call, command, RETRY_COMMAND_AFTER_WAIT) : undefined;
   if (wait !== undefined) return wait;
   call.result = result;

@@ -38,6 +38,9 @@ export const RETRY_COMMAND_AFTER_WAIT: CommandPreparationResult = {};
 /** Retries a long-running command that has waited to acquire its key lock. */
 export const RETRY_AS_LONG_RUNNING: CommandPreparationResult = {};
 
+/** Starts a long-running command that has waited for memory, and whose turn has come. */
+export const START_AS_LONG_RUNNING: CommandPreparationResult = {};
+
 /** Says that a script or command cannot finish on the fast path. It has changed nothing, and must be forwarded. */
 export const MUST_FORWARD_TO_LEADER: CommandPreparationResult = {};
 

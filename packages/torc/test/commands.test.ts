@@ -76,3 +76,15 @@ test('an in-process cluster runs Redis commands, and a restarted node listens on
     await ring.close();
   }
 });
+
+test('a small write does not overtake the large writes that were called before it', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'torc-order-'));
+  const store = await open(directory);
+  t.after(async () => {
+    await store.close();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const large = new Uint8Array(5 * 1024 * 1024);
+  await Promise.all([store.put('a', large), store.put('b', large), store.put('k', large), store.put('k', 'last')]);
+  assert.equal((await store.get('k'))?.length, 'last'.length);
+});

@@ -76,6 +76,7 @@ export class EmbeddedCommands {
     session.readLevel = level;
     session.writeLevel = level;
     call.args = args;
+    call.origin.isEmbedded = true;
     call.begin();
     const command = dispatch(call, this.#server.table);
     if (command === undefined) return this.#reply.take();

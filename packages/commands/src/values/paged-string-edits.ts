@@ -95,7 +95,9 @@ export function* moveIntoPages(call: Call, length: number, expiresAtMs: number):
   const template = pagedStringTemplate(node.treeSizes.stringPageBytes, expiresAtMs);
   const value = new PagedString(newCollection(call, 1, template));
   value.extendTo(length);
+  call.keyspace.setCopyBytes(old.length);
   yield* writeInSteps(value, 0, ByteSpan.of(old));
+  call.keyspace.setCopyBytes(0);
   freeBufferNow(old);
   node.probe.reached('string: moved into pages');
   return value;

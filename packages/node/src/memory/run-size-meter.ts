@@ -118,7 +118,7 @@ export class RunSizeMeter {
   }
 
   #onLimit(): void {
-    // Background work also passes `add`, so the count must be reset from time to time.
+    // Background work calls `add` outside any command. Its bytes are dropped here, before the count grows too large.
     if (this.#limitBytes === UNLIMITED_BYTES) this.#bytes = 0;
     else if (!this.#hasWritten && !this.#memory.admits(this.#work())) throw NEEDS_MEMORY_ERROR;
     this.exempt();

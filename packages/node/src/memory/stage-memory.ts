@@ -59,7 +59,7 @@ export class StageMemory {
     return new MemoryHolding(this, true, client);
   }
 
-  /** Returns an empty holding for memory that has been admitted in another way. */
+  /** Returns an empty holding for memory that is only counted. Its owner does not wait before it grows. */
   holding(client?: MemoryClient): MemoryHolding {
     return new MemoryHolding(this, false, client);
   }

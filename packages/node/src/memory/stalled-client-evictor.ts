@@ -5,7 +5,7 @@
  * 2. Clients are evicted only until the stage has room, starting with the one that has been idle longest.
  * 3. Each round of evictions shortens the timeout, which then recovers slowly. Many stalled clients thus cannot delay
  *    other work by one timeout each.
- * 4. Small work is not admitted, so thousands of connections can overfill a stage. Beyond `MAX_EXCESS_BYTES`, rule 1
+ * 4. Small work never waits, so hundreds of connections can overfill a stage. Beyond `MAX_EXCESS_BYTES`, rule 1
  *    and the timeout do not apply.
  * 5. CLIENT NO-EVICT only makes a client the last to be evicted, because any client may send it.
  */
@@ -23,7 +23,10 @@ const MIN_PROGRESS_BYTES = 4096;
 
 export interface MemoryClient {
   readonly session: { readonly noEvict: boolean };
-  /** The total that the client has sent and read so far, or `undefined` while it is waiting for the node. */
+  /**
+   * A count that changes with each byte that the client sends or reads, or `undefined` while it waits for the node.
+   * It falls when the socket has finished one write and begins the next, which is progress too.
+   */
   progressBytes(): number | undefined;
   /** Frees the client's memory in this stage, and disconnects it. Returns false if there was nothing to free. */
   evict(): boolean;
@@ -118,7 +121,8 @@ export class StalledClientEvictor {
   #observe(client: MemoryClient, nowMs: number): number {
     const last = this.#clients.get(client);
     const bytes = client.progressBytes();
-    if (bytes !== undefined && last !== undefined && bytes - last.bytes < MIN_PROGRESS_BYTES) return last.atMs;
+    if (bytes !== undefined && last !== undefined && Math.abs(bytes - last.bytes) < MIN_PROGRESS_BYTES)
+      return last.atMs;
     this.#clients.set(client, bytes === undefined ? undefined : { bytes, atMs: nowMs });
     return nowMs;
   }

@@ -487,6 +487,8 @@ export class Router implements RouterApi, ReplicationObserver {
     if (known !== undefined) return known;
     const onEnd = (end: ForwardedResult): void => {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
+      // A member of release 0.1 cannot decode this report.
+      if (end.kind === 'running' && !this.#deps.peers.knownFeatures.has(node, FEATURE_SCRIPTS)) return;
       if (this.#isLargeClientReply(end)) this.#withheld.add(node, end);
       else this.#forwarding.answer(node, end);
       this.#deps.wake();

@@ -41,13 +41,13 @@ export class KeyLockTimeSlicer {
     this.#builder = new CollectionPageBuilder(this.#node, this.#clock, this.#lock, this.#isTiny);
   }
 
-  /** Counts the lock's writes and `replyBytes` as work in progress. `pause` then waits until they may grow. */
+  /** Counts the lock's memory and `replyBytes` as work in progress. `pause` then waits until they may grow. */
   countMemory(workMemory: WorkMemory, replyBytes: () => number): void {
     const lock = this.#lock;
     const holding = workMemory.execution.growingHolding();
     void lock.ended.then(() => holding.release());
     this.#reportMemory = () => {
-      if (lock.end === undefined) holding.set(lock.keyspace.pendingBytes + replyBytes());
+      if (lock.end === undefined) holding.set(lock.writes.heldBytes + replyBytes());
       return holding.mayGrow ? undefined : new Promise((resolve) => workMemory.whenMayGrow(holding, resolve));
     };
   }

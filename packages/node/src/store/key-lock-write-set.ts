@@ -49,6 +49,8 @@ export class KeyLockWriteSet extends WriteSet {
   readonly #store: RecordStore;
   /** The results of `keepPages`, by `nameOf` their id and by number. */
   readonly #keptPages = new Map<string, Map<number, ByteRange | undefined>>();
+  #keptPageBytes = 0;
+  #copyBytes = 0;
 
   constructor(store: RecordStore, source?: WriteSetSource, scratch: ScratchBuffer = new ScratchBuffer(store.limits)) {
     super(store, scratch, new ValueBytesCopier(), source);
@@ -85,13 +87,27 @@ export class KeyLockWriteSet extends WriteSet {
     const kept = this.#keptPages.get(nameOf(id)) ?? new Map<number, ByteRange | undefined>();
     this.#keptPages.set(nameOf(id), kept);
     for (const number of numbers) {
-      kept.set(number, this.readPage(db, id, number));
+      if (!kept.has(number)) {
+        const page = this.readPage(db, id, number);
+        kept.set(number, page);
+        this.#keptPageBytes += page?.length ?? 0;
+      }
       yield;
     }
   }
 
   dropKeptPages(): void {
     if (this.#keptPages.size > 0) this.#keptPages.clear();
+    this.#keptPageBytes = 0;
+  }
+
+  setCopyBytes(bytes: number): void {
+    this.#copyBytes = bytes;
+  }
+
+  /** The memory of the buffered writes, the kept pages, and the current command's copy of a value. */
+  get heldBytes(): number {
+    return this.bufferedBytes + this.#keptPageBytes + this.#copyBytes;
   }
 
   override stampOf(key: EngineKey): number {

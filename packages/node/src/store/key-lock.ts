@@ -117,7 +117,7 @@ export class KeyLock {
     this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
   }
 
-  get writes(): Pick<KeyLockWriteSet, 'finalPages' | 'finalWrites' | 'keepPages' | 'dropKeptPages'> {
+  get writes(): Pick<KeyLockWriteSet, 'finalPages' | 'finalWrites' | 'keepPages' | 'dropKeptPages' | 'heldBytes'> {
     return this.#writes;
   }
 

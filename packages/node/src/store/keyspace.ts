@@ -51,6 +51,7 @@ export interface RecordReadWriteAccess
   readonly changedBytes?: number;
   /** Present if writes are buffered. See `WriteSet.size`. */
   readonly size?: number;
+  setCopyBytes?(bytes: number): void;
   hasWrite?(key: EngineKey): boolean;
   dropReplacedWrites?(savepoint: number, keptBytes: number): number;
   writeSet(): WriteBufferingRecordAccess;
@@ -297,6 +298,11 @@ export class Keyspace {
   /** The size of the transaction's buffered writes, including those that later ones have replaced. */
   get pendingBytes(): number {
     return this.#records.bufferedBytes ?? 0;
+  }
+
+  /** Reports the size of a copy that a long run keeps between its slices, so that the memory budget counts it. */
+  setCopyBytes(bytes: number): void {
+    this.#records.setCopyBytes?.(bytes);
   }
 
   /** The size of the transaction's final changes, in which each key and page counts once. */

@@ -22,11 +22,18 @@ export interface ClientSocket extends EventEmitter, SocketAddresses {
   destroy(): unknown;
 }
 
+interface SocketHandle {
+  readonly writeQueueSize?: number;
+  /** The TCP handle under a TLS handle, whose own queue shrinks only when a whole write is complete. */
+  readonly _parent?: SocketHandle;
+}
+
 /**
- * The written bytes that the kernel has not taken yet. `writableLength` changes only when a whole write is complete, so
- * the progress within a large write is read from an undocumented field, as Node's own socket timeout does.
+ * The bytes of the current write that the kernel has not taken yet. `writableLength` changes only when a whole write is
+ * complete, so the progress within a large write is read from undocumented fields.
  */
 export function queuedBytesOf(socket: Pick<ClientSocket, 'writableLength'>): number {
-  const { _handle: handle } = socket as { readonly _handle?: { readonly writeQueueSize?: number } | null };
-  return handle?.writeQueueSize ?? socket.writableLength;
+  const { _handle: handle } = socket as { readonly _handle?: SocketHandle | null };
+  const { _parent: tcp = handle } = handle ?? {};
+  return tcp?.writeQueueSize ?? socket.writableLength;
 }

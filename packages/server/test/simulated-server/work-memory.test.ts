@@ -1,6 +1,7 @@
 /** Large work waits for memory in order, small work passes it, and only stalled clients are disconnected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MAX_ARGS_BEFORE_TIME_SLICING } from '@torc/commands/slicing/sliced';
 import { encodeCommands, PlainClient } from './plain-client.ts';
 import { RespWorld, type RespWorldOptions } from './resp-world.ts';
 
@@ -199,4 +200,93 @@ test('the memory of a waiting command is freed if its client leaves', async () =
   for (const { socket } of readers.toReversed()) socket.destroy();
   await world.scheduler.runFor(100);
   assertNothingHeld(world);
+});
+
+test('a long run is not overtaken for ever by the large commands that wait behind it', async () => {
+  const world = await open({ workMemory: { turnBytes: MIB } });
+  const readers = Array.from({ length: 4 }, () => new PlainClient(world, 64 * MIB));
+  const counter = new PlainClient(world);
+  const readCount = (): number => readers.flatMap(({ replies }) => replies).length;
+  for (const reader of readers) reader.send(...Array.from({ length: 20 }, () => 'GET large'));
+  await world.scheduler.runUntil(() => readCount() >= 4, 1000);
+  counter.send(`EXISTS${' small'.repeat(MAX_ARGS_BEFORE_TIME_SLICING)}`);
+  assert.ok(await world.scheduler.runUntil(() => world.probe.counts.has('command: runs in slices'), 1000));
+  assert.ok(readCount() < 20, `it started after ${readCount()} reads`);
+  await world.scheduler.runFor(1000);
+  assert.deepEqual(counter.replies, [`${MAX_ARGS_BEFORE_TIME_SLICING}`]);
+});
+
+test('a connection that has a large buffer fills it, although it was waiting to queue more input', async () => {
+  const world = await open();
+  const { queued, receiving } = world.node.workMemory;
+  const [client] = slowReaders(world, 1, 'GET large') as [PlainClient];
+  const input = encodeCommands(['MULTI', `SET a ${'a'.repeat(300 * KIB)}`, `MSET b ${VALUE} c ${VALUE} d ${VALUE}`]);
+  const [olderPipeline, olderCommand] = [queued.growingHolding(), receiving.growingHolding()];
+  olderPipeline.set(MIB);
+  olderCommand.set(SMALL_BUDGET.receivingBytes - 1);
+  sendInChunks(client, input.subarray(0, 900 * KIB));
+  await world.scheduler.runFor(100);
+  olderPipeline.set(SMALL_BUDGET.queuedBytes);
+  sendInChunks(client, input.subarray(900 * KIB));
+  await world.scheduler.runFor(100);
+  client.socket.drain();
+  await world.scheduler.runFor(100);
+  assert.deepEqual(client.replies.slice(1), ['OK', 'QUEUED']);
+  olderCommand.release();
+  await world.scheduler.runFor(100);
+  assert.deepEqual([client.replies.slice(1), receiving.bytes], [['OK', 'QUEUED', 'QUEUED'], 0]);
+});
+
+test('a command that waits for memory counts its lookups once', async () => {
+  const world = await open();
+  const full = world.node.workMemory.output.hold(SMALL_BUDGET.outputBytes);
+  const [single, transaction] = [new PlainClient(world), new PlainClient(world, 16 * MIB)];
+  single.send(`GETSET small ${VALUE}`);
+  transaction.send('MULTI', 'GET missing', 'GET large', 'EXEC');
+  await world.scheduler.runFor(100);
+  full.release();
+  await world.scheduler.runFor(100);
+  const { keyspaceHits, keyspaceMisses } = world.server.info.stats;
+  assert.deepEqual([single.replies, keyspaceHits, keyspaceMisses], [['s'], 2, 1]);
+});
+
+/** Runs a command, and returns the most memory that it has held in the execution stage while it had a key lock. */
+async function peakOfLongRun(world: RespWorld, command: string): Promise<number> {
+  const { keyLocks, workMemory } = world.node;
+  const client = new PlainClient(world, 16 * MIB);
+  let peakBytes = 0;
+  client.send(command);
+  const isAnswered = (): boolean => {
+    if (keyLocks.any) peakBytes = Math.max(peakBytes, workMemory.execution.bytes);
+    return client.replies.length > 0;
+  };
+  assert.ok(await world.scheduler.runUntil(isAnswered, 60_000));
+  return peakBytes;
+}
+
+test('a long run counts the copy of a string that it moves into pages, and the cold pages that it keeps', async () => {
+  const engine = { memoryBytes: MIB, memtableBytes: 256 * KIB };
+  const world = await open({ engine, always: ['read-on-the-pool', 'tiny-slices'] });
+  await ask(world, `SET paged ${VALUE.repeat(3)}`);
+  const movingBytes = await peakOfLongRun(world, 'SETRANGE paged 0 x');
+  for (const key of ['a', 'b']) {
+    await ask(world, `SET ${key} ${VALUE}`);
+    await world.scheduler.settle(world.node.flush());
+  }
+  const readingBytes = await peakOfLongRun(world, 'GET paged');
+  assert.ok(movingBytes >= 3 * MIB && readingBytes >= 2 * MIB, `${movingBytes} and ${readingBytes} bytes`);
+  await world.scheduler.runFor(100);
+  assertNothingHeld(world);
+});
+
+test('a client is not disconnected when its socket has finished one write and begins a larger one', async () => {
+  const world = await open();
+  const { output } = world.node.workMemory;
+  let progressBytes = 10 * MIB;
+  const reading = { session: { noEvict: false }, progressBytes: () => progressBytes, evict: () => true };
+  output.holding(reading).set(SMALL_BUDGET.outputBytes);
+  slowReaders(world, 1, 'GET large');
+  await world.scheduler.runFor(500);
+  for (progressBytes = 0; progressBytes < 3 * MIB; progressBytes += 100 * KIB) await world.scheduler.runFor(100);
+  assert.equal(output.evictions, 0);
 });

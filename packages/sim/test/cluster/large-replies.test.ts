@@ -1,7 +1,8 @@
 /** Large replies are offered to their coordinator, and wait for memory on both nodes without failing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
+import { FEATURE_SCRIPTS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
+import { CommandCoordinator } from '@torc/node/routing/command-coordinator';
 import { ReplyReader, replyToText } from '@torc/testkit/clients/reply-reader';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
@@ -101,6 +102,18 @@ test('a coordinator of an earlier release gets large replies without an offer', 
   const { ring, follower } = await start({ lacks: [FEATURE_TRANSACTIONS] });
   fillOutput(ring, follower);
   assert.deepEqual(await ring.pipeline(follower)('GET large'), [VALUE]);
+});
+
+test('a coordinator of release 0.1 gets no reports about a waiting command, because it cannot decode them', async (t) => {
+  const { ring, leader, follower } = await start({ lacks: [FEATURE_SCRIPTS, FEATURE_TRANSACTIONS] });
+  const onResult = t.mock.method(CommandCoordinator.prototype, 'onResult');
+  const full = fillOutput(ring, leader);
+  const replies = send(ring, follower, 'GET large');
+  await ring.world.pass(300);
+  full.release();
+  await ring.world.pass(100);
+  const kinds = onResult.mock.calls.map(({ arguments: [, { kind }] }) => kind);
+  assert.deepEqual([kinds, replies], [['answered'], [VALUE]]);
 });
 
 test('nodes that forward large reads and writes to each other do not deadlock', async () => {

@@ -16,6 +16,9 @@ import { BLOCK_TRAILER_BYTES, decodeTrailer, checksumSeedForOffset } from './tab
 /** Blocks up to this size are read into reusable buffers. */
 const ROOM_BYTES = 64 * 1024;
 
+/** Further large blocks of one event-loop turn are left to the garbage collector, which can free them earlier. */
+const MAX_KEPT_BLOCKS = 2;
+
 /** A block handle with the expected block type, which is verified on reading. */
 export interface TypedBlockHandle extends BlockHandle {
   readonly type?: number;
@@ -51,12 +54,13 @@ export class BlockReadBuffers {
 
   /** Makes the last large block stay valid until `releaseLarge`. */
   keepLarge(): void {
-    if (this.#large !== undefined) this.#kept.push(this.#large);
+    if (this.#large !== undefined && this.#kept.length < MAX_KEPT_BLOCKS) this.#kept.push(this.#large);
     this.#large = undefined;
   }
 
   releaseLarge(): void {
-    this.keepLarge();
+    if (this.#large !== undefined) largeBuffers.give(this.#large);
+    this.#large = undefined;
     for (let kept = this.#kept.pop(); kept !== undefined; kept = this.#kept.pop()) largeBuffers.give(kept);
   }
 }

@@ -16,8 +16,9 @@ type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
 
 export class FlowControl {
   #state: ConnectionState = 'running';
-  /** Whether the socket is not being read, because the node has no memory for more of its input. */
-  #lacksMemory = false;
+  /** Whether the connection has asked for room to queue more input, or to enlarge a large command's buffer. */
+  #awaitsQueue = false;
+  #awaitsBuffer = false;
   readonly #parts: ConnectionParts;
   readonly #stall: ClientReadStallDetector<ConnectionAsSeenByServer>;
 
@@ -37,7 +38,12 @@ export class FlowControl {
   /** Whether the connection holds its input only because the client is not sending or reading. */
   get waitsForClient(): boolean {
     const state = this.#state;
-    return state === 'blocked' || (!this.#lacksMemory && (!this.isPaused || state === 'awaiting-client'));
+    return !this.isPaused || state === 'blocked' || (state === 'awaiting-client' && !this.#lacksMemory);
+  }
+
+  /** Whether the node has no memory for more of the connection's input. A paused connection is then not read. */
+  get #lacksMemory(): boolean {
+    return this.#awaitsBuffer || (this.#awaitsQueue && !this.#parts.input.mayQueue);
   }
 
   /** Returns the reason why the next command cannot run now, if there is one. */
@@ -53,7 +59,8 @@ export class FlowControl {
       output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES ||
       host.node.engine.openBytes >= OPEN_BYTES;
     if (isFull) return 'awaiting-commit';
-    return this.#lacksMemory && this.#state === 'awaiting-memory' ? 'awaiting-memory' : undefined;
+    // After any other pause the buffered commands run, because that frees memory.
+    return this.#state === 'awaiting-memory' && this.#lacksMemory ? 'awaiting-memory' : undefined;
   }
 
   /** Only `awaiting-commit` needs the server. The other pauses end with an event of the connection itself. */
@@ -68,18 +75,33 @@ export class FlowControl {
     this.#parts.host.scheduler.resumeNextTurn(this.#parts.connection, hadShare);
   }
 
-  /** Stops reading the socket until `whenRoom` calls back. If the connection is paused, that pause ends as usual. */
-  waitForMemory(whenRoom: (wake: () => void) => void): void {
-    const { connection } = this.#parts;
-    const wasWaiting = this.#lacksMemory;
-    this.#lacksMemory = true;
+  /** Stops reading the socket until more input may be queued. If the connection is paused, that pause ends as usual. */
+  waitToQueue(): void {
+    const wasWaiting = this.#awaitsQueue;
+    this.#awaitsQueue = true;
     if (this.#state === 'running') this.#enterPause('awaiting-memory');
     if (wasWaiting) return;
-    whenRoom(() => {
-      this.#lacksMemory = false;
-      if (this.#state === 'awaiting-memory') connection.resume();
-      else this.updateReading();
+    this.#parts.input.whenMayQueue(() => {
+      this.#awaitsQueue = false;
+      this.#onMemory();
     });
+  }
+
+  /** Like `waitToQueue`, until the buffer of a large command may grow. A connection can wait for both at once. */
+  waitForBuffer(): void {
+    const wasWaiting = this.#awaitsBuffer;
+    this.#awaitsBuffer = true;
+    if (this.#state === 'running') this.#enterPause('awaiting-memory');
+    if (wasWaiting) return;
+    this.#parts.input.whenBufferMayGrow(() => {
+      this.#awaitsBuffer = false;
+      this.#onMemory();
+    });
+  }
+
+  #onMemory(): void {
+    if (this.#state === 'awaiting-memory') this.#parts.connection.resume();
+    else this.updateReading();
   }
 
   /** Called when a blocking command has its reply. The connection is still running if the command never waited. */
