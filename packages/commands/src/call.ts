@@ -97,6 +97,8 @@ interface SlicingMode {
   mayRunLong: boolean;
   /** Present while a command is started in slices. It receives the command's generator. */
   deferSteps: ((steps: Generator<void, void, void>) => void) | undefined;
+  /** Present in a script that runs in slices, where a command cannot pause. It throws to abandon that attempt. */
+  restartInWorker: (() => never) | undefined;
 }
 
 /** What the queued commands of a running transaction share. */
@@ -139,7 +141,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   /** The last exception that a command threw and that was converted to an error reply. */
   failure: unknown;
   readonly origin: CallOrigin = new CallOrigin();
-  readonly slicing: SlicingMode = { mayRunLong: true, deferSteps: undefined };
+  readonly slicing: SlicingMode = { mayRunLong: true, deferSteps: undefined, restartInWorker: undefined };
   /** Present if this call runs the queued commands of a transaction. */
   transaction: TransactionMode | undefined;
   /** Present while a measured command reads whole values. Each value that it opens is added. */

@@ -137,7 +137,7 @@ export class PagedString {
     addPageToMap(head, index + 1);
   }
 
-  /** It includes the pages that were found, because a cache may drop them before the next attempt. */
+  /** Reports all pages of the range, also those that were in memory: a cache may drop them before the next attempt. */
   #reportMissed(from: number, to: number): void {
     const { identity, store } = this.#head;
     const pageBytes = this.#pageBytes;

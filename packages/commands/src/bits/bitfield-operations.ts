@@ -86,7 +86,7 @@ export function* applyOperations(
   const pace = new YieldPacer();
   reply.array(steps.length);
   for (const step of steps) {
-    // The bytes of a field in a paged string are copied, from the offset `start` on.
+    // For a paged string, `bytes` is a copy of only the field's bytes, and `start` is their offset in the string.
     const start = value instanceof PagedString ? Math.floor(step.offset / 8) : 0;
     const bytes = value instanceof PagedString ? readBytesOfField(value, step) : value;
     const before = readField(bytes, -start, step);
@@ -132,7 +132,7 @@ function wantedValue(before: bigint, { kind, signed, value }: BitfieldOperation)
   return signed ? value : BigInt.asUintN(64, value);
 }
 
-/** Here and below, the string begins at the offset `start` of `bytes`. */
+/** Here and below, byte n of the string is `bytes[start + n]`. `start` is negative if `bytes` lacks the first bytes. */
 function readField(bytes: Uint8Array, start: number, { signed, width, offset }: BitfieldOperation): bigint {
   let value = 0n;
   for (let i = 0; i < width; i += 1) value = (value << 1n) | BigInt(bitAt(bytes, start, bytes.length, offset + i));

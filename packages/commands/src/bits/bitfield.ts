@@ -18,7 +18,7 @@ import {
   parseOperations,
 } from './bitfield-operations.ts';
 
-/** An operation has at least three arguments. */
+/** A call with at most this many arguments never yields, because each operation has at least three. */
 const MAX_ARGS_WITHOUT_YIELD: number = 3 * ELEMENTS_PER_STEP;
 
 const bitfield: CommandTableRow = {
@@ -39,7 +39,10 @@ const bitfield: CommandTableRow = {
   run: (call) => run(call, false),
 };
 
-/** Only a change of pages needs a write set. Without one, the first generator ends before it, and leaves `rest`. */
+/**
+ * A change of pages needs a write set, which other calls should not pay for. If the call has none yet, `runFields`
+ * therefore only stores the steps of that change in `later.rest`, and they are run here in a new write set.
+ */
 function run(call: Call, isReadOnly: boolean): void {
   const later: { rest?: TimeSlicedSteps } = {};
   runTimeSlicedSteps(call, runFields(call, isReadOnly, later));

@@ -157,7 +157,10 @@ export class ScriptCommandRunner {
     this.reply.discard(this.reply.end, false);
   }
 
-  /** A key counts once. The replaced writes that must be kept, such as heads of collections, have a wider limit. */
+  /**
+   * Only the last write of each key counts towards the limit. Earlier writes that cannot be dropped, such as edited
+   * heads of collections, still take memory, so a second, higher limit includes them.
+   */
   #requireWithinWriteLimit(): void {
     const { keyspace, node } = this.call;
     const { changeBytes } = node.limits;
@@ -205,7 +208,7 @@ export class ScriptCommandRunner {
       throw RESTART_ON_LOCKED_KEY_SIGNAL;
   }
 
-  /** A scan of the ring takes many turns, so only a script in a worker can wait for it. */
+  /** A scan of the ring takes many turns, so only a long script can wait for it. */
   #requireRingScan({ name, scansRing }: Command): void {
     const { call } = this;
     const mayWait = this.isLongRun || call.slicing.mayRunLong;

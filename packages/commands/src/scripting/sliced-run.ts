@@ -2,8 +2,8 @@
  * Runs a long script with many commands on the main thread, in slices. Its commands then cost what they cost in a short
  * script, whereas a worker would have to wait for the main thread at each of them.
  *
- * The interpreter can pause only in loops, and cannot tell live memory from garbage here. If that does not suffice for
- * a script, or if it mostly computes, the attempt is given up.
+ * The interpreter can pause only in loops, and on the main thread it counts garbage as used memory. A script starts
+ * again in a worker if it runs too long without a pause, reaches the memory limit, or mostly computes.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
@@ -14,7 +14,7 @@ import { type ResolvedScript, scriptInvocationOf } from './invocation.ts';
 import type { PausingScriptHost, ScriptCommandRequest } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
 
-/** A pause is due after this time or work. A unit is a command, as in `CommandWorkBudget`. */
+/** A pause is due after this time, or this much work. One small command is one unit, as in `CommandWorkBudget`. */
 const PAUSE_MS = 0.5;
 const PAUSE_UNITS = 64;
 
@@ -38,6 +38,7 @@ export async function tryInSlices(run: LongRunningCommandContext, script: Resolv
   const host = new SlicedHost(commands, server.clock, node.probe.cruel('script-pauses-often'));
   commands.isLongRun = true;
   commands.call.slicing.deferSteps = (steps) => host.runToEnd(steps);
+  commands.call.slicing.restartInWorker = restartInWorker;
   try {
     const interpreter = server.scripts.interpreter.fork();
     await run.steps(host.pace(interpreter.runWithPauses(scriptInvocationOf(call, script), host, commands.reply)));
@@ -57,8 +58,13 @@ export async function tryInSlices(run: LongRunningCommandContext, script: Resolv
     return false;
   } finally {
     commands.call.slicing.deferSteps = undefined;
+    commands.call.slicing.restartInWorker = undefined;
     commands.close();
   }
+}
+
+function restartInWorker(): never {
+  throw NEEDS_WORKER;
 }
 
 class SlicedHost implements PausingScriptHost {

@@ -153,7 +153,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     let rest: TimeSlicedSteps | undefined;
     try {
       for (let loadsLeft = mayReadStringPages(call, command) ? 2 : 1; ; ) {
-        // Pages that another command has missed are not under this lock.
+        // Discard the report of an earlier command, whose pages this lock does not protect.
         call.node.takeMissedStringPages();
         try {
           rest = loadsLeft > 0 ? begin() : call.node.withLoaded(begin);

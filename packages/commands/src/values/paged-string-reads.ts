@@ -33,9 +33,12 @@ export function openPagedString({ args, keyspace, view }: Call, arg: number, db:
 
 /** Returns a copy of the bytes in `[from, to)`, without yielding. */
 function readPagedRange(call: Call, value: PagedString, from: number, to: number): Uint8Array {
-  // The disk reads of a transaction or script block the event loop, unless it runs in slices.
+  // A transaction or script would read cold pages without yielding, so a large read makes it start again as a long run.
   const mayBlock = (call.transaction !== undefined || call.session.isScript) && !call.node.engine.isInMemory;
-  if (mayBlock && to - from > MAX_INLINE_BYTES && mayRestartCommand(call)) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+  if (mayBlock && to - from > MAX_INLINE_BYTES) {
+    if (mayRestartCommand(call)) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+    call.slicing.restartInWorker?.();
+  }
   call.node.runSize.expect(to - from);
   call.node.warnOfStall(to - from);
   try {

@@ -18,10 +18,13 @@ import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import type { Engine } from '@torc/storage/engine';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { FormatGate, FormatGatePolicy } from '../store/format-gate.ts';
+import { sleep } from '../time/sleep.ts';
 import type { GossipHost } from './gossip-host.ts';
 import type { TopologyChangeProposer } from './topology-change-proposer.ts';
 
 const PROPOSE_MS = 2000;
+/** Within one data centre, an attempt that succeeds takes far less than this. */
+const SHORT_WAIT_MS = 200;
 /** After a failed attempt, commands that can use an older form make no other one for this long. */
 const RETRY_MS = 5000;
 
@@ -35,6 +38,7 @@ export interface DataFormatUpgradeDeps extends PickNodeDependencies<'clock' | 'p
 export class DataFormatUpgrade implements FormatGatePolicy {
   readonly #deps: DataFormatUpgradeDeps;
   #attempt: Promise<void> | undefined;
+  #attemptBeganMs = 0;
   #retriesAtMs = 0;
 
   constructor(deps: DataFormatUpgradeDeps) {
@@ -65,6 +69,7 @@ export class DataFormatUpgrade implements FormatGatePolicy {
 
   /** Proposes the upgrade if it is possible now. Concurrent callers share one proposal. */
   attempt(): Promise<void> {
+    if (this.#attempt === undefined) this.#attemptBeganMs = this.#deps.clock.monotonicMs();
     return (this.#attempt ??= this.#propose().finally(() => (this.#attempt = undefined)));
   }
 
@@ -74,6 +79,13 @@ export class DataFormatUpgrade implements FormatGatePolicy {
     if (clock.monotonicMs() < this.#retriesAtMs || !this.#isDue(ring.topology)) return undefined;
     const attempt = this.attempt().finally(() => (this.#retriesAtMs = clock.monotonicMs() + RETRY_MS));
     return runInBackground(clock, attempt);
+  }
+
+  attemptWithShortWait(): Promise<void> | undefined {
+    const { clock } = this.#deps;
+    const attempt = this.attemptIfPossible();
+    const leftMs = Math.floor(this.#attemptBeganMs + SHORT_WAIT_MS - clock.monotonicMs());
+    return attempt === undefined || leftMs <= 0 ? undefined : Promise.race([attempt, sleep(clock, leftMs)]);
   }
 
   /** Adds the upgrade, if it is possible now, to an edit whose format already lets replicas move. */

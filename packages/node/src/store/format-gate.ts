@@ -6,6 +6,8 @@ export interface FormatGatePolicy {
   readonly isDone: boolean;
   /** Proposes the upgrade if it may succeed now, and returns a promise for the end of that attempt. */
   attemptIfPossible(): Promise<void> | undefined;
+  /** Like `attemptIfPossible`, but covers only the first moments of an attempt, and returns `undefined` after them. */
+  attemptWithShortWait(): Promise<void> | undefined;
 }
 
 export class FormatGate {
@@ -25,5 +27,10 @@ export class FormatGate {
   /** Asks the ring to open a closed gate. Returns a promise if it may do so soon; the caller then checks `isOpen`. */
   opening(): Promise<void> | undefined {
     return this.isOpen ? undefined : this.policy?.attemptIfPossible();
+  }
+
+  /** Like `opening`, for a command that should use the older form rather than wait for members that do not answer. */
+  openingSoon(): Promise<void> | undefined {
+    return this.isOpen ? undefined : this.policy?.attemptWithShortWait();
   }
 }

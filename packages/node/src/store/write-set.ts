@@ -106,6 +106,7 @@ const MAX_PAGE_BYTES: number = MAX_VALUE_BYTES + 1024 * 1024;
 /** A command that builds a collection keeps about this many bytes of splices. */
 const MAX_KEPT_SPLICE_BYTES: number = 4 * 1024 * 1024;
 
+/** `dropReplacedWrites` waits until at least this many bytes of writes have been replaced. */
 const MIN_DROPPED_BYTES: number = 1024 * 1024;
 
 /** Up to this many pending writes, a linear search for a key is cheaper than building a hash index. */
@@ -440,8 +441,9 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   /**
-   * Frees the memory of the replaced writes that follow a savepoint, once that is worth the work. All later savepoints
-   * become invalid. Pass the result to the next call as `keptBytes`, and 0 to the first.
+   * Frees the memory of the writes that were made after a savepoint and then replaced. All later savepoints become
+   * invalid. Returns the size of the replaced writes that had to stay. Pass that to the next call as `keptBytes`, and 0
+   * to the first, so that a call does nothing until enough further writes have been replaced.
    */
   dropReplacedWrites(savepoint: number, keptBytes: number): number {
     const last = this.#writes.at(-1);

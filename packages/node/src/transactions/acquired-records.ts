@@ -211,7 +211,7 @@ export class AcquiredRecords implements WriteSetSource {
 
   #noteMissedPages(db: number, { position }: CollectionId, count: number, totalBytes: number): void {
     const missing = this.#missing.get(this.slotAt(db, position));
-    // The factor allows for the addresses of the pages.
+    // The reply also has each page's address, so allow for twice the size of the pages.
     if (missing !== undefined && count > MAX_SINGLE_PAGES)
       missing.collectionBytes = Math.min(2 * totalBytes, MAX_SLOT_BYTES);
   }

@@ -1,6 +1,6 @@
 /** Checks and applies the changes of a command across slots in one slot, on that slot's leader. */
 import { latin1Bytes } from '@torc/base/bytes';
-import { STRING } from '@torc/base/record/value-type';
+import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
 import type { SlotChanges } from '@torc/cluster/transactions/messages';
 import { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
@@ -20,7 +20,7 @@ export function admitChanges(node: NodeParts, db: number, changes: SlotChanges, 
   const { engine, evictor } = node;
   const values = changes.writes.flatMap(({ value }) => value ?? []);
   // Like a deletion, the removal of elements is admitted on a full disk.
-  if (values.some(({ type }) => needsRoom || type === STRING)) engine.admit(false);
+  if (values.some(({ type }) => needsRoom || visibleTypeOf(type) === STRING)) engine.admit(false);
   if (needsRoom && values.length > 0 && evictor.isActive) evictor.requireRoom(db);
   node.recordStore.slotLocks.asOwner(() => buffer(node, db, changes));
 }

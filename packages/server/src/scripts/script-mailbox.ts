@@ -162,7 +162,7 @@ export class MainMailbox {
   }
 }
 
-/** Busy-waits for the first of some shared words to change. Each failure in a row doubles the waits that it skips. */
+/** Busy-waits for the state word to change. After each failure in a row, it skips twice as many later waits. */
 export class Spinner {
   readonly #words: Int32Array;
   readonly #nowMs: () => number;
@@ -177,7 +177,7 @@ export class Spinner {
   /** Returns whether the word differs from `value`. If not, the caller must wait in another way. */
   awaitChange(value: number): boolean {
     const words = this.#words;
-    // This is no success of busy-waiting: on a shared core, the other thread often runs as soon as it is notified.
+    // An immediate change does not show that busy-waiting pays: on a shared core, a notified thread often runs at once.
     if (Atomics.load(words, STATE) !== value) return true;
     if (this.#skipsLeft > 0) {
       this.#skipsLeft -= 1;

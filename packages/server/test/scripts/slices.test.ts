@@ -63,6 +63,20 @@ test('between slices, other clients are served or get BUSY, and SCRIPT KILL drop
   assert.deepEqual(outcomes(world), [0, 0]);
 });
 
+test('a script that moves to a worker after many overwrites keeps the earlier writes of its transaction', async () => {
+  const world = await RespWorld.open({ always: ['tiny-slices'] });
+  const overwrites = `for i = 1, 200 do
+    redis.call('SET', 'big', string.rep('x', 20000)) redis.call('HINCRBY', 'h', 'n', 1) redis.call('INCR', 'n')
+  end`;
+  const script = evalOf(
+    `local before = redis.call('GET', 'big') ${overwrites} for i = 1, 3000000 do end return before`,
+  );
+  const replies = await ask(world, 'MULTI', 'SET big first', 'HSET h n 1000', 'SET n 2000', script, 'EXEC');
+  assert.match(replies.at(-1) as string, /first/);
+  assert.deepEqual(await ask(world, 'HGET h n', 'GET n', 'STRLEN big'), ['1200', '2200', '20000']);
+  assert.deepEqual(outcomes(world), [0, 1]);
+});
+
 const MANY_COMMANDS = "redis.call('PUBLISH', 'c', 'once') for i = 1, 130 do redis.call('INCR', 'n') end";
 
 for (const [title, rest] of [

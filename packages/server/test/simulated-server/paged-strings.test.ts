@@ -60,7 +60,15 @@ test('a read of a whole string spreads its disk reads over many turns, even if t
     return load(...args);
   });
   const script = "EVAL return(redis.call('GET','k')) 0";
-  for (const commands of [['GET k'], ['MULTI', 'GET k', 'EXEC'], [script], ['TORC.GET k'], ['GETDEL k']]) {
+  const scriptWithManyCommands = script.replace('return', "for\ti=1,200\tdo\tredis.call('PING')end\treturn");
+  for (const commands of [
+    ['GET k'],
+    ['MULTI', 'GET k', 'EXEC'],
+    [script],
+    [scriptWithManyCommands],
+    ['TORC.GET k'],
+    ['GETDEL k'],
+  ]) {
     await world.scheduler.settle(engine.flush());
     engine.parts.memtables.releaseLastFlushed();
     engine.parts.records.clear();

@@ -127,6 +127,19 @@ test('strings stay whole until the last member has been upgraded', async () => {
   assert.equal(ring.node('n3').node.engine.formatVersion, 4);
 });
 
+test('a command does not wait long for a ring that cannot agree on the new format', async () => {
+  const ring = await SimRing.start({ nodes: 5, startupMs: 10_000 });
+  const leader = ring.leader('k') as string;
+  const follower = ring.replicas('k').find((id) => id !== leader) as string;
+  const ask = ring.pipeline(follower);
+  await ask(fill('k', 100_000));
+  ring.cutOff(leader, follower);
+  const beganMs = ring.world.scheduler.nowMs();
+  assert.deepEqual(await ask('EXPIRE k 1000', 'APPEND k y', 'PERSIST k'), [1, 100_001, 1]);
+  const tookMs = ring.world.scheduler.nowMs() - beganMs;
+  assert.ok(tookMs < 300, `${tookMs} ms`);
+});
+
 test('without a leader, a paged string is read from cold pages, and SET replaces it', async () => {
   const { ring, follower, ask, count } = await start({ always: ['turn-has-no-room-for-reads'] });
   await ask(fill('k', 100_000), 'SETRANGE k 50000 middle');

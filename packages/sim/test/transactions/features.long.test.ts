@@ -232,6 +232,15 @@ test("the statistics count a script's calls once, although it runs again for eac
   assert.match(await ring.ask(ring.leaderOf(x), 'INFO commandstats'), /cmdstat_incr:calls=3,/);
 });
 
+test("a large string does not move into pages on a participant's full disk", async (t) => {
+  const { ring, x, y } = await start();
+  const ask = (...commands: CommandLine[]) => ring.ask(ring.leaderOf(x), ...commands);
+  await ask(`SET ${x} 1`, `SET ${y} ${'v'.repeat(40_000)}`);
+  t.mock.getter(ring.leaderOf(y).running.node.engine, 'isFull', () => true);
+  assert.match(await ask('MULTI', `DEL ${x}`, `EXPIRE ${y} 100 NX`, 'EXEC'), /DISKFULL/);
+  assert.deepEqual([await ask(`GET ${x}`), await ask(`TTL ${y}`)], ['1', '-1']);
+});
+
 test('a committed intent is applied once the full disks of its slot have room again', async () => {
   const { ring, world, x, y } = await start();
   const value = 'v'.repeat(30_000);

@@ -4,7 +4,7 @@
  * size.
  *
  * 1. The summaries in memory never exceed `reservedBytes`.
- * 2. Only live tables have a summary in memory. A table's file of it is deleted with the table.
+ * 2. Only live tables have a summary in memory. A summary's file is deleted with its table.
  */
 import type { SummaryJob } from '../jobs/job-codec.ts';
 import { summaryBytesOf, TableSummary } from '../sstable/table-summary.ts';

@@ -215,8 +215,9 @@ function prefixOf(key: Uint8Array, start: number, end: number): number {
 }
 
 /**
- * Divides the prefixes into intervals of 2^`shift`, each of which has two marks. The lower one is for a key that is
- * only the start of its interval. Most separators are that short, and no stored key then has the same mark.
+ * Divides the prefixes into intervals of 2^`shift`, each of which has two marks. The even mark is for a key that ends
+ * within its prefix and equals the start of the interval. Most separators get it. Longer keys, and so nearly all stored
+ * ones, get the odd mark, which places them after such a separator without a tie.
  */
 function markOf(key: Uint8Array, start: number, end: number, shift: number, base: number): number {
   const scaled = prefixOf(key, start, end) / (POWERS_OF_TWO[shift] as number);
