@@ -131,6 +131,7 @@ export class ClusterRun {
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
         this.#violations.push(what),
       );
+    if (this.#tracking !== undefined) this.#tracking.hasFlushes = flushes !== undefined;
   }
 
   async run(): Promise<ClusterRunResult> {

@@ -59,10 +59,7 @@ export interface GeneratePlanOptions {
   readonly hasTracking?: boolean;
   /** Whether further clients use commands across slots. Default: false. */
   readonly hasTransactions?: boolean;
-  /**
-   * Whether further clients fill and flush a database. Default: false. It has no effect together with `hasTracking`,
-   * whose clients ignore the null invalidation of a flush, as some libraries do.
-   */
+  /** Whether further clients fill and flush a database. Default: false. */
   readonly hasFlushes?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
@@ -144,10 +141,9 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     ...generateCollections(random.fork('collections'), each, options.hasCollections),
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
     ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
-    ...(options.hasFlushes === true &&
-      options.hasTracking !== true && {
-        flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
-      }),
+    ...(options.hasFlushes === true && {
+      flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
+    }),
   };
   const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
   const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);

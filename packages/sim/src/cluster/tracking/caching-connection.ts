@@ -1,7 +1,8 @@
 /**
  * A model of a client library with a cache. It keeps every value that it reads until that is invalidated, and never
  * reads a cached key from the server. The cache is discarded when the connection closes. Some libraries ignore a null
- * invalidation, so the model applies it only to the results of scripts, whose keys the server may not know.
+ * invalidation, so the model applies it only to the results of scripts, whose keys the server may not know. A flush
+ * sends nothing but a null, so in a run with flushes the model applies it to all keys.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -25,6 +26,7 @@ export interface CachedValue {
 }
 
 export interface CacheObserver {
+  readonly hasFlushes: boolean;
   nowMs(): number;
   cached(key: string): void;
   dropped(entry: CachedValue, cause: 'invalidated' | 'reset'): void;
@@ -131,7 +133,7 @@ export class CachingConnection {
   #invalidate(keys: readonly Uint8Array[] | null): void {
     for (const key of keys?.map(bytesToText) ?? [...this.cache.keys()]) {
       const entry = this.cache.get(key);
-      if (entry === undefined || (keys === null && !entry.isFromScript)) continue;
+      if (entry === undefined || (keys === null && !entry.isFromScript && !this.#observer.hasFlushes)) continue;
       this.#observer.dropped(entry, keys === null ? 'reset' : 'invalidated');
       this.cache.delete(key);
     }

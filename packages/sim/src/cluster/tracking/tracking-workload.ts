@@ -36,6 +36,8 @@ const LATE_AUDIT_MS = 2 * MAX_TTL_MS;
 export class TrackingWorkload implements CacheObserver {
   /** What happened to the cached values, and the number of audits that compared one. */
   readonly counts: Record<string, number> = {};
+  /** Whether other clients of the run flush a database. */
+  hasFlushes = false;
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
   readonly #reportViolation: (what: string) => void;
