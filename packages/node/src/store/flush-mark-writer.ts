@@ -1,6 +1,6 @@
 /**
- * Flushes a database's part of a partition by writing flush marks (`docs/internals/flushes.md`). No key is written, so
- * this file tells the parts that otherwise learn of each write.
+ * Flushes a database's part of a partition by writing flush marks (`docs/internals/flushes.md`). Locks, budgets,
+ * blocked clients and tracking normally learn of each deleted key. No key is written here, so they are told directly.
  *
  * 1. The marks' stamp exceeds the stamps of all stored records, and is below those of all later writes on any node
  *    that has a mark. A record is therefore hidden if and only if it was stored before the flush.
@@ -34,7 +34,8 @@ export class FlushMarkWriter {
     recordStore.running.requireRoom(0);
     engine.flushMarks.write(slots, stamp);
     ports.probe.reached('flush: marks written');
-    for (const lock of keyLocks.all) if (!lock.isBarrier && lock.partition === partition) lock.close('outdated');
+    for (const lock of keyLocks.all)
+      if (lock.partition === partition && lock.mayCoverDatabase(slots.db)) lock.close('outdated');
     evictor.onFlush(slots.db, place.position);
     waiters.examineAll(slots.db);
   }

@@ -41,6 +41,8 @@ export class KeyLockWriteSet extends WriteSet {
   hasAccessedExpired = false;
   /** The same for `noteExpiredField`. */
   hasAccessedExpiredField = false;
+  /** The databases of the keys that have been accessed. */
+  readonly databases: Set<number> = new Set();
   readonly #expiredHashes = new HashValues();
   readonly #expiredFieldHashes = new HashValues();
   readonly #trimmed: { readonly db: number; readonly id: CollectionId }[] = [];
@@ -161,6 +163,7 @@ export class KeyLockWriteSet extends WriteSet {
     if (this.#expiredFieldHashes.has(hash)) this.hasAccessedExpiredField = true;
     this.#hashes.add(hash);
     this.#positions.add(key.position);
+    this.databases.add(key.bucket);
   }
 }
 

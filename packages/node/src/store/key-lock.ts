@@ -143,6 +143,11 @@ export class KeyLock {
     return this.isExclusive ? this.coversPosition(key.bucket, key.position) : this.#writes.hasAccessed(key);
   }
 
+  /** Whether its commands may have used a key of the database. An exclusive lock does not know which keys they use. */
+  mayCoverDatabase(db: number): boolean {
+    return !this.isBarrier && (this.isExclusive || this.#writes.databases.has(db));
+  }
+
   /** Only an exclusive lock covers whole positions. */
   coversPosition(bucket: number, position: number): boolean {
     return this.#isLocal && bucket < FIRST_RESERVED_BUCKET_NUMBER && this.scope?.covers(bucket, position) === true;

@@ -180,6 +180,33 @@ test('a long command that began before a flush does not store its result after i
   assert.deepEqual([...copier.replies, ...(await ask(world, 'DBSIZE'))], ['0', '0']);
 });
 
+test('a flush does not restart a long command in another database', async () => {
+  const world = await filled(LARGE, { always: ['command-runs-long', 'tiny-slices'] });
+  const copier = new PlainClient(world);
+  await answer(world, copier, 'SELECT 1', `SADD set ${ELEMENTS}`);
+  copier.send('SUNIONSTORE copy set');
+  assert.ok(await world.scheduler.runUntil(() => world.node.keyLocks.any, 1000));
+  const [lock] = world.node.keyLocks.all;
+  await world.scheduler.settle(world.node.flushDatabases([0], undefined));
+  assert.ok(await world.scheduler.runUntil(() => copier.replies.length > 0, 10_000));
+  assert.deepEqual([lock?.end, ...copier.replies], ['released', '300']);
+});
+
+test('flushes before every test of a suite free their records, and let optimistic transactions succeed', async () => {
+  const world = await filled();
+  const client = new PlainClient(world);
+  for (let round = 0; round < 12; round += 1) {
+    assert.deepEqual(await answer(world, client, 'FLUSHALL', 'DBSIZE'), ['OK', '0']);
+    await answer(world, client, 'WATCH k1 other');
+    await world.scheduler.runFor(40);
+    assert.equal((await answer(world, client, 'MULTI', 'INCR k1', 'EXEC')).at(-1), '[1]');
+    if (round % 3 === 0) await fill(world, LARGE, '7');
+    assert.ok(world.node.engine.valueCount(0) <= LARGE);
+  }
+  await world.scheduler.runFor(1000);
+  assert.deepEqual([world.node.engine.flushMarks.any, world.node.engine.valueCount(0)], [false, 1]);
+});
+
 test('a full budget is free at once, and then counts only the later keys', async () => {
   const world = await filled();
   await ask(world, `RPUSH list ${ELEMENTS}`, 'CONFIG SET maxmemory 50000');
