@@ -367,7 +367,7 @@ async function standaloneForgetRule(
   // bytes. If any of those is needed, the value is left to background expiry, unless the disk is full.
   const hasEvents = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0;
   const keepsExpired = (hasEvents || keyChanges.isActive || engine.onResize !== undefined) && !engine.isFull;
-  // The key counts in flush marks change only with writes.
+  // Pending flush marks count the visible keys, and would not notice one that compaction drops.
   if (keepsExpired || engine.flushMarks.any) return { horizon, wallMs: 0 };
   keyChanges.reset('expiry');
   return { horizon, wallMs };

@@ -187,6 +187,8 @@ export interface ReplicaStore {
     from: Uint8Array | undefined,
     within?: readonly PartitionKeyRange[],
   ): RecordPageForKeyRange | undefined;
+  /** Like `page`, for a leader that will pass the page to `gather`. Keys that a flush has deleted are tombstones. */
+  pageToMerge(partition: number, from: Uint8Array | undefined): RecordPageForKeyRange | undefined;
   /**
    * Merges a page of records from another replica into the local one. Each resulting change is passed to `changed`,
    * which returns the number of the append that will replicate it. Returns false if there was no room for all records.

@@ -80,13 +80,16 @@ const INCOMPLETE = 'some keys may not have been deleted: flush again';
 /** The argument with which a node asks a leader to write flush marks. Clients cannot use it. */
 const MARKS = 'marks';
 
-/** A scan of a small database ends within this many pages. A longer one meets many tombstones. */
+/** A database counts as large if its scan takes more pages than this, as it does if there are many tombstones. */
 const SMALL_SCAN_PAGES = 8;
 
 /** Maximum attempts to flush a partition. It is repeated after a timeout, a failover, a split or a layout change. */
 const MAX_TRIES = 3;
 
-/** A transaction or script never calls `begin`, so a client's arguments cannot get here by being forwarded. */
+/**
+ * Whether another node has sent `FLUSHDB MARKS`. A client's own arguments are forwarded only within a transaction or
+ * script, which never calls `begin`, and so never gets here.
+ */
 function asksForMarks(call: Call): boolean {
   return call.origin.isForwarded && call.args.count === 2 && call.isWord(1, MARKS);
 }
@@ -170,7 +173,7 @@ async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Prom
     pages += 1;
     return isLarge();
   };
-  // The scan would have to pass the records that the last flush has hidden.
+  // Skip the scan if it would have to step over many records that the last flush has hidden.
   if (!engine.flushMarks.has(db) || engine.valueCount(db) <= limits.flushKeys) {
     const failed = await scanRingKeys(call, ringHost.ring, { db, take });
     if (failed !== undefined) return textOfRejection(failed);

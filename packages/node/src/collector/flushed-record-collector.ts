@@ -2,8 +2,9 @@
  * Frees the records that flush marks hide, on a standalone node and on the leaders of a ring
  * (`docs/internals/flushes.md`). A *pass* walks a database's keys in one partition, and then its pages.
  *
- * 1. A hidden record becomes the absent one, which compaction may purge at once. Reads cannot tell the two apart, so
- *    no lock is checked and no write is signalled.
+ * 1. A hidden record becomes a tombstone. Reads cannot tell the two apart, so no lock is checked and no write is
+ *    signalled. While all replicas are caught up, it is the absent record, which compaction may purge at once.
+ *    Otherwise it is an ordinary tombstone, from which the missing replica can learn of the delete key by key.
  * 2. The marks are finished only by a pass that has read every record under the same marks, in one term, and without a
  *    rollback. A pass that another flush overtakes still runs to its end, so repeated flushes cannot starve it.
  * 3. The work shares the time slices of background expiry, but takes a step in every turn while the node writes
@@ -55,6 +56,8 @@ interface HiddenRecord {
   readonly key: EngineKey;
   readonly sizeBytes: number;
   readonly isValue: boolean;
+  /** Undefined if the absent record is enough. */
+  readonly tombstone: Uint8Array | undefined;
 }
 
 export class FlushedRecordCollector {
@@ -67,7 +70,7 @@ export class FlushedRecordCollector {
   #timer: Timer | undefined;
   #round: Promise<void> = Promise.resolve();
   #sliceBeganMs = 0;
-  /** The collector owes no work for this many of the engine's published records. */
+  /** While `Engine.publishedRecords` exceeds this, clients write faster than the collector reads. It then hurries. */
   #matchedRecords = 0;
 
   constructor(deps: Deps) {
@@ -157,7 +160,7 @@ export class FlushedRecordCollector {
     return hasSameMarks && engine.refusedBatches === refusedBatches && retryAtMs === undefined;
   }
 
-  /** On a full disk the memtables cannot be flushed, so the collector does not wait for that. */
+  /** Full memtables pause the collector. A full disk cannot take them, so it then goes on up to the hard limit. */
   #mayWrite({ partition, term }: Pass): boolean {
     const { backgroundWriter, engine } = this.#deps;
     const { scope } = backgroundWriter;
@@ -178,11 +181,12 @@ export class FlushedRecordCollector {
       const isUnchanged = memtables.active === snapshot.active && versionSet.current.runs === snapshot.runs;
       if (!isUnchanged || engine.refusedBatches !== refusedBatches || !this.#mayWrite(pass)) return;
       const free = (): void => {
-        for (const { key, sizeBytes, isValue } of hidden) engine.flushMarks.free(key, sizeBytes, isValue);
+        for (const { key, sizeBytes, isValue, tombstone } of hidden)
+          engine.flushMarks.free(key, sizeBytes, isValue, tombstone);
       };
       if (hidden.length > 0 && !backgroundWriter.write(pass.partition, free)) return;
       this.freedRecords += hidden.length;
-      // A step makes up for its own writes, and for a client's write for each record that it may have read.
+      // Each step keeps up with `STEP.records` writes of clients. Its own writes do not count against it.
       this.#matchedRecords = Math.min(engine.publishedRecords, this.#matchedRecords + hidden.length + STEP.records);
       if (next === undefined) pass.ranges.shift();
       else pass.ranges[0] = { ...pass.ranges[0], from: next };
@@ -193,7 +197,8 @@ export class FlushedRecordCollector {
 
   /** Adds hidden records to `into`. Resolves to the key at which the range continues, if it does. */
   async #list(pass: Pass, snapshot: Snapshot, into: HiddenRecord[]): Promise<Uint8Array | undefined> {
-    const { engine, ports } = this.#deps;
+    const { backgroundWriter, engine, ports } = this.#deps;
+    const needsTombstones = !backgroundWriter.scope.areAllCaughtUp(pass.partition);
     const range = pass.ranges[0] as KeyRange;
     const walk = new RecordWalk(engine, snapshot, range, engine.parts.blocks.uncached);
     let [records, bytes] = [0, 0];
@@ -208,6 +213,9 @@ export class FlushedRecordCollector {
           key: new EngineKey().pointAtEncoded(copyToSlab(keyBytes, keyStart, keyEnd), 0, keyEnd - keyStart),
           sizeBytes: recordEnd - recordStart,
           isValue: !winningSiblingIsTombstone(recordBytes, recordStart),
+          tombstone: needsTombstones
+            ? engine.flushMarks.tombstoneOf(walk.key, recordBytes, recordStart, recordEnd)
+            : undefined,
         });
       }
       return undefined;

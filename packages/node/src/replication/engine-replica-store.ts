@@ -304,6 +304,10 @@ export class EngineReplicaStore implements ReplicaStore {
     return this.#records.page(partition, ranges ?? partitions.rangesOf(partition), from);
   }
 
+  pageToMerge(partition: number, from: Uint8Array | undefined): RecordPageForKeyRange | undefined {
+    return this.#records.page(partition, this.#partitions().rangesOf(partition), from, true);
+  }
+
   /** Whether this node has stored replication state for the partition, even if its replica is incomplete. */
   holds(partition: number): boolean {
     return this.#state.holds(partition);

@@ -44,6 +44,12 @@ export class LeaderWriteScope implements WritableScope {
     return this.runsCommands(partition) && this.#deps.router.routes.hasMajority(partition);
   }
 
+  areAllCaughtUp(partition: number): boolean {
+    const { partitions, trusted } = this.#deps.leaders;
+    const caughtUp = trusted?.maintenance.leaderReportOf(partition)?.caughtUp ?? [];
+    return partitions.replicasOf(partition).every((actor) => caughtUp.includes(actor));
+  }
+
   /** Another member's clock must have reached the time too, so one clock that jumps ahead deletes nothing early. */
   async confirmTime(ownMs: number): Promise<number> {
     const { clock, peers, ring } = this.#deps;

@@ -38,6 +38,8 @@ export interface WriteScope {
   termOf(partition: number): object | undefined;
   runsCommands(partition: number): boolean;
   canWrite(partition: number): boolean;
+  /** Whether every replica of a partition that this node leads is up, and receives each write as it is made. */
+  areAllCaughtUp(partition: number): boolean;
   /**
    * Resolves to a time that has certainly passed, or to 0 if no time can be confirmed. The result is at most `ownMs`,
    * the time on this node's clock.
@@ -105,6 +107,7 @@ function standaloneScope({ actor, buckets, engine }: BackgroundWriterDeps): Writ
     termOf: () => term,
     runsCommands: () => true,
     canWrite: () => true,
+    areAllCaughtUp: () => true,
     // The time is saved first, so that the expiry clock cannot go back behind it after a restart.
     confirmTime: async (ownMs) => ((await persistExpiryClock(engine, ownMs)) ? ownMs : 0),
     write(_partition, work) {

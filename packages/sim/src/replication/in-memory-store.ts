@@ -195,6 +195,10 @@ export class InMemoryStore implements SimReplicaStore {
     return { changes: encode({ [key]: this.versionOf(partition, key) ?? null }), next };
   }
 
+  pageToMerge(partition: number, from: Uint8Array | undefined): RecordPageForKeyRange {
+    return this.page(partition, from);
+  }
+
   drop(partition: number): void {
     this.#apply((image) => image.partitions.delete(partition));
   }

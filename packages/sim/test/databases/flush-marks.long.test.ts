@@ -3,12 +3,15 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { FlushedRecordCollector } from '@torc/node/collector/flushed-record-collector';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
+import { readLocalRecord } from '../../src/cluster/buckets.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
@@ -97,6 +100,49 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
     assert.equal(storedValues(world, db), 3);
   });
 
+  // Otherwise the returning replica would have to delete all its keys in one turn, for a page that has no records.
+  test(`${layout}: freed keys leave tombstones only while a replica is down`, async () => {
+    const ring = await SimRing.start({ ...OPTIONS, allowsTransactions: true });
+    const { world } = ring;
+    const [n1, n2, n3] = world.members as [SimMember, SimMember, SimMember];
+    const flushAndFree = async (): Promise<void> => {
+      assert.deepEqual(await runPipeline(world, n1, db, 'FLUSHDB', 'SET k1 new'), ['OK', 'OK']);
+      await world.until(() => [n1, n2].every(({ running }) => !running.node.engine.flushMarks.any), { stepMs: 100 });
+    };
+    const tombstonesOn = ({ running }: SimMember): number =>
+      KEYS.map((key) => readLocalRecord(running.node, { db, key })?.siblings[0]).filter(
+        (winner) => winner?.tombstone === true && winner.dot.stamp > ABSENT_RECORD_VERSION_DOT.stamp,
+      ).length;
+    await fill(world, db);
+    await flushAndFree();
+    assert.equal(tombstonesOn(n1), 0);
+    await fill(world, db);
+    await ring.stopNode(n3.id);
+    await flushAndFree();
+    await ring.startNode(n3.id);
+    await expectOneKey(world, db);
+    assert.deepEqual(world.members.map(tombstonesOn), [99, 99, 99]);
+    assert.deepEqual(await runPipeline(world, n3, db, 'INCR k2', 'DBSIZE'), ['1', '2']);
+  });
+
+  test(`${layout}: a flush resets the tracking clients of every member`, async () => {
+    const ring = await SimRing.start({ ...OPTIONS, allowsTransactions: true });
+    const { world } = ring;
+    await fill(world, db);
+    const pushes = world.members.map((): unknown[] => []);
+    for (const [at, { id }] of world.members.entries())
+      await ring.pipeline(id, (push) => pushes[at]?.push(push))('HELLO 3', `SELECT ${db}`, 'CLIENT TRACKING on');
+    await world.pass(1000);
+    assert.deepEqual(pushes, [[], [], []]);
+    assert.deepEqual(await runPipeline(world, world.members[0] as SimMember, db, 'FLUSHDB'), ['OK']);
+    await world.pass(100);
+    assert.ok(ring.probe.counts.has('flush: marks written'));
+    assert.deepEqual(
+      pushes.map(([first]) => first),
+      pushes.map(() => ['invalidate', null]),
+    );
+  });
+
   test(`${layout}: marks stay with their keys through a join, a split and a change of layout`, async (t) => {
     const { world } = await SimRing.start({ ...OPTIONS, partitionsPerMember: 1, partitionBits: 2, nodes: 4 });
     const [n1] = world.members as [SimMember];
@@ -141,6 +187,16 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
     assert.deepEqual(hasMarks(), [true, true, true]);
   });
 }
+
+test('flushes of few keys write no marks on a sharded ring with the default partitions', async () => {
+  const ring = await SimRing.start({ nodes: 5, unsharded: [], buckets: DEFAULT_BUCKETS.slice(0, 2) });
+  const ask = ring.pipeline('n1');
+  for (let round = 0; round < 3; round += 1) {
+    await ask(...KEYS.map((key) => `SET ${round}${key} v`));
+    assert.deepEqual(await ask('FLUSHALL', 'DBSIZE'), ['OK', 0]);
+  }
+  assert.ok(!ring.probe.counts.has('flush: marks written'));
+});
 
 for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
   test(`a client cannot ask for marks, ${always.length > 0 ? 'in a long run' : 'alone or inline'}`, async () => {

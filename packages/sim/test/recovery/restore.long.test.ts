@@ -3,9 +3,12 @@
  * time.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { compareTerms, type Term } from '@torc/cluster/replication/term';
+import { FlushedRecordCollector } from '@torc/node/collector/flushed-record-collector';
 import { readSmallFile } from '@torc/node/membership/small-file';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { FlushMarks } from '@torc/storage/maintenance/flush-marks';
 import type { SimRing } from '@torc/testkit/sim-ring';
 import { assertStored, assertAllKeysRead, isCaughtUp, KEYS, start, startRing, writeAll } from './ring.ts';
 
@@ -100,6 +103,60 @@ test('after a restore, a key that is deleted only in the newest backup is delete
   await start(cluster, 'a3');
   await assertEqualReplicas(cluster);
   for (const key of KEYS) assert.deepEqual(cluster.storedValues('a1', key), [], key);
+});
+
+const FLUSHES_WITH_MARKS = {
+  allowsTransactions: true,
+  engineScale: 512,
+  limits: { ...DEFAULT_NODE_OPTIONS.limits, flushKeys: 10 },
+};
+
+/** Flushes the database, and keeps its records hidden until the returned function is called. */
+async function flushWithoutFreeing(t: TestContext, cluster: SimRing): Promise<() => void> {
+  const wake = t.mock.method(FlushedRecordCollector.prototype, 'wake', () => {});
+  assert.deepEqual(await cluster.pipeline('a1')('FLUSHDB'), ['OK']);
+  await cluster.world.pass(100);
+  return () => {
+    wake.mock.restore();
+    for (const id of ALL) cluster.node(id).node.engine.flushMarks.onMark();
+  };
+}
+
+test('after a restore, flushed keys stay deleted on a replica that had freed fewer of them', async (t) => {
+  const cluster = await startRing('freed between', FLUSHES_WITH_MARKS);
+  const resume = await flushWithoutFreeing(t, cluster);
+  const earlier = await backUp(cluster, 'a3');
+  const finish = t.mock.method(FlushMarks.prototype, 'finish', () => {});
+  resume();
+  await cluster.world.until(() => ALL.every((id) => cluster.node(id).node.engine.valueCount(0) === 0));
+  const backups = [await backUp(cluster, 'a1'), await backUp(cluster, 'a2'), earlier];
+  finish.mock.restore();
+  for (const [at, id] of ALL.entries()) restore(cluster, id, backups[at] as Backup);
+  // The marks stay pending until the last member has caught up.
+  const wake = t.mock.method(FlushedRecordCollector.prototype, 'wake', () => {});
+  await start(cluster, 'a1', 'a2');
+  await cluster.world.pass(8000);
+  await start(cluster, 'a3');
+  await cluster.world.until(() => isCaughtUp(cluster));
+  wake.mock.restore();
+  for (const id of ALL) cluster.node(id).node.engine.flushMarks.onMark();
+  await cluster.world.until(() => !ALL.some((id) => cluster.node(id).node.engine.flushMarks.any));
+  for (const id of ALL) assert.equal(KEYS.filter((key) => cluster.storedValues(id, key).length > 0).length, 0, id);
+});
+
+test('after a restore, a flush that is pending only in the newest backup applies to all replicas', async (t) => {
+  const cluster = await startRing('flushed between', FLUSHES_WITH_MARKS);
+  const backups = [await backUp(cluster, 'a1'), await backUp(cluster, 'a2')];
+  const resume = await flushWithoutFreeing(t, cluster);
+  backups.push(await backUp(cluster, 'a3'));
+  resume();
+  for (const [at, id] of ALL.entries()) restore(cluster, id, backups[at] as Backup);
+  await start(cluster, 'a1', 'a2');
+  await cluster.world.pass(8000);
+  await writeAll(cluster, 'a1', 'c', KEYS.slice(0, 1));
+  await start(cluster, 'a3');
+  await assertEqualReplicas(cluster);
+  assert.deepEqual(await cluster.pipeline('a3')('KEYS *'), [KEYS.slice(0, 1)]);
 });
 
 test('a restored ring reuses no term, even if the leaders changed between the backups', async () => {

@@ -4,7 +4,7 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
-import { encodeRecord } from '@torc/base/record/codec';
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import {
   siblingCount,
@@ -14,6 +14,7 @@ import {
   winningSiblingValueOffset,
 } from '@torc/base/record/encoded-record';
 import { lastWriteWinsStamp, type Sibling, type TorcRecord } from '@torc/base/record/record';
+import { unionVectors } from '@torc/base/record/version-vector';
 import {
   EngineKey,
   FIRST_FLUSH_MARK_BUCKET,
@@ -30,6 +31,7 @@ export const FLUSH_MARKS_RANGE: KeyRange = {
 };
 
 const COUNT_BYTES = 8;
+const NO_VALUE = new Uint8Array(0);
 
 /** Consecutive slots of one database. `last` is inclusive. */
 export interface SlotRange {
@@ -69,7 +71,7 @@ export function flushMarkKeyOf({ bucket, position }: EngineKey): EngineKey {
 /** With a `keyCount` the mark is pending, and without one it is finished. */
 export function encodeFlushMark(stamp: number, keyCount: number | undefined): Uint8Array {
   const dot = { actor: 0, stamp };
-  const value = new Uint8Array(keyCount === undefined ? 0 : COUNT_BYTES);
+  const value = keyCount === undefined ? NO_VALUE : new Uint8Array(COUNT_BYTES);
   if (keyCount !== undefined) dataViewOf(value).setFloat64(0, keyCount, true);
   const sibling: Sibling = keyCount === undefined ? { dot, value, tombstone: true } : { dot, value };
   return encodeRecord({ vector: [{ actor: 0, since: stamp, upto: stamp }], siblings: [sibling] }).slice();
@@ -94,6 +96,13 @@ export function keyCountOfMark(bytes: Uint8Array, start: number): number {
 export function isHiddenByMark(bytes: Uint8Array, start: number, stamp: number): boolean {
   if (winningSiblingStamp(bytes, start) > stamp) return false;
   return !winningSiblingIsTombstone(bytes, start) || siblingCount(bytes, start) > 1;
+}
+
+/** Returns the tombstone that a delete at the time of the flush would have written over a hidden record. */
+export function encodeTombstoneOfHidden(bytes: Uint8Array, start: number, end: number, stamp: number): Uint8Array {
+  const vector = unionVectors(decodeRecord(bytes, start, end).vector, [{ actor: 0, since: stamp, upto: stamp }]);
+  const tombstone: Sibling = { dot: { actor: 0, stamp }, value: NO_VALUE, tombstone: true };
+  return encodeRecord({ vector, siblings: [tombstone] }).slice();
 }
 
 /**

@@ -22,6 +22,7 @@ import type { Engine } from '../engine.ts';
 import {
   databaseOfBucket,
   type EngineKey,
+  isCollectionPageBucket,
   isDataBucket,
   isFlushMarkBucket,
   KEY_PREFIX_BYTES,
@@ -33,6 +34,7 @@ import { cursorOverCurrentData } from '../read/snapshot.ts';
 import { type PendingFlushStamps, UNREADABLE_MARK } from '../flush-marks/hiding-cursor.ts';
 import {
   encodeFlushMark,
+  encodeTombstoneOfHidden,
   FLUSH_MARKS_RANGE,
   FlushMarkKey,
   isHiddenByMark,
@@ -57,9 +59,15 @@ export class FlushMarks {
   readonly #pending = new PendingMarks();
   readonly #key = new FlushMarkKey();
   readonly #view = new RecordView();
-  /** For each database, the change in its visible keys that no mark has yet, and the slot of one of these keys. */
+  /**
+   * For each database, the number of keys that were added (or removed, if negative) since `saveKeyCounts` last ran.
+   * `slot` is the slot of one of these keys, and its mark will store the change.
+   */
   readonly #unsaved = new Map<number, { readonly slot: number; keyCount: number }>();
-  /** The marks that the last batch with any has written, each as database × `SLOT_COUNT` + slot. */
+  /**
+   * The newest log batch that contains marks, and these marks as database × `SLOT_COUNT` + slot. They are read again if
+   * the batch is rolled back.
+   */
   #written: { readonly batch: number; readonly marks: number[] } = { batch: -1, marks: [] };
 
   constructor(engine: Engine) {
@@ -95,7 +103,7 @@ export class FlushMarks {
     const database = this.#pending.databases.get(db);
     if (database === undefined) return storedCount;
     const keyCount = database.keyCount + (this.#unsaved.get(db)?.keyCount ?? 0);
-    // The slots that are finished are assumed to have as many keys as the others.
+    // A finished mark has no count, so its slot is assumed to have as many keys as the average pending one.
     const estimate = Math.round((keyCount * database.flushedSlots) / database.pendingSlots);
     return Math.max(0, Math.min(storedCount, estimate));
   }
@@ -109,7 +117,7 @@ export class FlushMarks {
   hides(key: EngineKey, bytes: Uint8Array, start: number): boolean {
     if (!isDataBucket(key.bucket)) return false;
     const [db, slot] = [databaseOfBucket(key.bucket), slotOf(key.position)];
-    // The block may have been replaced since. If not, this throws.
+    // The damaged mark may have been repaired since it was loaded. If not, this throws a `DamageError`.
     if (this.#pendingStampAt(db, slot) === UNREADABLE_MARK) this.#load(db, slot);
     return isHiddenByMark(bytes, start, this.#pendingStampAt(db, slot));
   }
@@ -124,6 +132,12 @@ export class FlushMarks {
     return true;
   }
 
+  /** Returns an ordinary tombstone that can replace a hidden record. For a page, the absent record is enough. */
+  tombstoneOf({ bucket, position }: EngineKey, bytes: Uint8Array, start: number, end: number): Uint8Array {
+    if (isCollectionPageBucket(bucket)) return ABSENT_RECORD;
+    return encodeTombstoneOfHidden(bytes, start, end, this.#pendingStampAt(bucket, slotOf(position)));
+  }
+
   share(): PendingFlushStamps {
     return this.#pending.share();
   }
@@ -136,10 +150,10 @@ export class FlushMarks {
   }
 
   /**
-   * Replaces a hidden record with the absent one, without a disk read. The caller has found the record in a snapshot,
-   * and no memtable or table has been added or removed since. Does nothing if the key has been written meanwhile.
+   * Replaces a hidden record with a tombstone, without a disk read. The caller has found the record in a snapshot, and
+   * no memtable or table has been added or removed since. Does nothing if the key has been written meanwhile.
    */
-  free(key: EngineKey, sizeBytes: number, isValue: boolean): void {
+  free(key: EngineKey, sizeBytes: number, isValue: boolean, tombstone: Uint8Array = ABSENT_RECORD): void {
     const { memtable } = this.#engine;
     const ref = memtable.find(key);
     if (ref !== 0 && !this.hides(key, memtable.bytesOf(ref), memtable.recordAt(ref))) return;
@@ -148,7 +162,7 @@ export class FlushMarks {
       sizeBytes,
       ref === 0 ? isValue : !winningSiblingIsTombstone(memtable.bytesOf(ref), memtable.recordAt(ref)),
     );
-    this.#store(key, ABSENT_RECORD, KEY_COUNT_UNCHANGED);
+    this.#store(key, tombstone, KEY_COUNT_UNCHANGED);
   }
 
   /** Call when these slots have no hidden records left. */
@@ -177,8 +191,8 @@ export class FlushMarks {
   }
 
   /**
-   * Notes a write, whose record begins at `bytes[start]`. `change` is its effect on the visible values, and the result
-   * is its effect on the stored ones.
+   * Notes a write, whose record begins at `bytes[start]`. `change` is its effect on the number of visible values.
+   * Returns its effect on the number of stored values, which differs if it replaces a hidden one.
    */
   onWrite(key: EngineKey, old: RecordView, bytes: Uint8Array, start: number, change: number): number {
     const { bucket, position } = key;

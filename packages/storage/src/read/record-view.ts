@@ -37,7 +37,7 @@ export class RecordView {
   hiddenBytes = 0;
   #isHiddenValue = false;
 
-  /** Whether the key was not found, but still counts as a stored value. */
+  /** Whether the key was not found because a flush has hidden its value, which `Engine.valueCount` still counts. */
   get hidesValue(): boolean {
     return this.from === RECORD_NOT_FOUND && this.#isHiddenValue;
   }

@@ -265,7 +265,7 @@ export class Follower {
     incoming.rejected.delete(partition);
     const { store } = this.#context;
     if (from === undefined) return incoming.reportInventory(store.batch, partition, term, this.inventoryOf(replica));
-    const page = store.page(partition, from.length === 0 ? undefined : from);
+    const page = store.pageToMerge(partition, from.length === 0 ? undefined : from);
     // The page of records is undefined while its disk blocks are being loaded. Send nothing then; the leader will ask
     // again.
     if (page !== undefined) incoming.reportOffer(store.batch, { partition, term, ...page });

@@ -49,7 +49,8 @@ export async function hashLegacyRecords(
   partitions: Partitions,
 ): Promise<LegacyRecordHashes | undefined> {
   const records = new LegacyRecordHashes();
-  const snapshot = engine.snapshots.take();
+  // Replicas that have freed different flushed records must not count as equal, or the rest would never be freed.
+  const snapshot = engine.snapshots.take().withHiddenRecords();
   try {
     let count = 0;
     for (const bucket of partitions.buckets) {

@@ -8,8 +8,8 @@
 import type { RecordPageForKeyRange } from '@torc/cluster/replication/changes';
 import { isAbsent } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
-import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
-import type { KeyRange } from '@torc/storage/key';
+import { type Cursor, CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
+import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { isCursorKeyBelowUpperBound } from '../../store/ranges.ts';
 import { ChangeListWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
@@ -30,8 +30,12 @@ export class PartitionPageReader {
    * `undefined` if all ranges fit.
    */
   readonly #rest: Uint8Array | undefined;
+  readonly #isForMerge: boolean;
+  readonly #key = new EngineKey();
 
-  constructor(engine: Engine, ranges: readonly KeyRange[]) {
+  /** A merge ignores flush marks, so a page for a merge has tombstones in place of the records that they hide. */
+  constructor(engine: Engine, ranges: readonly KeyRange[], isForMerge: boolean) {
+    this.#isForMerge = isForMerge;
     this.#engine = engine;
     this.#ranges = ranges.slice(0, PAGE_RANGES);
     this.#rest = ranges[PAGE_RANGES]?.from;
@@ -43,7 +47,7 @@ export class PartitionPageReader {
     const [ranges, records] = [new ChangeListWriter(), new ChangeListWriter()];
     let next: Uint8Array | undefined;
     for (const range of this.#ranges) {
-      next = readRange(scan, range, records);
+      next = this.#readRange(scan, range, records);
       ranges.range(range.from, next ?? range.to ?? NO_END);
       if (next !== undefined) break;
     }
@@ -74,18 +78,28 @@ export class PartitionPageReader {
       snapshot.close();
     }
   }
-}
 
-/**
- * Appends the records in `range` to the page in `records`. If the page fills up before the range ends, returns the
- * first key of the next page.
- */
-function readRange(scan: RangeScan, range: KeyRange, records: ChangeListWriter): Uint8Array | undefined {
-  for (let more = scan.begin(range); more; more = scan.next()) {
-    const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = scan.cursor;
-    if (records.sizeBytes >= PARTITION_SCAN_PAGE_BYTES) return keyBytes.slice(keyStart, keyEnd);
-    if (!isAbsent(recordBytes, recordStart))
-      records.record(keyBytes.subarray(keyStart, keyEnd), recordBytes.subarray(recordStart, recordEnd));
+  /**
+   * Appends the records in `range` to the page in `records`. If the page fills up before the range ends, returns the
+   * first key of the next page.
+   */
+  #readRange(scan: RangeScan, range: KeyRange, records: ChangeListWriter): Uint8Array | undefined {
+    for (let more = scan.begin(range); more; more = scan.next()) {
+      const { keyBytes, keyStart, keyEnd, recordBytes, recordStart } = scan.cursor;
+      if (records.sizeBytes >= PARTITION_SCAN_PAGE_BYTES) return keyBytes.slice(keyStart, keyEnd);
+      if (!isAbsent(recordBytes, recordStart))
+        records.record(keyBytes.subarray(keyStart, keyEnd), this.#recordAt(scan.cursor));
+    }
+    return undefined;
   }
-  return undefined;
+
+  #recordAt({ keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd }: Cursor): Uint8Array {
+    const { flushMarks } = this.#engine;
+    if (this.#isForMerge && flushMarks.any) {
+      const key = this.#key.pointAtEncoded(keyBytes, keyStart, keyEnd);
+      if (flushMarks.hides(key, recordBytes, recordStart))
+        return flushMarks.tombstoneOf(key, recordBytes, recordStart, recordEnd);
+    }
+    return recordBytes.subarray(recordStart, recordEnd);
+  }
 }

@@ -289,9 +289,10 @@ export class PartitionRecordAccess {
     partition: number,
     ranges: readonly KeyRange[],
     from: Uint8Array | undefined,
+    isForMerge = false,
   ): RecordPageForKeyRange | undefined {
     const left = from === undefined ? ranges : rangesFrom(ranges, from);
-    const walk = new PartitionPageReader(this.#engine, left);
+    const walk = new PartitionPageReader(this.#engine, left, isForMerge);
     return this.#loads.answer(
       `page of ${partition}`,
       (mayWait) => walk.read(mayWait),

@@ -60,7 +60,8 @@ export class ReplicaMerger {
   #take(merge: ReplicaCollectionMerger, { bytes, keyStart, keyEnd, end }: ChangeListReader): void {
     const { recordStore } = this.#node;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
-    // The other replica's intents and flush marks belong to another history, and may not fit the merged collections.
+    // The other replica's intents may not fit the merged collections. Its flush marks could hide the older pages of a
+    // collection that was changed here since, so it sends tombstones for the flushed keys as well.
     if (!isDataBucket(key.bucket)) return;
     if (isCollectionPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
     if (!this.#node.ports.probe.planted('merge-ignores-intent')) recordStore.slotLocks.requireWritable(key);
