@@ -15,6 +15,7 @@ import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const ROUNDS = 2;
 const HEAL_MS = 4000;
+const CHECK_INTERVAL_MS = 20;
 const FIRST_ELEMENTS = 80;
 
 const PUSH = "return redis.call('RPUSH', KEYS[1], ARGV[1])";
@@ -54,16 +55,25 @@ class ListCopyWorkload {
       const clients = [this.#copy, this.#pushOne, this.#readOne].map(async (step) => {
         while (!load.isOver && violations.length === 0) await step().then(() => world.sleep(1 + random.below(20)));
       });
-      await world.pass(200 + random.below(100));
+      if (!(await this.#passUntilViolation(200 + random.below(100)))) break;
       const victim = random.pick(world.members);
       victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
-      await world.pass(1000);
+      if (!(await this.#passUntilViolation(1000))) break;
       load.isOver = true;
       await world.settle(Promise.all([...clients, victim.start()]));
       await world.pass(HEAL_MS);
     }
-    await world.settle(this.#checkSource());
+    if (violations.length === 0) await world.settle(this.#checkSource());
     return { violations, copies: this.#copies };
+  }
+
+  /** Returns false as soon as there is a violation. A faulty copy may restart forever, which is slow to simulate. */
+  async #passUntilViolation(ms: number): Promise<boolean> {
+    const { violations, world } = this.#ring;
+    for (let leftMs = ms; leftMs > 0 && violations.length === 0; leftMs -= CHECK_INTERVAL_MS) {
+      await world.pass(Math.min(leftMs, CHECK_INTERVAL_MS));
+    }
+    return violations.length === 0;
   }
 
   readonly #copy = async (): Promise<void> => {
