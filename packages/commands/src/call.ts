@@ -6,6 +6,7 @@
  * A command may run in a call that is derived from another: a `nested` one in a transaction, a `detached` one if it
  * runs long or blocks, or that of a script. `inherit` alone decides what such a call takes from its outer call.
  */
+import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
 import { copyToSlab } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
@@ -118,6 +119,8 @@ interface TransactionMode {
 /** Maximum number of characters in a safe integer, including its sign. */
 const MAX_DIGITS = 17;
 
+const NO_BYTES = new Uint8Array(0);
+
 const INT32 = { min: -(2 ** 31), max: 2 ** 31 - 1 };
 
 export class Call<Server extends ServicesForCommands = ServicesForCommands> {
@@ -179,6 +182,16 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
     this.replyBegin = this.reply.end;
     this.waitBatch = 0;
     this.inputSize = undefined;
+  }
+
+  /** Drops the references to the last large value. A waiting or idle connection would otherwise keep it in memory. */
+  forgetLargeValues(): void {
+    const { next, view } = this;
+    if (view.bytes.length > LARGE_BUFFER_BYTES) {
+      view.bytes = NO_BYTES;
+      view.words = undefined;
+    }
+    if (next.bytes.length > LARGE_BUFFER_BYTES) next.bytes = NO_BYTES;
   }
 
   /** Makes this call work on behalf of `outer`. The values are copied, because `outer` is reused for other commands. */

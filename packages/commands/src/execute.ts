@@ -70,6 +70,7 @@ export function execute(
     waiting = attempt(call, command, prepared, keysAhead);
   } finally {
     runSize.end(waiting === undefined);
+    call.forgetLargeValues();
   }
   if (waiting === undefined) return undefined;
   // The next attempt counts its lookups again.

@@ -153,6 +153,7 @@ export class ScriptCommandRunner {
   /** Releases what the script has left in the reused session. */
   close(): void {
     this.call.session.outbox.truncate(0);
+    this.call.forgetLargeValues();
     (this.call.args as ScriptArgs).set(NO_WORDS);
     this.reply.discard(this.reply.end, false);
   }

@@ -34,6 +34,7 @@ const TEN_MB = LARGEST.subarray(0, 10_000_000);
 const TEN_MB_REPLY_BYTES = '$10000000\r\n\r\n'.length + TEN_MB.length;
 
 const SET_BITS = "for i = 1, 100 do redis.call('SETBIT', KEYS[1], (i * 99991 + ARGV[1]) % 10000000, 1) end";
+const MANY_CALLS = "for i = 1, 100000 do redis.call('INCR', KEYS[1]) end";
 
 function times<T>(count: number, one: (n: number) => T): T[] {
   return Array.from({ length: count }, (_, n) => one(n));
@@ -63,6 +64,11 @@ export const SMALL_REQUEST_LOADS: Record<string, Load> = {
 };
 
 export const BULK_LOADS: Record<string, Load> = {
+  'flush 200,000 keys': {
+    setUp: () => times(200, (part) => ['MSET', ...times(1000, (n) => [`key:${part}:${n}`, 'value']).flat()]),
+    commands: (n) => [n % 8 === 0 ? ['FLUSHDB', 'ASYNC'] : ['GET', `key:0:${n}`]],
+  },
+  'run a script with 100,000 calls': { commands: (n) => [['EVAL', MANY_CALLS, '1', `counter:${n}`]] },
   'read a value of 10 MB each, from disk': {
     setUp: (count) => times(count, (n) => ['SET', `page:${n}`, TEN_MB]),
     commands: (n) => [['GET', `page:${n}`]],

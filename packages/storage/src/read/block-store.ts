@@ -11,6 +11,7 @@
  * progress even if the cache has no space for the block.
  */
 import { DamageError } from '@torc/base/errors';
+import { largeBuffers } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -179,7 +180,7 @@ export class BlockStore implements BlockSource {
   loadNow(want: BlockRequest): Uint8Array {
     const { owner, handle } = want;
     const block = this.#readInto(owner, handle);
-    return this.#keep(owner, handle, block) ?? block.slice();
+    return this.#keep(owner, handle, block) ?? copyOf(block);
   }
 
   #readInto(owner: TableIdentity, handle: BlockHandle): Uint8Array {
@@ -360,4 +361,10 @@ function nameOf({ number }: TableIdentity, { offset }: BlockHandle): string {
 /** In an engine, every `TableIdentity` is an open `Table`. */
 function fileOf(owner: TableIdentity): Table['file'] {
   return (owner as Table).file;
+}
+
+function copyOf(block: Uint8Array): Uint8Array {
+  const copy = largeBuffers.allocateUnpooled(block.length);
+  copy.set(block);
+  return copy;
 }
