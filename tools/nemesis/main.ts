@@ -52,7 +52,12 @@ const options = await parseCommandLine({
       integer(0),
     ),
     backupPause: flag('--backup-pause <s>', 'transfers: pause before each backup', integer(0), '20'),
-    large: flag('--large <n>', 'mixed: clients that send large transactions, scripts and commands', integer(0), '2'),
+    large: flag(
+      '--large <n>',
+      'mixed: clients that send large transactions, scripts and commands, and a flushing one',
+      integer(0),
+      '2',
+    ),
     calm: flag(
       '--calm <s>',
       'length of the periods without faults, in which an election fails the run; a busy machine needs 0, for no check',
@@ -95,7 +100,7 @@ async function nemesis(): Promise<void> {
     clients: options.clients ?? PACES[options.workload].clients,
     thinkMs: options.think ?? PACES[options.workload].thinkMs,
     backupPauseMs: options.backupPause * 1000,
-    large: { clients: options.large, size: LARGE_SIZE },
+    large: { flushes: options.large > 0, clients: options.large, size: LARGE_SIZE },
     calmMs: options.calm * 1000,
     keeps: options.keep,
   };

@@ -2,16 +2,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { NemesisClient } from './client.ts';
+import { FLUSHED_DB_NUMBER, FlushedDatabaseChecker } from './flushed-database.ts';
 import { LARGE_COLLECTION_OPERATIONS, type LargeCollectionOperation, LargeCollectionChecker } from './large-keys.ts';
 
 /** The mean pause between the calls of a client, and between the reads that observe them. */
 const THINK_MS = 2000;
 const OBSERVE_MS = 200;
+const FLUSH_THINK_MS = 10_000;
 
 export interface LargeCollectionLoadOptions {
   readonly clients: number;
   /** The number of members in each of the two sorted sets; a multiple of 400. The other sizes follow from it. */
   readonly size: number;
+  /** Whether a further client keeps filling and flushing a database (`flushed-database.ts`). */
+  readonly flushes?: boolean;
 }
 
 export interface LargeCollectionCallStats {
@@ -22,22 +26,29 @@ export interface LargeCollectionCallStats {
 }
 
 export class LargeCollectionLoad {
-  readonly counts: ReadonlyMap<LargeCollectionOperation, LargeCollectionCallStats>;
+  readonly counts: ReadonlyMap<LargeCollectionOperation | 'FLUSHDB', LargeCollectionCallStats>;
   readonly #ports: readonly number[];
   readonly #random: Random;
   readonly #keys: readonly LargeCollectionChecker[];
+  readonly #flushed: FlushedDatabaseChecker | undefined;
   #loops: Promise<void>[] = [];
   #isRunning = true;
 
-  constructor(ports: readonly number[], random: Random, { clients, size }: LargeCollectionLoadOptions) {
+  constructor(
+    ports: readonly number[],
+    random: Random,
+    { clients, size, flushes = false }: LargeCollectionLoadOptions,
+  ) {
     this.#ports = ports;
     this.#random = random;
     this.#keys = Array.from({ length: clients }, (_, n) => new LargeCollectionChecker(`large${n}`, size));
-    this.counts = new Map(LARGE_COLLECTION_OPERATIONS.map((name) => [name, { answered: 0, failed: 0, slowestMs: 0 }]));
+    this.#flushed = flushes ? new FlushedDatabaseChecker() : undefined;
+    const names = [...LARGE_COLLECTION_OPERATIONS, ...(flushes ? (['FLUSHDB'] as const) : [])];
+    this.counts = new Map(names.map((name) => [name, { answered: 0, failed: 0, slowestMs: 0 }]));
   }
 
   get violations(): string[] {
-    return this.#keys.flatMap(({ violations }) => violations);
+    return [...this.#keys.flatMap(({ violations }) => violations), ...(this.#flushed?.violations ?? [])];
   }
 
   get hasAnswers(): boolean {
@@ -52,6 +63,7 @@ export class LargeCollectionLoad {
 
   begin(): void {
     this.#loops = this.#keys.flatMap((keys, n) => [this.#call(keys, n), this.#observe(keys, n)]);
+    if (this.#flushed !== undefined) this.#loops.push(this.#flush(this.#flushed));
   }
 
   async finish(): Promise<void> {
@@ -66,6 +78,8 @@ export class LargeCollectionLoad {
       await keys.judge(client);
       await keys.observeText(client);
     }
+    client.db = FLUSHED_DB_NUMBER;
+    await this.#flushed?.observe(client, Number.POSITIVE_INFINITY);
   }
 
   async #call(keys: LargeCollectionChecker, index: number): Promise<void> {
@@ -84,6 +98,22 @@ export class LargeCollectionLoad {
         count.slowestMs = Math.max(count.slowestMs, Math.round(performance.now() - beganMs));
       }
       await sleep(random.fraction() * 2 * THINK_MS);
+    }
+  }
+
+  async #flush(database: FlushedDatabaseChecker): Promise<void> {
+    const random = this.#random.fork('flushes');
+    const count = this.counts.get('FLUSHDB') as LargeCollectionCallStats;
+    for (let turn = 0; this.#isRunning; turn += 1) {
+      using client = this.#client(`flusher ${turn}`, true);
+      client.db = FLUSHED_DB_NUMBER;
+      const beganMs = performance.now();
+      const isAnswered = (await database.call(client)) === 'answered';
+      count[isAnswered ? 'answered' : 'failed'] += 1;
+      if (isAnswered) count.slowestMs = Math.max(count.slowestMs, Math.round(performance.now() - beganMs));
+      await database.observe(client, 1);
+      await sleep(random.fraction() * 2 * FLUSH_THINK_MS);
+      await database.observe(client, 3);
     }
   }
 
