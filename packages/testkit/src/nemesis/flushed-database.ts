@@ -1,6 +1,6 @@
 /**
- * Fills a database, flushes it, and then writes a large value. After an acknowledged flush, no key that was acknowledged
- * before it may exist, and a value that is written after it must survive. Use it with strict clients.
+ * Fills a database, flushes it, and then writes a large value. After an acknowledged flush, no key that was
+ * acknowledged before it may exist, and a value that is written after it must survive. Use it with strict clients.
  */
 import { replyToText } from '../clients/reply-reader.ts';
 import type { CommandCallOutcome, NemesisClient } from './client.ts';
