@@ -12,7 +12,7 @@ export type ResizeListener = (bucket: number, position: number, deltaBytes: numb
 
 /**
  * Reports the write of the record at `ref`. `change` is its effect on the count of live keys, and `oldBytes` is the
- * size of the record that it replaced.
+ * size of the record that it replaced. For `extraBytes`, see `Engine.extraBytesOf`.
  */
 export function reportResize(
   listener: ResizeListener,
@@ -21,12 +21,13 @@ export function reportResize(
   { bucket, position, start, end }: EngineKey,
   change: number,
   oldBytes: number,
+  extraBytes: number,
 ): void {
   const bytes = memtable.bytesOf(ref);
   const at = memtable.recordAt(ref);
   const isValue = !winningSiblingIsTombstone(bytes, at);
   const wasValue = change === KEY_COUNT_UNCHANGED ? isValue : change === KEY_COUNT_DECREMENT;
-  const addedBytes = isValue ? end - start + memtable.recordBytes(ref) : 0;
+  const addedBytes = isValue ? end - start + memtable.recordBytes(ref) + extraBytes : 0;
   const removedBytes = wasValue ? end - start + oldBytes : 0;
   listener(bucket, position, addedBytes - removedBytes, winningSiblingExpiresAtMs(bytes, at) !== 0);
 }

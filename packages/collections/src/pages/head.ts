@@ -245,3 +245,9 @@ export class CollectionHeadRecord {
     this.journal.bytes[at] = this.#flags;
   }
 }
+
+/** Returns the offset of the page map of the head that begins at `at`, which must have one. */
+export function pageMapOffsetOf(bytes: Uint8Array, at: number): number {
+  const treesAt = at + TYPE_METADATA_OFFSET + (bytes[at + 3] as number) + IDENTITY_BYTES;
+  return treesAt + (bytes[at + 2] as number) * (TREE_HEADER_BYTES + EMPTY_ROOT_BYTES);
+}

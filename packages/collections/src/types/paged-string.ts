@@ -10,7 +10,7 @@ import { copyBytes, dataViewOf, readU32 } from '@torc/base/bytes';
 import { PAGED_STRING } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import { CollectionHeadRecord, emptyHeadWithPageMap, TYPE_METADATA_OFFSET } from '../pages/head.ts';
+import { CollectionHeadRecord, emptyHeadWithPageMap, pageMapOffsetOf, TYPE_METADATA_OFFSET } from '../pages/head.ts';
 import { addPageToMap, isPageInMap, pagesInMap } from '../pages/page-map.ts';
 import { type CollectionId, OVERFLOW_PAGE_KIND, type PageStore } from '../pages/page-store.ts';
 import type { ByteSpan } from '../pages/span.ts';
@@ -35,6 +35,18 @@ export function pagedStringTemplate(pageBytes: number, expiresAtMs: number): Emp
 /** Returns the length of the string whose head begins at `at`. */
 export function pagedStringLength(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + LENGTH_AT);
+}
+
+/** Returns the size of the zeros for which the string has no pages. Its head is in `[at, end)`. */
+export function unstoredZeroBytes(bytes: Uint8Array, at: number, end: number): number {
+  const pageBytes = (bytes[at + PAGE_SIZE_AT] as number) | ((bytes[at + PAGE_SIZE_AT + 1] as number) << 8);
+  let pageCount = 0;
+  for (let next = pageMapOffsetOf(bytes, at) + SPARSE_HEADER_BYTES; next < end; next += 1) {
+    const pairs = (bytes[next] as number) - (((bytes[next] as number) >> 1) & 0x55);
+    const nibbles = (pairs & 0x33) + ((pairs >> 2) & 0x33);
+    pageCount += (nibbles + (nibbles >> 4)) & 0x0f;
+  }
+  return Math.max(0, pagedStringLength(bytes, at) - pageCount * pageBytes);
 }
 
 /** Its methods throw as those of a `PageStore` do. */

@@ -28,6 +28,7 @@ import type { EvictionSettings, SettingsChange } from './eviction-settings.ts';
 import { PoolEvictor, type PoolEvictorDeps } from './pool-evictor.ts';
 import { SizeCensus } from './size-census.ts';
 import { type Pool, SizeLedger } from './size-ledger.ts';
+import { unstoredBytesOf } from './unstored-bytes.ts';
 
 /** The interval of the periodic work (`#tick`) while there are writes. */
 const TICK_MS = 100;
@@ -331,6 +332,7 @@ export class Evictor {
     this.#placement = this.#scope.partitions;
     this.isActive = ledger.pools.length > 0;
     engine.onResize = this.isActive ? ledger.resized.bind(ledger) : undefined;
+    engine.extraBytesOf = unstoredBytesOf;
     engine.extraDelayMs = 0;
     const deps = this.#poolEvictorDeps();
     this.#evictors = ledger.pools.filter(({ budget }) => evicts(budget)).map((pool) => new PoolEvictor(deps, pool));

@@ -18,6 +18,7 @@ import { RecordWalk } from '../store/record-walk.ts';
 import { liveBytesAt } from './size-census.ts';
 import type { Pool, Shard, SizeLedger, Usage } from './size-ledger.ts';
 import { type SamplerDeps, type Victim, VictimSampler } from './victim-sampler.ts';
+import { unstoredBytesOf } from './unstored-bytes.ts';
 
 /** Once started, eviction continues until usage is this fraction below the limit, so that it works in batches. */
 const HYSTERESIS = 1 / 256;
@@ -233,7 +234,7 @@ export class PoolEvictor {
     const isUnchanged = engine.readForWrite(key, view) && winningSiblingStamp(view.bytes, view.start) === stamp;
     if (!isUnchanged || !winningSiblingIsLive(view.bytes, view.start, clock.wallMs())) return true;
     if (siblingCount(view.bytes, view.start) !== victim.siblings || this.#sampler.wasRead(victim)) return true;
-    const recordBytes = key.end - key.start + view.end - view.start;
+    const recordBytes = key.end - key.start + view.end - view.start + unstoredBytesOf(view.bytes, view.start);
     if (!expirer.evict(key)) return false;
     if (pageBytes > 0) ledger.discountPages(shard, pageBytes);
     this.#deps.onEvicted(victim, recordBytes + pageBytes);

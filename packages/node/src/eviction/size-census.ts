@@ -16,6 +16,7 @@ import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import { keyRangeOfRingPositions } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { type MeteredDatabase, POSITIONS, type Shard, type SizeLedger } from './size-ledger.ts';
+import { unstoredBytesOf } from './unstored-bytes.ts';
 
 /** A step reads tables of about half the memtable size, from at most `STEP_SHARDS` shards. */
 const STEP_MEMTABLES = 0.5;
@@ -203,7 +204,8 @@ export class SizeCensus {
 
 /** Returns the bytes that the walk's current record counts against a budget. Must agree with `Engine.onResize`. */
 export function liveBytesAt({ cursor, key, recordBytes, recordStart }: RecordWalk): number {
-  return winningSiblingIsTombstone(recordBytes, recordStart) ? 0 : key.end - key.start + cursor.recordEnd - recordStart;
+  if (winningSiblingIsTombstone(recordBytes, recordStart)) return 0;
+  return key.end - key.start + cursor.recordEnd - recordStart + unstoredBytesOf(recordBytes, recordStart);
 }
 
 function isUncounted({ term, countedTo, to }: Shard): boolean {

@@ -137,3 +137,21 @@ test('SWAPDB and MOVE take the pages along', async () => {
   const { broken, unreachable } = checkCollections(world.node.engine);
   assert.deepEqual([...broken, ...unreachable], []);
 });
+
+for (const when of ['before', 'after'] as const) {
+  test(`the zeros of a string count against a budget that is set ${when} they are written`, async () => {
+    const { ask, world } = await open(40_000);
+    const usedBytes = async (...commands: string[]): Promise<number> => {
+      await ask(...commands);
+      await world.scheduler.runFor(5000);
+      return Number(/used_memory:(\d+)/.exec(await ask('INFO memory'))?.[1]);
+    };
+    const commands = ['CONFIG SET maxmemory 1gb', 'DEL k', 'SETRANGE sparse 500000 x'];
+    const assertAbout = (bytes: number, expected: number): void =>
+      assert.ok(Math.abs(bytes - expected) < 5000, `${bytes} bytes instead of ${expected}`);
+    assertAbout(await usedBytes(...(when === 'before' ? commands : commands.toReversed())), 500_000);
+    assertAbout(await usedBytes('SETBIT sparse 7200000 1', 'EXPIRE sparse 9000'), 900_000);
+    assertAbout(await usedBytes(`SETRANGE sparse 0 ${'x'.repeat(40_960)}`), 900_000);
+    assert.equal(await usedBytes('SET sparse small', 'DEL sparse'), 0);
+  });
+}

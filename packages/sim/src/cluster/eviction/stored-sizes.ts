@@ -2,6 +2,7 @@
 import { equalBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import { unstoredBytesOf } from '@torc/node/eviction/unstored-bytes';
 import type { RingMember } from '@torc/node/member';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { databaseOfBucket, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
@@ -51,7 +52,8 @@ function liveBytesOf({ leaders: { partitions }, node }: RingMember, db: number):
     for (const range of ranges) {
       forEachRecordSync(node.engine, [range], ({ keyStart, keyEnd, recordBytes, recordStart, recordEnd }) => {
         if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
-        bytes += keyEnd - keyStart - KEY_PREFIX_BYTES + recordEnd - recordStart;
+        bytes +=
+          keyEnd - keyStart - KEY_PREFIX_BYTES + recordEnd - recordStart + unstoredBytesOf(recordBytes, recordStart);
       });
     }
     return bytes;
