@@ -42,7 +42,7 @@ const flushdb: CommandTableRow = {
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   since: '1.0.0',
   summary: 'Deletes every key in the selected database.',
-  complexity: 'O(1), and O(N) in the background',
+  complexity: 'O(N)',
   syntax: '[ASYNC | SYNC]',
   everyKeyAccess: KEY_WRITE_PERMISSION,
   databases: (_args, db) => [db],
