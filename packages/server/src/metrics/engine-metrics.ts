@@ -85,12 +85,12 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'Table blocks read from disk to find single keys, for reads and writes. Scans are not counted. Fewer than two per key are normal, also right after a start.',
     read: ({ engine }) => engine.lookupDiskReads,
   },
-  torc_table_summary_bytes: {
+  torc_table_summaries_bytes: {
     help: 'Memory of the Bloom filters and block positions with which a lookup finds its block without further disk reads.',
     read: ({ engine }) => engine.summaryBytes,
   },
-  torc_table_summary_needed_bytes: {
-    help: 'The value that torc_table_summary_bytes has if it covers all tables. If it stays higher than that metric, raise --memory.',
+  torc_table_summaries_needed_bytes: {
+    help: 'The value that torc_table_summaries_bytes has if it covers all tables. If it stays higher than that metric, raise --memory.',
     read: ({ engine }) => engine.neededSummaryBytes,
   },
   torc_tables: {
