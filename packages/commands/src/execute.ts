@@ -88,7 +88,7 @@ export function requestBytesOf({ args, session }: Call, { runsQueue }: Command):
   return (args.ends[args.count - 1] as number) - (args.starts[0] as number);
 }
 
-/** Only commands on keys are written so that they can be abandoned at any read. */
+/** Only commands on keys can be restarted safely after any read. */
 function mayWaitForMemory({ begin, keys, opensCollections, runsQueue, script }: Command): boolean {
   return (
     begin === undefined && (keys[0] > 0 || opensCollections === true || runsQueue === true || script !== undefined)
@@ -202,7 +202,7 @@ function runLong(
   const { workMemory } = call.node;
   const hasWaited = prepared !== undefined;
   const work = { stage: workMemory.execution, mayWrite: !command.isRead, hasWaited };
-  // A run whose turn has come does not ask again, because the commands that were woken with it have taken the room.
+  // An admitted run skips the check. Otherwise the commands that were woken with it could starve it.
   if (prepared !== START_AS_LONG_RUNNING && !workMemory.admits(work))
     return workMemory.waitForRoom(work, 0).then(() => START_AS_LONG_RUNNING);
   const run = startLongRunningCommand(call, command, hasWaited);

@@ -100,7 +100,7 @@ export function readString(call: Call, arg: number): boolean {
 /** Like `readString`, and counts a hit or a miss for INFO. */
 export function lookUpString(call: Call, arg: number): boolean {
   const found = readKey(call, arg);
-  // Reading the pages may abandon the command, so it precedes the count.
+  // Read the pages before counting the hit, because a cold page restarts the command.
   if (call.view.type === PAGED_STRING) loadWholeString(call, arg);
   countHitOrMiss(call, arg, found);
   requireStringType(call.view);

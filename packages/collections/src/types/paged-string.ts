@@ -84,7 +84,7 @@ export class PagedString {
     return into;
   }
 
-  /** Fills a buffer of zeros with the bytes from the offset `from` on. */
+  /** Copies `into.length` bytes, starting at `from`. `into` must be zeroed, because unstored zeros are skipped. */
   readInto(into: Uint8Array, from: number): void {
     const pageBytes = this.#pageBytes;
     const words = dataViewOf(into);

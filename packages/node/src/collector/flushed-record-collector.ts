@@ -160,7 +160,10 @@ export class FlushedRecordCollector {
     return hasSameMarks && engine.refusedBatches === refusedBatches && retryAtMs === undefined;
   }
 
-  /** Full memtables pause the collector. A full disk cannot take them, so it then goes on up to the hard limit. */
+  /**
+   * The collector pauses while the memtables are full. On a full disk they cannot be flushed, so it continues until
+   * they reach their hard limit.
+   */
   #mayWrite({ partition, term }: Pass): boolean {
     const { backgroundWriter, engine } = this.#deps;
     const { scope } = backgroundWriter;

@@ -16,7 +16,7 @@ import type { LargeWork, WorkMemory } from './work-memory.ts';
 
 export const NEEDS_MEMORY_ERROR: Error = new Error('the command must wait for memory');
 
-/** V8 stores numbers up to this without allocating. */
+/** The largest integer that V8 stores without a heap allocation. */
 const UNLIMITED_BYTES: number = 2 ** 30 - 1;
 
 /** Uncommitted changes are in the log batch, and in the queues to followers. */
@@ -33,7 +33,7 @@ export class Reservation {
     this.#endAtTurnEnd();
   }
 
-  /** It is 0 once the reservation has ended. */
+  /** The reserved size, or 0 once the reservation has ended. */
   get bytes(): number {
     return this.#holding.bytes;
   }
@@ -57,7 +57,7 @@ export class Reservation {
 }
 
 export class RunSizeMeter {
-  /** The reservation with which the current command runs, even if it has ended. */
+  /** The reservation of the current command. It may already have expired. */
   reservation: Reservation | undefined = undefined;
   readonly #clock: Clock;
   readonly #engine: Engine;

@@ -34,7 +34,7 @@ export class StageMemory {
     this.#evictor = new StalledClientEvictor(deps.clock, this);
   }
 
-  /** It is negative while the stage has room. */
+  /** The bytes above the limit. Negative while the stage has room. */
   get excessBytes(): number {
     return this.bytes - this.#exemptBytes - this.maxBytes;
   }
@@ -124,7 +124,7 @@ export class MemoryHolding {
     this.stage.onResized(this, beforeBytes);
   }
 
-  /** It may be called more than once. */
+  /** Idempotent. */
   release(): void {
     this.set(0);
   }

@@ -47,10 +47,10 @@ export function workMemoryLimitsOf(memoryBytes: number): WorkMemoryLimits {
   };
 }
 
-/** While flushes are behind, their progress is checked at this interval. */
+/** Polling interval while large writes wait for memtables to be flushed. */
 const FLUSH_CHECK_MS = 10;
 
-/** If flushes stay behind, one write is admitted at this interval, and the storage engine may reject it. */
+/** If the memtable backlog persists, one large write is admitted per interval, so that none waits indefinitely. */
 const MAX_FLUSH_WAIT_MS = 2000;
 
 /** Large work that wants to enter a stage. */
@@ -63,7 +63,7 @@ export interface LargeWork {
 
 interface Waiter extends Pick<LargeWork, 'stage' | 'mayWrite'> {
   readonly ticket: number;
-  /** The memory to reserve for new work, or the holding that wants to grow. */
+  /** For new work, the number of bytes to reserve. For work in progress, its holding. */
   readonly need: number | MemoryHolding;
   readonly wake: (holding: MemoryHolding) => void;
 }
@@ -80,7 +80,7 @@ export class WorkMemory {
   readonly #isFlushBehind: () => boolean;
   /** Ordered by ticket. */
   #waiters: Waiter[] = [];
-  /** The changes of large commands with their log batches, oldest first. */
+  /** Memory that is released when the given log batch commits, oldest first. */
   readonly #uncommitted: { readonly batch: number; readonly holding: MemoryHolding }[] = [];
   #lastTicket = 0;
   #turnBytes = 0;
@@ -201,8 +201,8 @@ export class WorkMemory {
     this.#isWakeSet = false;
     this.#turnBytes = 0;
     let grantedBytes = 0;
-    // A woken waiter may add another, so the loop runs over a copy.
     const woken = new Set<Waiter>();
+    // A woken waiter may add another, so the loop runs over a copy.
     for (const waiter of this.#waiters.slice()) {
       const { need, stage } = waiter;
       const isNew = typeof need === 'number';

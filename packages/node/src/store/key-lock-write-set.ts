@@ -84,7 +84,7 @@ export class KeyLockWriteSet extends WriteSet {
     return kept?.has(number) === true ? kept.get(number) : super.readPage(db, id, number);
   }
 
-  /** Reads pages in steps, and keeps them for a command that cannot yield. It must not change them. */
+  /** Reads pages in steps, and caches them for a command that cannot yield. That command must not change them. */
   *keepPages({ db, id, numbers }: PageRange): Generator<void, void, void> {
     const kept = this.#keptPages.get(nameOf(id)) ?? new Map<number, ByteRange | undefined>();
     this.#keptPages.set(nameOf(id), kept);
