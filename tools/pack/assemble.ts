@@ -37,13 +37,18 @@ export function readManifest(folder: string): Manifest {
   return JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8')) as Manifest;
 }
 
+const ENTRY_DECLARATIONS = ['torc/library.d.ts', 'torc/client.d.ts'];
+
+/** The declarations use `Symbol.asyncDispose`, which a project without this library or Node's types does not know. */
+const DISPOSABLE_LIBRARY = '/// <reference lib="esnext.disposable" />\n';
+
 function copyDeclarations(folder: string): void {
   // The loop also visits the paths that it adds.
-  const paths = new Set(['torc/library.d.ts', 'torc/client.d.ts']);
+  const paths = new Set(ENTRY_DECLARATIONS);
   for (const path of paths) {
     const text = withRelativeImports(readFileSync(join(root, 'packages', path.replace('/', '/dist/')), 'utf8'), path);
     mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), text);
+    writeFileSync(join(folder, path), ENTRY_DECLARATIONS.includes(path) ? DISPOSABLE_LIBRARY + text : text);
     for (const [, stem] of text.matchAll(/(?:from |import[ (])['"](\.[^'"]+)\.[jt]s['"]/g)) {
       paths.add(posix.join(posix.dirname(path), `${stem}.d.ts`));
     }

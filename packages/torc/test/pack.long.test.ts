@@ -69,6 +69,24 @@ export const wrong: number | undefined = read;
 await store.get('k', { level: 'most' });
 `;
 
+/** A program that leaves closing to `await using`, which the compiler rewrites for a target that lacks it. */
+const DISPOSING = `
+import { cluster, open, type Store } from 'torc';
+
+const stores: Store[] = [];
+{
+  await using torc = await open('./disposed');
+  await using ring = await cluster({ nodes: 1 });
+  stores.push(torc, ring.store);
+  {
+    await using first = await torc.subscribe('a');
+    using second = await torc.subscribe('a');
+  }
+  console.log(await torc.publish('a', 'unheard'));
+}
+for (const store of stores) await store.get('k').catch((error) => console.log(error.code));
+`;
+
 describe('the npm package', { timeout: 900_000 }, () => {
   let folder = '';
   let tarball = '';
@@ -146,6 +164,13 @@ describe('the npm package', { timeout: 900_000 }, () => {
       await runOutsideCheckout(directory, newer, compiler, '--init');
       await runOutsideCheckout(directory, newer, compiler, '--noEmit', '--skipLibCheck', 'false');
       await rm(join(directory, 'tsconfig.json'));
+    }
+
+    await writeFile(join(directory, 'dispose.mts'), DISPOSING);
+    const flags = ['--strict', '--target', 'es2022', '--lib', 'es2022,dom', '--module', 'nodenext'];
+    await runOutsideCheckout(directory, newer, COMPILERS[0] as string, ...flags, 'dispose.mts');
+    for (const node of [oldest, process.execPath]) {
+      assert.equal(await runOutsideCheckout(directory, node, 'dispose.mjs'), '0\nclosed\nclosed\n');
     }
   });
 

@@ -238,6 +238,11 @@ export class Store {
     return this.#closing;
   }
 
+  /** Closes the store at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async #runOperation(operation: BatchOperation, options: CallOptions): Promise<BatchResult> {
     try {
       // Do not start an operation after the batch's deadline.

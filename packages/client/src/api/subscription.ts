@@ -69,6 +69,17 @@ export class Subscription implements AsyncIterable<Message> {
     this.#unread = [];
   }
 
+  /** Closes the subscription at the end of a `using` block. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Closes the subscription at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+    return Promise.resolve();
+  }
+
   #add(channel: Uint8Array, payload: Uint8Array, pattern: Uint8Array | undefined): void {
     if (this.#end !== undefined) return;
     const message = {

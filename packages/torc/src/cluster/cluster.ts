@@ -209,6 +209,11 @@ export class Cluster {
     await Promise.all(this.nodes.map((node) => node.stop()));
     this.#clock.close();
   }
+
+  /** Closes the cluster at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
 }
 
 /** Starts a cluster in this process, and waits until its nodes have elected leaders and are ready to serve. */
