@@ -366,7 +366,7 @@ async function standaloneForgetRule(
   // Dropping an expired value in a compaction causes no keyspace event, no invalidation and no update of the live
   // bytes. If any of those is needed, the value is left to background expiry, unless the disk is full.
   const hasEvents = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0;
-  const keepsExpired = (hasEvents || keyChanges.isActive || engine.onResize !== undefined) && !engine.isFull;
+  const keepsExpired = (hasEvents || keyChanges.isActive || engine.reportsLiveBytes) && !engine.isFull;
   // Pending flush marks count the visible keys, and would not notice one that compaction drops.
   if (keepsExpired || engine.flushMarks.any) return { horizon, wallMs: 0 };
   keyChanges.reset('expiry');

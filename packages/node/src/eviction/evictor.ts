@@ -14,6 +14,7 @@ import { partitionOf } from '@torc/base/position';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { EngineKey } from '@torc/storage/key';
 import { SHARED_POOL } from '@torc/wire/peer/eviction-messages';
+import { LiveBytesReporter } from '@torc/storage/live-bytes';
 import type { EvictionParts } from './eviction-parts.ts';
 import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import type { WriteScope } from '../store/background-writer.ts';
@@ -331,8 +332,8 @@ export class Evictor {
     );
     this.#placement = this.#scope.partitions;
     this.isActive = ledger.pools.length > 0;
-    engine.onResize = this.isActive ? ledger.resized.bind(ledger) : undefined;
-    engine.extraBytesOf = unstoredBytesOf;
+    const reporter = this.isActive ? new LiveBytesReporter(ledger.resized.bind(ledger), unstoredBytesOf) : undefined;
+    engine.setLiveBytesReporter(reporter);
     engine.extraDelayMs = 0;
     const deps = this.#poolEvictorDeps();
     this.#evictors = ledger.pools.filter(({ budget }) => evicts(budget)).map((pool) => new PoolEvictor(deps, pool));

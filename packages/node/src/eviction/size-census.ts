@@ -202,7 +202,7 @@ export class SizeCensus {
   }
 }
 
-/** Returns the bytes that the walk's current record counts against a budget. Must agree with `Engine.onResize`. */
+/** Returns the bytes that the walk's current record counts against a budget. Must agree with `LiveBytesReporter`. */
 export function liveBytesAt({ cursor, key, recordBytes, recordStart }: RecordWalk): number {
   if (winningSiblingIsTombstone(recordBytes, recordStart)) return 0;
   return key.end - key.start + cursor.recordEnd - recordStart + unstoredBytesOf(recordBytes, recordStart);

@@ -177,7 +177,7 @@ export class SizeLedger {
     this.add(shard, -shard.bytes);
   }
 
-  /** Applies the effect of one write. This is the engine's `onResize` listener. */
+  /** Applies the effect of one write. This is the listener of the engine's `LiveBytesReporter`. */
   resized(bucket: number, position: number, deltaBytes: number, hasExpiry: boolean): void {
     const database = this.#byNumber[databaseOfBucket(bucket)];
     const shard = database?.shards[partitionOf(position, database.bits)];

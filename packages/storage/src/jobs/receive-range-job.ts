@@ -8,7 +8,7 @@
 import { readU32, writeU32 } from '@torc/base/bytes';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
 import { TableMerge } from '../compaction/merge-tables.ts';
-import { formatVersionOfRecord } from '../record-format-version.ts';
+import { formatVersionOfRecord } from '../directory-format.ts';
 import type { KeyRange } from '../key.ts';
 import { MergeCursor } from '../read/merge-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';

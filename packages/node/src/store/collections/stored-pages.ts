@@ -157,7 +157,7 @@ export class StoredPages {
    * counted, the page is read. Otherwise this returns the estimate. Throws `NEEDS_DISK_ERROR` if a disk read is needed.
    */
   sizeOf(db: number, id: CollectionId, number: number, estimateBytes: number): number {
-    if (this.#engine.onResize === undefined) return estimateBytes;
+    if (!this.#engine.reportsLiveBytes) return estimateBytes;
     try {
       return this.read(db, id, number, false)?.length ?? estimateBytes;
     } catch (error) {

@@ -1,0 +1,125 @@
+/**
+ * Writes a record to the active memtable and to the commit log's open batch, and updates the key counts, the record
+ * cache and the flush marks (`docs/internals/write-path.md`). Callers use it through `Engine`.
+ */
+import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
+import type { RecordPatchView } from '@torc/base/record/patch';
+import type { CommitLog } from './commit-log/commit-log.ts';
+import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
+import type { DirectoryFormat } from './directory-format.ts';
+import type { EngineParts } from './engine-parts.ts';
+import { type EngineKey, FIRST_FLUSH_MARK_BUCKET, isFlushMarkBucket, KEY_PREFIX_BYTES } from './key.ts';
+import type { LiveBytesReporter } from './live-bytes.ts';
+import type { Memtable } from './memtable/memtable.ts';
+import {
+  RECORD_FROM_FROZEN_MEMTABLE,
+  RECORD_NOT_FOUND,
+  RECORD_FROM_RECORD_CACHE,
+  type RecordView,
+} from './read/record-view.ts';
+
+/** The members of `FlushMarks` that a write uses. */
+interface FlushMarkTracker {
+  readonly any: boolean;
+  onWrite(key: EngineKey, view: RecordView, bytes: Uint8Array, at: number, change: number): number;
+}
+
+export class RecordWriter {
+  /** The active memtable. The engine replaces it when it freezes one. */
+  memtable: Memtable;
+  publishedRecords = 0;
+  liveBytes: LiveBytesReporter | undefined;
+  readonly #parts: EngineParts;
+  readonly #log: CommitLog;
+  readonly #flushMarks: FlushMarkTracker;
+  readonly #format: DirectoryFormat;
+
+  constructor(parts: EngineParts, log: CommitLog, flushMarks: FlushMarkTracker, format: DirectoryFormat) {
+    this.memtable = parts.memtables.active.memtable;
+    this.#parts = parts;
+    this.#log = log;
+    this.#flushMarks = flushMarks;
+    this.#format = format;
+  }
+
+  /**
+   * Reserves memtable space for a new record of `key`, and returns a reference to that space. The caller must write the
+   * record at the offset given by `memtable.recordAt`, and then call `publish`. `view` must be the result of reading
+   * the key in the current event-loop turn. If `sameShape` is true, the old record's space may be reused, so that the
+   * new record overwrites it in place.
+   */
+  stage(key: EngineKey, view: RecordView, recordBytes: number, sameShape: boolean): number {
+    // Throw here if the commit log has stopped. A check in `publish` would be too late, because by then the caller may
+    // have overwritten the old record in place.
+    this.#log.requireRunning();
+    this.liveBytes?.beforeStage(view);
+    return this.memtable.stage(key, view.ref, recordBytes, this.#log.openBatch, sameShape);
+  }
+
+  /**
+   * Fast path that overwrites a key's record in place with an already encoded record. Returns `false` and changes
+   * nothing if that is not possible. `Memtable.overwrite` describes the conditions.
+   */
+  overwrite(key: EngineKey, from: DataView, end: number): boolean {
+    this.#log.requireRunning();
+    if (this.#parts.dropping.any || isFlushMarkBucket(key.bucket)) return false;
+    if (!this.memtable.overwrite(key, from, end, this.#log.openBatch)) return false;
+    if (from.getUint8(key.end) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(from, key.end);
+    this.#log.append(KEY_COUNT_UNCHANGED, from, key.start - KEY_PREFIX_BYTES, key.end, end);
+    return true;
+  }
+
+  /**
+   * Makes a record that was prepared with `stage` the key's newest version. `change` is the effect on the count of live
+   * keys: `KEY_COUNT_INCREMENT`, `KEY_COUNT_DECREMENT` or `KEY_COUNT_UNCHANGED` (`commit-log/entry.ts`). Pass the size
+   * of the replaced record as `oldBytes` if `view` was set by `assume` instead of a read.
+   */
+  publish(ref: number, key: EngineKey, view: RecordView, change: number, oldBytes?: number): void {
+    const memtable = this.memtable;
+    const recordAt = memtable.recordAt(ref);
+    const end = recordAt + memtable.recordBytes(ref);
+    const batch = this.#log.openBatch;
+    const words = memtable.wordsOf(ref);
+    if (words.getUint8(recordAt) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(words, recordAt);
+    const concernsFlush = this.#flushMarks.any || key.bucket >= FIRST_FLUSH_MARK_BUCKET;
+    const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
+    this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
+    memtable.publish(ref, key, view.ref, batch);
+    this.publishedRecords += 1;
+    if (stored !== KEY_COUNT_UNCHANGED) this.#parts.counts.count(key.bucket, stored, batch);
+    if (ref !== view.ref && view.end > view.start) this.#parts.compactor.replaced.records += 1;
+    if (view.from >= RECORD_FROM_FROZEN_MEMTABLE) this.#parts.compactor.replaced.add(view.end - view.start);
+    // Evict the key from the record cache even if the read before this write reported the key as absent. That read may
+    // have skipped the cache, and the cache can still hold a tombstone that compaction has dropped from the tables.
+    const mayBeCached = view.from >= RECORD_FROM_RECORD_CACHE || view.from === RECORD_NOT_FOUND;
+    if (mayBeCached && this.#parts.records.count > 0) this.#parts.records.remove(key, key.hash);
+    this.liveBytes?.published(memtable, ref, key, change, oldBytes ?? view.end - view.start);
+  }
+
+  /** Returns the write's effect on the count of stored values. It differs from `change` if a hidden one is replaced. */
+  #noteForFlush(ref: number, key: EngineKey, view: RecordView, change: number): number {
+    if (view.from === RECORD_NOT_FOUND && view.hiddenBytes > 0) {
+      this.#parts.compactor.replaced.records += 1;
+      if (view.ref === 0) this.#parts.compactor.replaced.add(view.hiddenBytes);
+    }
+    return this.#flushMarks.onWrite(key, view, this.memtable.bytesOf(ref), this.memtable.recordAt(ref), change);
+  }
+
+  /**
+   * Patches the record at `ref`, which must be its key's newest entry in the active memtable. Returns `false` and
+   * changes nothing if that record is not the patch's base.
+   */
+  patch(ref: number, patch: RecordPatchView): boolean {
+    const memtable = this.memtable;
+    const words = memtable.wordsOf(ref);
+    const recordAt = memtable.recordAt(ref);
+    if (!patch.fits(words, recordAt, recordAt + memtable.recordBytes(ref))) return false;
+    this.#log.appendPatch(words, memtable.keyAt(ref), recordAt, patch);
+    this.liveBytes?.beforePatch(memtable, ref);
+    const patched = memtable.patch(ref, patch, this.#log.openBatch);
+    if (patched !== ref) this.#parts.compactor.replaced.records += 1;
+    this.publishedRecords += 1;
+    this.liveBytes?.patched(memtable, patched, patch.sizeBytes);
+    return true;
+  }
+}
