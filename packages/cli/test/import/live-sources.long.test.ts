@@ -295,4 +295,20 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       await ring.waitForFailover();
     });
   });
+
+  test('--follow keeps the order of commands whose keys have different leaders', async () => {
+    await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15', ...FEW_PARTITIONS] });
+    await using redis = await RedisProcess.start(...SOURCE_FLAGS);
+    using source = await RawRespClient.connect(redis.port);
+    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(ring.node(1).port)];
+    const importer = await place.start(/^following: the snapshot is loaded/m, ...args);
+    const commands = Array.from({ length: 50 }, (_, n) => [
+      ['SET', `from:${n}`, '10'],
+      ['RENAME', `from:${n}`, `to:${n}`],
+      ['INCR', `to:${n}`],
+    ]);
+    await Promise.all(commands.flat().map((words) => source.command(...words)));
+    assert.equal(await importer.stop(), 0, importer.output);
+    await assertSameDatabase(redis.port, ring.node(1).port, 0);
+  });
 });

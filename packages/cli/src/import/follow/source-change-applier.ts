@@ -155,6 +155,8 @@ export class SourceChangeApplier {
     if (keys.length > 1 && this.#groups.isOutdated(first)) return false;
     const db = this.#targetOf(first.db) as number;
     await this.#to.databases.claim(db);
+    const names = keys.map(({ name }) => name);
+    if (!this.#pipeline.keepsOrder(db, names)) return false;
     const tests = this.#testsFor(outcome.change);
     outcome.isTested = tests.length > 0;
     const commands = this.#pipeline.open(outcome, db, first.name);

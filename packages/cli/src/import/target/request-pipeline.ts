@@ -1,6 +1,6 @@
 /**
  * Pipelines requests to the leaders of their keys, with bounded memory. A request is one command or one transaction,
- * on keys of one slot.
+ * usually on keys of one slot (see `keepsOrder`).
  *
  * 1. The requests of a slot run in order: they share a connection, and routes change only while nothing is in flight.
  * 2. After a retryable failure, the request is sent again, followed by all later requests of its slot, even those that
@@ -82,6 +82,14 @@ export class RequestPipeline<Subject> {
     this.#handler = handler;
   }
 
+  /**
+   * Whether a request on these keys would stay in order with the other requests on each of them. Keys in several slots
+   * qualify only if one node leads the whole database.
+   */
+  keepsOrder(db: number, keys: readonly Uint8Array[]): boolean {
+    return keys.length === 1 || new Set(keys.map(slotOfKey)).size === 1 || this.#target.hasOneLeader(db);
+  }
+
   /** Starts a request. The caller writes its commands into the result, and calls `close` before anything else. */
   open(subject: Subject, db: number, key: Uint8Array): CommandBuffer {
     const { buffer } = key;
@@ -89,7 +97,7 @@ export class RequestPipeline<Subject> {
       this.#retained.add(buffer);
       this.#retainedBytes += buffer.byteLength;
     }
-    return this.#openAt(subject, db, slotOf(ringPositionOf(key, 0, key.length)), false);
+    return this.#openAt(subject, db, slotOfKey(key), false);
   }
 
   /** Ends the request. `expectedBytes` is the size of a long reply, which counts towards the limits, too. */
@@ -215,4 +223,8 @@ export class RequestPipeline<Subject> {
     this.#failedSlots.clear();
     this.#retryableFailure = undefined;
   }
+}
+
+function slotOfKey(key: Uint8Array): number {
+  return slotOf(ringPositionOf(key, 0, key.length));
 }

@@ -34,6 +34,7 @@ export class ImportTarget {
   readonly #connections = new Map<string, { readonly address: string; readonly connection: BatchConnection }>();
   /** The connection for each slot, by database. */
   readonly #routes = new Map<number, readonly BatchConnection[]>();
+  readonly #withOneLeader = new Set<number>();
 
   constructor({ host, port, credentials }: NodeEndpoint, note: (line: string) => void) {
     this.#seed = formatHostPort(host, port);
@@ -50,6 +51,11 @@ export class ImportTarget {
   /** The result changes only in `reroute`, so the commands on a key stay in order until then. */
   connectionFor(db: number, slot: number): BatchConnection {
     return this.#routes.get(db)?.[slot] as BatchConnection;
+  }
+
+  /** Whether all slots of an open database share one connection. */
+  hasOneLeader(db: number): boolean {
+    return this.#withOneLeader.has(db);
   }
 
   /** Looks up the leaders again, and replaces failed connections. No batch may be in flight. */
@@ -147,6 +153,8 @@ export class ImportTarget {
     );
     const route = Array.from({ length: SLOT_COUNT }, (_, slot) => connections.get(table.replicasAt(slot)[0]));
     this.#routes.set(db, route as BatchConnection[]);
+    if (route.every((connection) => connection === route[0])) this.#withOneLeader.add(db);
+    else this.#withOneLeader.delete(db);
   }
 
   /** Returns a connection to the preferred node or, if that is avoided, to another one. */
