@@ -182,10 +182,11 @@ export class Participant {
   }
 }
 
-export function requireIntentFits(db: number, intent: Intent): void {
-  if (RECORD_ENCODING.sizeOf(intent) > MAX_SLOT_BYTES) {
-    throw limitExceeded(db, `change at most ${MAX_SLOT_BYTES} bytes in one slot`);
-  }
+/** Returns the intent's size in bytes. */
+export function requireIntentFits(db: number, intent: Intent): number {
+  const sizeBytes = RECORD_ENCODING.sizeOf(intent);
+  if (sizeBytes > MAX_SLOT_BYTES) throw limitExceeded(db, `change at most ${MAX_SLOT_BYTES} bytes in one slot`);
+  return sizeBytes;
 }
 
 function writtenKeysOf({ changes }: Intent): ReadonlySet<string> {

@@ -76,6 +76,8 @@ export class PrimaryRun {
   readonly #pending = new Set<RoutedRequest>();
   #records: AcquiredRecords | undefined;
   #beganMs: number;
+  /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
+  #waitingSinceMs: number | undefined;
   /** The memory that the command has queued for. It stays reserved, so that a restart need not queue again. */
   #claimedBytes = 0;
   #mustQueue = true;
@@ -129,13 +131,18 @@ export class PrimaryRun {
   /** Enforces the deadline, and tells the sender that the command is in progress. Call it regularly. */
   check(nowMs: number): void {
     if (this.#isPaused) this.#beganMs = nowMs;
-    if (nowMs >= this.#deadlineMs()) return this.#isLogged ? this.#end('unknown') : this.#refuse(this.#timeout());
+    const lacksLeader = [...this.#pending].some(({ at }) => at === undefined);
+    // The long deadline allows for the command's own work. It is no reason to wait longer for a failover.
+    const isWaiting = lacksLeader || (this.#isLogged && !this.#isLarge);
+    this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : undefined;
+    const deadlineMs = Math.min(this.#deadlineMs(), (this.#waitingSinceMs ?? nowMs) + DEADLINE_MS.short);
+    if (nowMs >= deadlineMs) return this.#isLogged ? this.#end('unknown') : this.#refuse(this.#timeout());
     this.request.reportRunning();
     if (this.#records === undefined) return;
     const { transaction } = this.#records;
     transaction.isBusy = this.#command.isBusy;
     // Keep no locks while a slot has no leader.
-    if ([...this.#pending].some(({ at }) => at === undefined)) transaction.abort();
+    if (lacksLeader) transaction.abort();
   }
 
   /** Returns the command to its sender, because this node's term has ended. */
@@ -226,12 +233,15 @@ export class PrimaryRun {
       return this.#end('answered', reply);
     }
     this.#requireOwnLock(transaction);
+    let writtenBytes = 0;
     for (const slot of writtenSlots) {
       // A collection's pages are outside its key's slot if the database was unsharded after the transaction began.
       if (!transaction.hasLocked(slot)) throw TRANSACTION_ABORTED;
       const changes = effects.changesIn(slot);
-      requireIntentFits(databaseOfSlot(slot), { type: 'intent', transaction: transaction.info, keys: [], changes });
+      const intent = { type: 'intent', transaction: transaction.info, keys: [], changes } as const;
+      writtenBytes += requireIntentFits(databaseOfSlot(slot), intent);
     }
+    this.#isLarge ||= writtenBytes > LARGE_BYTES;
     await transaction.prepare((slot) => effects.changesIn(slot), records.needsRoom);
     const record = this.#commit(records, effects, reply);
     if (record === undefined) return this.#end('elsewhere');

@@ -256,3 +256,20 @@ test('a committed intent is applied once the full disks of its slot have room ag
   assert.equal(await ring.read(x, y), `1 ${value}`);
   assert.ok(world.members.every(({ running }) => running.transactions.isIdle));
 });
+
+for (const [step, expected] of [
+  ['prepare', /^UNAVAILABLE .* nothing was written/],
+  ['resolve', /^UNKNOWN/],
+] as const) {
+  test(`a long script fails within seconds if a slot loses its majority during ${step}`, async () => {
+    const ring = await new TransactionRing(1, [], ['script-runs-long']).start();
+    const { x, y } = ring.keys;
+    const source = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])";
+    ring.hold(step, y);
+    const script = await ring.begin(ring.leaderOf(x), ['EVAL', source, '2', x, y]);
+    await ring.world.pass(1000);
+    assert.equal(script.text, undefined);
+    for (const member of [ring.leaderOf(y), ring.followerOf(y)]) member.crash('process');
+    assert.match(await ring.replyOf(script), expected);
+  });
+}
