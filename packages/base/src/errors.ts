@@ -10,11 +10,13 @@ export class DiskError extends Error {
   override readonly name = 'DiskError';
   readonly code: DiskErrorCode;
   readonly path: string;
+  readonly detail: string;
 
   constructor(code: DiskErrorCode, path: string, detail: string) {
     super(`${path}: ${detail}`);
     this.code = code;
     this.path = path;
+    this.detail = detail;
   }
 }
 

@@ -167,7 +167,7 @@ export async function composeNodeParts(
   role: Role,
 ): Promise<NodeParts> {
   checkBuckets(options);
-  const { limits, buckets } = options;
+  const { limits, buckets, advice } = options;
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
   const pacer = new BackgroundWorkPacer(ports.clock, ports.probe);
   const broker = new Broker(ports.probe, options.eventClasses);
@@ -203,7 +203,7 @@ export async function composeNodeParts(
   const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
   const base = { ports, clock, engine, pacer, recordStore, expirer, backgroundWriter, broker, stamps, keyLocks };
   const [sweep, collector] = [new ExpirySweep(base), new PageGarbageCollector({ ...base, buckets })];
-  const parts = { ...base, sweep, collector, workMemory };
+  const parts = { ...base, sweep, collector, workMemory, advice };
   const evictor = new Evictor({ ...parts, buckets, actor, random: ports.random.fork('eviction') }, settings);
   // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
   recordStart(engine, { actor, boot });
@@ -312,14 +312,12 @@ function newRecordStore(
   // interval instead of extending one from an earlier boot. Some writes of earlier boots may have been lost, and an
   // extended interval would claim to include them.
   const lineageFloor = ports.probe.planted('lineage-floor-not-raised') ? 0 : stamps.last + 1;
-  const { limits, buckets } = options;
+  const { limits, buckets, advice } = options;
   const treeSizes = treeSizesOf(ports, options);
   const random = ports.random.fork('collections');
   const runSize = new RunSizeMeter(ports.clock, engine, parts.workMemory);
-  return new RecordStore(
-    { engine, stamps, clock, limits, buckets, treeSizes, random, runSize, probe: ports.probe, ...recordBugs(ports) },
-    { actor, lineageFloor },
-  );
+  const deps = { engine, stamps, clock, limits, advice, buckets, treeSizes, random, runSize, probe: ports.probe };
+  return new RecordStore({ ...deps, ...recordBugs(ports) }, { actor, lineageFloor });
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): HybridTimestampSource {

@@ -1,4 +1,5 @@
 /** The local parts of a node, which exist with or without a ring. `compose.ts` builds them. */
+import type { Advice } from '@torc/base/advice';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -79,5 +80,6 @@ export interface NodeParts {
   readonly uses: MultiSlotUsageRecord;
   readonly identity: NodeIdentity;
   readonly limits: NodeLimits;
+  readonly advice: Advice;
   readonly buckets: readonly Bucket[];
 }

@@ -1,4 +1,5 @@
 /** A node's options. */
+import { type Advice, SERVER_ADVICE } from '@torc/base/advice';
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/options';
 import { DEFAULT_BUCKETS, type Bucket } from './bucket.ts';
@@ -10,6 +11,7 @@ export interface NodeOptions {
   readonly engine: EngineOptions;
   readonly limits: NodeLimits;
   readonly buckets: readonly Bucket[];
+  readonly advice: Advice;
   /** The initial value of `notify-keyspace-events`, as bit flags (`pubsub/keyspace-events.ts`). Default: 0. */
   readonly eventClasses?: number;
   /** The flags `--maxmemory` and `--maxmemory-policy`. Default: the stored settings stay as they are. */
@@ -26,4 +28,5 @@ export const DEFAULT_NODE_OPTIONS: NodeOptions = {
   engine: DEFAULT_ENGINE_OPTIONS,
   limits: DEFAULT_LIMITS,
   buckets: DEFAULT_BUCKETS,
+  advice: SERVER_ADVICE,
 };

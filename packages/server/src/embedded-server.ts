@@ -39,7 +39,7 @@ export function embeddedServer(node: TorcNode, clock: Clock, options: EmbeddedSe
     ...options,
     host: HOST,
     maxConnections: MAX_CONNECTIONS,
-    limits: DEFAULT_RESP_LIMITS,
+    limits: { ...DEFAULT_RESP_LIMITS, bulkLimitName: node.advice.valueLimit },
     runId: randomBytes(20).toString('hex'),
     sync: 'always',
     debugAllowed: false,

@@ -37,7 +37,7 @@ export class InProcessRuntime {
   readonly options: NodeOptions;
   readonly #fence: FencedDisk;
 
-  constructor(disk: Disk, options: Pick<NodeOptions, 'buckets'>) {
+  constructor(disk: Disk, options: Pick<NodeOptions, 'buckets'> & Partial<Pick<NodeOptions, 'advice'>>) {
     this.#fence = new FencedDisk(disk);
     const clock = new SystemClock();
     const compressor = new NativeCompressor();

@@ -4,6 +4,7 @@
  */
 import { resolve } from 'node:path';
 import process from 'node:process';
+import type { Advice } from '@torc/base/advice';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { LatencyEvents } from '@torc/commands/admin/info/latency-events';
 import type { NodePorts } from '@torc/node/compose';
@@ -44,6 +45,8 @@ export interface NodeRuntimeOptions {
   readonly salvage?: boolean;
   /** Overrides of the default engine options. */
   readonly engine?: Partial<EngineOptions>;
+  /** Default: `SERVER_ADVICE`. */
+  readonly advice?: Advice;
   /** The page sizes of collections, for tests. */
   readonly treeSizes?: NodeOptions['treeSizes'];
 }
@@ -80,7 +83,7 @@ export class NodeRuntime {
   /** Locks the data directory, creating it durably if necessary. */
   static async acquire(options: NodeRuntimeOptions, log: NodeLog): Promise<NodeRuntime> {
     const onWait = (holder: LockHolder): void => log.emit('waits-for-holder', { holder: describeHolder(holder) });
-    return new NodeRuntime(options, log, await DirectoryLock.acquire(options.dataDirectory, onWait));
+    return new NodeRuntime(options, log, await DirectoryLock.acquire(options.dataDirectory, onWait, options.advice));
   }
 
   private constructor(options: NodeRuntimeOptions, log: NodeLog, lock: DirectoryLock) {
@@ -212,6 +215,7 @@ function nodeOptions({
   maxmemoryBytes,
   maxmemoryPolicy,
   treeSizes,
+  advice = DEFAULT_NODE_OPTIONS.advice,
 }: NodeRuntimeOptions): NodeOptions {
   const { limits } = DEFAULT_NODE_OPTIONS;
   const maxmemory = { maxBytes: maxmemoryBytes, policy: maxmemoryPolicy };
@@ -221,6 +225,7 @@ function nodeOptions({
     engine: { ...DEFAULT_NODE_OPTIONS.engine, compactionThreads, ...engine, salvage },
     limits: { ...limits, valueBytes: Math.min(maxValueBytes ?? limits.valueBytes, MAX_VALUE_BYTES) },
     eventClasses,
+    advice,
     ...((maxmemoryBytes ?? maxmemoryPolicy) !== undefined && { maxmemory }),
     ...(treeSizes && { treeSizes }),
   };

@@ -19,7 +19,7 @@ export function isCrossSlotProblem(problem: string | undefined): boolean {
 /** Adds the further remedies to an error about keys in different slots of `db`. */
 export function withCrossSlotAdvice(call: Call, error: string, db: number = call.db): string {
   const unshard =
-    error === CROSS_DATABASE_ERROR ? '' : `, or make this an unsharded database with torc db unshard ${db}`;
+    error === CROSS_DATABASE_ERROR ? '' : `, or make this an unsharded database with ${call.node.advice.unshard(db)}`;
   const member = call.ringHost?.ring.memberWithout(FEATURE_TRANSACTIONS);
   return `${error}${unshard}${member === undefined ? '' : `, or upgrade member ${member}, which runs an older release`}`;
 }

@@ -141,7 +141,8 @@ export class LongRunningCommand implements LongRunningCommandContext {
       call.reply.truncate(call.replyBegin);
       outbox.truncate(size);
     }
-    throw limitExceeded(records.db, `fetch at most ${MAX_FETCHES_PER_COMMAND} single pages for one command`);
+    const limit = `fetch at most ${MAX_FETCHES_PER_COMMAND} single pages for one command`;
+    throw limitExceeded(call.node.advice, records.db, limit);
   }
 
   /** Like `execute`, an attempt is abandoned if it needs a disk read. The last one blocks instead. */

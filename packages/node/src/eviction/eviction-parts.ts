@@ -1,4 +1,5 @@
 /** The parts of a node that eviction uses. Each of its classes selects those that it needs. */
+import type { Advice } from '@torc/base/advice';
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
@@ -15,6 +16,7 @@ export interface EvictionParts {
   readonly random: Random;
   readonly actor: number;
   readonly buckets: readonly Bucket[];
+  readonly advice: Advice;
   readonly clock: ExpiryClock;
   readonly engine: Engine;
   readonly pacer: BackgroundWorkPacer;

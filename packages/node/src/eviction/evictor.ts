@@ -186,7 +186,8 @@ export class Evictor {
     const maxBytes = database?.pool.budget.maxBytes ?? 0;
     if (database === undefined || maxBytes === 0 || database.pool.budget.policy.startsWith('allkeys')) return;
     if (!database.ledUsages.some(({ bytes }) => bytes > maxBytes)) return;
-    if (!this.#canEvictFrom(database.pool)) throw new Refusal('memory-full', OVER_BUDGET);
+    if (!this.#canEvictFrom(database.pool))
+      throw new Refusal('memory-full', OVER_BUDGET + this.#deps.advice.overBudget);
   }
 
   /**

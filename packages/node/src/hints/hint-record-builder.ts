@@ -79,9 +79,8 @@ export class HintRecordBuilder {
     assert(next.type === STRING, 'a command that writes a collection must not be hintable');
     recordStore.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.#isFull()) {
-      const text =
-        "this node's hints have reached their memory limit (--hint-bytes): bring back a majority of the replicas; nothing was written";
-      throw new Refusal('memory-full', text);
+      const problem = `this node's hints have reached their memory limit${this.#node.advice.hintMemoryLimit}`;
+      throw new Refusal('memory-full', `${problem}: bring back a majority of the replicas; nothing was written`);
     }
     engine.admit(next.tombstone);
     // The new timestamp must also exceed every timestamp that this node knows of, not only those in the record that was

@@ -40,9 +40,6 @@ import { LeaderlessRecordOverlay } from './leaderless-record-overlay.ts';
  */
 const PEER_WAIT_MS = 500;
 
-const TOO_OLD =
-  "hints for the key's partition have waited longer than --hint-age for a leader: bring back a majority of its replicas";
-
 export interface LeaderlessCommandHost {
   readonly node: NodeParts;
   readonly localReader: LocalReplicaAndHintReader;
@@ -222,7 +219,9 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
     const hints = this.#host.hints();
     const { hintAgeMs } = this.#host.policy;
     if (overlay.written.length > 0 && (hints?.waitedMs(this.#request.partition()) ?? 0) >= hintAgeMs) {
-      return this.#refuse(sentStamp > 0 ? TOO_OLD : `${TOO_OLD}; nothing was written`);
+      const problem = `hints for the key's partition have waited longer than ${node.advice.hintAgeLimit} for a leader`;
+      const text = `${problem}: bring back a majority of its replicas`;
+      return this.#refuse(sentStamp > 0 ? text : `${text}; nothing was written`);
     }
     if (overlay.written.length > 0 && hints !== undefined) return this.#storeHints(hints, overlay.written, result);
     // Return an error if the command's writes cannot be stored as hints. Do the same if the command wrote nothing here

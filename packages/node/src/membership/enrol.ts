@@ -6,6 +6,7 @@
  *    while one with a topology but no identity was only partly initialized, and is initialized again.
  * 2. The boot number is durably incremented before the node contacts any peer.
  */
+import { type Advice, SERVER_ADVICE } from '@torc/base/advice';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
@@ -55,6 +56,8 @@ export interface EnrolOptions extends Partial<InitialShardingLayouts> {
   readonly buckets?: readonly Bucket[];
   readonly partitionBits?: number;
   readonly replicas?: ReplicationFactor | undefined;
+  /** Default: `SERVER_ADVICE`. */
+  readonly advice?: Advice;
 }
 
 export interface EnrolResult {
@@ -111,11 +114,12 @@ export function readMemberTopology(disk: Disk): Topology {
 }
 
 /** Throws if the directory belongs to a cluster. Used when starting a standalone node. */
-export function requireStandaloneDirectory(disk: Disk): void {
+export function requireStandaloneDirectory(disk: Disk, advice: Advice = SERVER_ADVICE): void {
   const found = identityOf(disk);
   if (found === undefined) return;
+  const flags = 'its original options, that is, with --join, with --bootstrap and --expect, or with --node and --peers';
   throw new MembershipError(
-    `the directory belongs to node ${found.node} of cluster ${found.clusterId}: start it with its original options, that is, with --join, with --bootstrap and --expect, or with --node and --peers`,
+    `the directory belongs to node ${found.node} of cluster ${found.clusterId}: ${advice.memberDirectory(flags)}`,
   );
 }
 
@@ -162,11 +166,11 @@ function bootstrapTopology(expected: EnrolOptions): Topology {
 
 async function enrolReturning(
   disk: Disk,
-  { node, members }: EnrolOptions,
+  { node, members, advice = SERVER_ADVICE }: EnrolOptions,
   found: DirectoryIdentity,
 ): Promise<EnrolResult> {
   if (found.node !== node) {
-    throw new MembershipError(`the directory belongs to node ${found.node}, not to ${node}: check --node and --data`);
+    throw new MembershipError(`the directory belongs to node ${found.node}, not to ${node}: ${advice.wrongMember}`);
   }
   const topology = readMemberTopology(disk);
   requireNotRemovedFromRing(disk);

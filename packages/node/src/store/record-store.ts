@@ -3,6 +3,7 @@
  * owns the parts that change them: `admission` checks a write, `writer` creates a new version, and `merger` adds the
  * versions of other nodes. All of them share one record view, so that reads and writes allocate nothing.
  */
+import type { Advice } from '@torc/base/advice';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { decodeRecord } from '@torc/base/record/codec';
 import {
@@ -53,6 +54,7 @@ export interface RecordStoreDeps extends StoredCollectionsDeps {
   readonly engine: Engine;
   readonly clock: ExpiryClock;
   readonly limits: NodeLimits;
+  readonly advice: Advice;
   readonly runSize: RunSizeMeter;
   readonly probe: TestInstrumentationProbe;
   /** Injects a bug, to test the simulator's checkers: a merge keeps at most two siblings. */
@@ -96,7 +98,7 @@ export class RecordStore {
   #scratch: ScratchBuffer | undefined;
 
   constructor(deps: RecordStoreDeps, identity: VersionVectorWriterIdentity) {
-    const { engine, limits, stamps, dropsSiblings = false, keepsType = false } = deps;
+    const { engine, limits, advice, stamps, dropsSiblings = false, keepsType = false } = deps;
     this.#engine = engine;
     this.runSize = deps.runSize;
     this.running = new RunningCommand(engine, limits.changeBytes);
@@ -113,7 +115,7 @@ export class RecordStore {
     const publisher = new RecordPublisher(engine, running, keyWrites);
     const shared = { engine, limits, expiries, garbage, running, publisher, view: this.#view };
     this.slotLocks = new SlotLocks(running, keyWrites, deps.probe);
-    this.admission = new WriteAdmission({ ...shared, slotLocks: this.slotLocks, runSize: this.runSize });
+    this.admission = new WriteAdmission({ ...shared, advice, slotLocks: this.slotLocks, runSize: this.runSize });
     this.writer = new RecordWriter(
       { ...shared, stamps, patcher, keyWrites, keepsType, admission: this.admission, values: this.#values },
       identity,

@@ -2,6 +2,7 @@
  * Decides whether a write is accepted: it checks the sizes of keys, values and whole commands, the free space, and
  * the locks of commands across slots. The checks precede the write, so a rejected write changes nothing.
  */
+import type { Advice } from '@torc/base/advice';
 import { Refusal } from '@torc/base/errors';
 import { encodedRecordBytes } from '@torc/base/record/codec';
 import { readHighestVersionVectorStamp, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
@@ -37,6 +38,7 @@ interface WriteAdmissionDeps {
   /** Shared with the `RecordStore`, so it is valid only within one call. */
   readonly view: RecordView;
   readonly limits: NodeLimits;
+  readonly advice: Advice;
   readonly running: RunningCommand;
   readonly expiries: ExpiredKeyAccessReporter;
   readonly slotLocks: SlotLocks;
@@ -47,6 +49,7 @@ export class WriteAdmission {
   readonly #engine: Engine;
   readonly #view: RecordView;
   readonly #limits: NodeLimits;
+  readonly #advice: Advice;
   readonly #running: RunningCommand;
   readonly #expiries: ExpiredKeyAccessReporter;
   readonly #slotLocks: SlotLocks;
@@ -61,6 +64,7 @@ export class WriteAdmission {
     this.#engine = deps.engine;
     this.#view = deps.view;
     this.#limits = deps.limits;
+    this.#advice = deps.advice;
     this.#running = deps.running;
     this.#expiries = deps.expiries;
     this.#slotLocks = deps.slotLocks;
@@ -122,7 +126,7 @@ export class WriteAdmission {
       throw new Refusal('key-too-long', `key too long (at most ${limits.keyBytes} bytes); nothing was written`);
     }
     if (valueBytes > limits.valueBytes && valueBytes > storedBytes) {
-      const text = `value too long (at most ${limits.valueBytes} bytes): it exceeds --max-value-bytes`;
+      const text = `value too long (at most ${limits.valueBytes} bytes): it exceeds ${this.#advice.valueLimit}`;
       throw new Refusal('value-too-long', `${text}; nothing was written`);
     }
   }

@@ -115,7 +115,7 @@ export class AcquiredRecords implements WriteSetSource {
     const { keys } = this.#missingIn(this.slotAt(key.bucket, key.position));
     if (keys.has(name)) return false;
     if (this.#keys.size + this.#missingKeyCount >= MAX_TRANSACTION_KEYS) {
-      throw limitExceeded(this.db, `use at most ${MAX_TRANSACTION_KEYS} keys`);
+      throw limitExceeded(this.#node.advice, this.db, `use at most ${MAX_TRANSACTION_KEYS} keys`);
     }
     keys.add(name);
     this.#missingKeyCount += 1;
@@ -155,7 +155,7 @@ export class AcquiredRecords implements WriteSetSource {
     }
     this.#deps.reserve(this.sizeBytes);
     if (this.sizeBytes > MAX_TRANSACTION_BYTES)
-      throw limitExceeded(this.db, `read at most ${MAX_TRANSACTION_BYTES} bytes`);
+      throw limitExceeded(this.#node.advice, this.db, `read at most ${MAX_TRANSACTION_BYTES} bytes`);
   }
 
   /** Whether the command may have written the key. */
@@ -233,7 +233,8 @@ export class AcquiredRecords implements WriteSetSource {
   }
 
   #requireRoom(bytes: number): void {
-    if (bytes > MAX_TRANSACTION_BYTES) throw limitExceeded(this.db, `change at most ${MAX_TRANSACTION_BYTES} bytes`);
+    if (bytes > MAX_TRANSACTION_BYTES)
+      throw limitExceeded(this.#node.advice, this.db, `change at most ${MAX_TRANSACTION_BYTES} bytes`);
     this.#deps.reserve(this.sizeBytes + bytes);
   }
 

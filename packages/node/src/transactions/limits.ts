@@ -1,4 +1,5 @@
 /** The limits and intervals of commands across slots. They are listed in `docs/internals/transactions.md`. */
+import type { Advice } from '@torc/base/advice';
 import { Refusal } from '@torc/base/errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 
@@ -29,7 +30,7 @@ export const DEADLINE_MS = { short: 3000, long: 60_000 } as const;
 /** The interval at which a node checks deadlines, and asks for the outcome of old locks and intents. */
 export const CHECK_INTERVAL_MS = 50;
 
-export function limitExceeded(db: number, what: string): Refusal {
-  const advice = `keep its keys in one database, and give them the same hash tag or run torc db unshard ${db}`;
-  return new Refusal('value-too-long', `a command across slots may ${what}: ${advice}; nothing was written`);
+export function limitExceeded(advice: Advice, db: number, what: string): Refusal {
+  const remedy = `keep its keys in one database, and give them the same hash tag or use ${advice.unshard(db)}`;
+  return new Refusal('value-too-long', `a command across slots may ${what}: ${remedy}; nothing was written`);
 }

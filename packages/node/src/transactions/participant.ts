@@ -6,6 +6,7 @@
  * 2. An intent is applied and deleted in one entry.
  * 3. A prepared lock and its stored intent exist together.
  */
+import type { Advice } from '@torc/base/advice';
 import { assert } from '@torc/base/assert';
 import { winningSiblingLastWriteWinsStamp } from '@torc/base/record/encoded-record';
 import type { SlotLock } from '@torc/cluster/transactions/lock-table';
@@ -103,7 +104,7 @@ export class Participant {
     if (lock === undefined) return LOCK_ENDED;
     const db = databaseOfSlot(slot);
     const content: Intent = { type: 'intent', transaction: lock.transaction, keys: [...lock.keys], changes };
-    requireIntentFits(db, content);
+    requireIntentFits(this.#deps.node.advice, db, content);
     admitChanges(node, db, changes, needsRoom);
     records.put({ slot, partition: lock.partition, content }, records.reserveStamp());
     lock.written = writtenKeysOf(content);
@@ -183,9 +184,9 @@ export class Participant {
 }
 
 /** Returns the intent's size in bytes. */
-export function requireIntentFits(db: number, intent: Intent): number {
+export function requireIntentFits(advice: Advice, db: number, intent: Intent): number {
   const sizeBytes = RECORD_ENCODING.sizeOf(intent);
-  if (sizeBytes > MAX_SLOT_BYTES) throw limitExceeded(db, `change at most ${MAX_SLOT_BYTES} bytes in one slot`);
+  if (sizeBytes > MAX_SLOT_BYTES) throw limitExceeded(advice, db, `change at most ${MAX_SLOT_BYTES} bytes in one slot`);
   return sizeBytes;
 }
 

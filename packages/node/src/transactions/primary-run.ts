@@ -239,7 +239,7 @@ export class PrimaryRun {
       if (!transaction.hasLocked(slot)) throw TRANSACTION_ABORTED;
       const changes = effects.changesIn(slot);
       const intent = { type: 'intent', transaction: transaction.info, keys: [], changes } as const;
-      writtenBytes += requireIntentFits(databaseOfSlot(slot), intent);
+      writtenBytes += requireIntentFits(this.#deps.node.advice, databaseOfSlot(slot), intent);
     }
     this.#isLarge ||= writtenBytes > LARGE_BYTES;
     await transaction.prepare((slot) => effects.changesIn(slot), records.needsRoom);

@@ -2,6 +2,7 @@
  * Checks whether a node could start on a data directory, without starting it. The normal startup checks run on a disk
  * that rejects every write.
  */
+import type { Advice } from '@torc/base/advice';
 import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { enrolDataDirectory, requireStandaloneDirectory } from '@torc/node/membership/enrol';
@@ -31,9 +32,9 @@ export function requireIntactDirectory(start: NodeStart): void {
  * Throws if the directory belongs to a ring member, or to a node that has stored a member list but has not started as a
  * member yet.
  */
-export function requireNonMemberDirectory(disk: Disk): void {
-  requireStandaloneDirectory(disk);
-  requireNoMembersFile(disk);
+export function requireNonMemberDirectory(disk: Disk, advice?: Advice): void {
+  requireStandaloneDirectory(disk, advice);
+  requireNoMembersFile(disk, advice);
 }
 
 /**

@@ -18,6 +18,7 @@ import { randomBytes } from 'node:crypto';
 import { close, openSync, read, unlinkSync, write, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { type Advice, SERVER_ADVICE } from '@torc/base/advice';
 import { DiskError } from '@torc/base/errors';
 import { DiskReserve } from '@torc/storage/disk-reserve';
 import { systemErrorToDiskError } from '../ports/disk-fs-file.ts';
@@ -29,6 +30,7 @@ import {
   lockFileText,
   LOCK_FILE_NAME,
   describeHolder,
+  isThisProcess,
   parseLockFile,
   lockHolderStateOf,
   thisProcessAsHolder,
@@ -73,16 +75,20 @@ export class DirectoryLock {
    * it. If the holder's process is not visible from here, calls `onWait` and watches its heartbeat for up to ten
    * seconds.
    */
-  static async acquire(directory: string, onWait?: (holder: LockHolder) => void): Promise<DirectoryLock> {
+  static async acquire(
+    directory: string,
+    onWait?: (holder: LockHolder) => void,
+    advice: Advice = SERVER_ADVICE,
+  ): Promise<DirectoryLock> {
     requireSupportedPlatform(directory);
     makeDirectoryDurably(directory);
     const holder = thisProcessAsHolder(randomBytes(8).toString('hex'));
     try {
       for (let tries = 0; tries < MAX_TRIES; tries += 1) {
-        const { text } = await requireDead(directory, LOCK_FILE_NAME, onWait);
+        const { text } = await requireDead(directory, LOCK_FILE_NAME, onWait, advice);
         if (retryIfDiskFull(directory, () => take(directory, holder, text)))
           return new DirectoryLock(directory, holder);
-        const mutex = await requireDead(directory, `${LOCK_FILE_NAME}.takeover`, onWait);
+        const mutex = await requireDead(directory, `${LOCK_FILE_NAME}.takeover`, onWait, advice);
         if (mutex.text !== undefined) removeMutex(directory, mutex.text, holder.nonce);
       }
     } catch (error: unknown) {
@@ -134,7 +140,7 @@ export function requireUnlocked(directory: string): void {
   try {
     const holder = parseLockFile(readTextIfExists(join(directory, LOCK_FILE_NAME)) ?? '');
     if (holder !== undefined && lockHolderStateOf(holder, directory) === 'alive')
-      throw busy(directory, LOCK_FILE_NAME, holder);
+      throw busy(directory, LOCK_FILE_NAME, holder, SERVER_ADVICE);
   } catch (error: unknown) {
     throw systemErrorToDiskError(error, directory);
   }
@@ -162,12 +168,13 @@ async function requireDead(
   directory: string,
   name: string,
   onWait: ((holder: LockHolder) => void) | undefined,
+  advice: Advice,
 ): Promise<LockHolderLiveness> {
   const observation = await probeLockHolderLiveness(
     { ...lockProbeOf(directory, name), ...(onWait && { onWait }) },
     true,
   );
-  if (observation.alive !== undefined) throw busy(directory, name, observation.alive);
+  if (observation.alive !== undefined) throw busy(directory, name, observation.alive, advice);
   return observation;
 }
 
@@ -179,13 +186,10 @@ function lockProbeOf(directory: string, name: string): LockHolderProbe {
   };
 }
 
-function busy(directory: string, name: string, holder: LockHolder): DiskError {
-  const how = name === LOCK_FILE_NAME ? 'is in use by' : 'is being taken over by';
-  return new DiskError(
-    'busy',
-    directory,
-    `${how} ${describeHolder(holder)}; stop that process first, or choose another --data. If it is not a Torc node, remove ${join(directory, name)}`,
-  );
+function busy(directory: string, name: string, holder: LockHolder, advice: Advice): DiskError {
+  const problem = `${name === LOCK_FILE_NAME ? 'is in use by' : 'is being taken over by'} ${describeHolder(holder)}`;
+  const lock = { problem, isThisProcess: isThisProcess(holder), path: join(directory, name) };
+  return new DiskError('busy', directory, advice.directoryInUse(lock));
 }
 
 /**

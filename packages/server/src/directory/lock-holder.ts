@@ -82,9 +82,17 @@ export function lockHolderStateOf(holder: LockHolder, directory: string): LockHo
 }
 
 /** Describes the holder for messages. Includes the host name if the process is in another container or machine. */
-export function describeHolder({ pid, host, pidNamespace: space, bootId: boot }: LockHolder): string {
-  const isHere = host === '' || (space === pidNamespace() && boot === bootId());
-  return isHere ? `process ${pid}` : `process ${pid} in another container or machine, ${JSON.stringify(host)}`;
+export function describeHolder(holder: LockHolder): string {
+  const { pid, host } = holder;
+  return isHere(holder) ? `process ${pid}` : `process ${pid} in another container or machine, ${JSON.stringify(host)}`;
+}
+
+export function isThisProcess(holder: LockHolder): boolean {
+  return holder.pid === process.pid && isHere(holder);
+}
+
+function isHere({ host, pidNamespace: space, bootId: boot }: LockHolder): boolean {
+  return host === '' || (space === pidNamespace() && boot === bootId());
 }
 
 /**

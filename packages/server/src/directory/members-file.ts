@@ -5,6 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Advice, SERVER_ADVICE } from '@torc/base/advice';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
@@ -59,11 +60,12 @@ export function readMembers(disk: Disk): StoredMembers | undefined {
  * directory belongs to a node that was accepted into a ring, but stopped before it first ran as a member. That node
  * could never join its ring if standalone data were written to the directory.
  */
-export function requireNoMembersFile(disk: Disk): void {
+export function requireNoMembersFile(disk: Disk, advice: Advice = SERVER_ADVICE): void {
   const stored = readMembers(disk);
   if (stored === undefined) return;
+  const remedy = advice.memberDirectory('its original flags (--join, or --bootstrap and --expect)');
   throw new MembershipError(
-    `the directory belongs to ${stored.node}, one of ${stored.members.length} ring members: start it with its original flags (--join, or --bootstrap and --expect)`,
+    `the directory belongs to ${stored.node}, one of ${stored.members.length} ring members: ${remedy}`,
   );
 }
 

@@ -55,7 +55,7 @@ test('a large value crosses slots, and a command past a limit names the cure and
   assert.deepEqual((await pipeline(...fill('a', 1_000_000), 'RENAME a b', 'STRLEN b')).slice(2), ['OK', 1_000_000]);
   const large = (key: string) => fill(key, 15_000_000);
   const cases = [
-    [['{s}1', '{s}2'], /may change at most \d+ bytes in one slot: .* hash tag or run torc db unshard 0/],
+    [['{s}1', '{s}2'], /may change at most \d+ bytes in one slot: .* hash tag or use torc db unshard 0/],
     [['1', '2', '3', '4', '5'], /^-EXECABORT .* may change at most 67108864 bytes: /],
   ] as const;
   for (const [keys, error] of cases) {

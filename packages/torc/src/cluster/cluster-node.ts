@@ -14,11 +14,15 @@ import { isInSyncWithMembers } from '@torc/node/status/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
+import { LIBRARY_ADVICE } from '../embedded/advice.ts';
 import { requireBucketByName } from '../embedded/buckets.ts';
 import { createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
+import { toStartError } from '../embedded/failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from '../embedded/listening.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
+
+const REMEDY_FOR_DAMAGE = "Restore a backup, or remove this node's directory to rebuild it from the other replicas";
 
 /** @internal */
 export interface ClusterNodeDeps {
@@ -91,7 +95,9 @@ export class ClusterNode {
 
   /** Restarts a stopped or killed node from its disk. Use `Cluster.settled` to wait until it is ready to serve. */
   start(): Promise<void> {
-    return this.#runSerially(() => this.#start());
+    return this.#runSerially(() => this.#start()).catch((error: unknown) => {
+      throw toStartError(error, this.#parts.directory || this.name, REMEDY_FOR_DAMAGE);
+    });
   }
 
   /** Stops the node gracefully, after pending calls have finished and all accepted writes are on disk. */
@@ -114,7 +120,7 @@ export class ClusterNode {
     if (this.#running !== undefined) return;
     const { name, network, expected, buckets, takeDisk } = this.#parts;
     const { disk, release } = await takeDisk();
-    const runtime = new InProcessRuntime(disk, { buckets });
+    const runtime = new InProcessRuntime(disk, { buckets, advice: LIBRARY_ADVICE });
     const { clock } = runtime.ports;
     let embedded: EmbeddedNode | undefined;
     try {

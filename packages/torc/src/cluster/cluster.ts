@@ -25,8 +25,10 @@ import {
   type ReplicationFactor,
   TopologyError,
 } from '@torc/node/membership/initial-replicas';
+import { LIBRARY_ADVICE } from '../embedded/advice.ts';
 import { resolveBucketOptions, type BucketOptions } from '../embedded/buckets.ts';
 import type { Listening } from '../embedded/listening.ts';
+import { requireValidDirectory, requireValidTimeout } from '../embedded/option-checks.ts';
 import { ClusterNode, type ClusterNodeDeps } from './cluster-node.ts';
 
 export interface ClusterOptions {
@@ -102,6 +104,8 @@ export class Cluster {
     if (!(Number.isInteger(count) && count >= 1 && count <= CLUSTER_LIMITS.nodes)) {
       throw new TorcError('invalid', `the option nodes must be an integer from 1 to ${CLUSTER_LIMITS.nodes}`);
     }
+    if (options.directory !== undefined) requireValidDirectory(options.directory);
+    requireValidTimeout(timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const network = new MemoryNetwork();
@@ -136,7 +140,7 @@ export class Cluster {
       };
     } catch (error) {
       await cluster.close();
-      throw error instanceof DiskError ? new TorcError('io', error.message, { cause: error }) : error;
+      throw error;
     }
     return cluster;
   }
@@ -218,7 +222,7 @@ export class Cluster {
 
 /** Starts a cluster in this process, and waits until its nodes have elected leaders and are ready to serve. */
 export function cluster(options: ClusterOptions): Promise<Cluster> {
-  return Cluster.start(options);
+  return Cluster.start({ ...options });
 }
 
 function expectedOf(
@@ -244,8 +248,17 @@ function expectedOf(
   const settings = { ...initialShardingLayouts({ ...options, replicas }, members, buckets), replicas };
   const first =
     (directory === undefined ? undefined : storedTopologyIn(directory, names)) ??
-    firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...settings, isOneRelease: true });
-  return { members, clusterId, first, mayFound: true };
+    newTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...settings, isOneRelease: true });
+  return { members, clusterId, first, mayFound: true, advice: LIBRARY_ADVICE };
+}
+
+function newTopology(...args: Parameters<typeof firstTopology>): ReturnType<typeof firstTopology> {
+  try {
+    return firstTopology(...args);
+  } catch (error) {
+    if (!(error instanceof TopologyError)) throw error;
+    throw new TorcError('invalid', `the options describe no valid cluster: ${error.message}`, { cause: error });
+  }
 }
 
 /** A cluster cannot grow, so it must have a node for every replica from the start. */
@@ -267,7 +280,13 @@ function storedTopologyIn(directory: string, names: readonly string[]): EnrolOpt
   for (const folder of names.map((name) => join(directory, name)).filter(existsSync)) {
     try {
       const topology = readTopology(new FsDisk(folder));
-      if (topology?.members.length === names.length) return topology;
+      if (topology === undefined) continue;
+      const { length } = topology.members;
+      if (length === names.length) return topology;
+      throw new TorcError(
+        'invalid',
+        `${directory} holds a cluster of ${length}, so the option nodes must be ${length}`,
+      );
     } catch (error) {
       // The node reports this when it starts.
       if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
@@ -283,7 +302,7 @@ function diskOf(directory: string | undefined, name: string): ClusterNodeDeps['t
   }
   const folder = join(directory, name);
   return async () => {
-    const lock = await DirectoryLock.acquire(folder);
+    const lock = await DirectoryLock.acquire(folder, undefined, LIBRARY_ADVICE);
     return { disk: new FsDisk(folder, lock.lockGuard.require), release: () => lock.release() };
   };
 }

@@ -1,6 +1,7 @@
 /** Applies the application's bucket options to the default buckets, and looks buckets up by name. */
 import { TorcError } from '@torc/client/api/errors';
 import { bucketsWithDefaults, type Bucket } from '@torc/node/bucket';
+import { invalidOption } from './option-checks.ts';
 
 export interface BucketOptions {
   /** The name for `bucket(name)`: 1 to 64 printable characters. */
@@ -16,6 +17,9 @@ export interface BucketOptions {
  * same database number.
  */
 export function resolveBucketOptions(given: readonly BucketOptions[]): readonly Bucket[] {
+  if (!Array.isArray(given)) throw invalidOption('buckets', 'an array');
+  if (given.some(({ conflict }: BucketOptions) => ![undefined, 'latest', 'siblings'].includes(conflict)))
+    throw invalidOption('conflict of a bucket', 'latest or siblings');
   const buckets = bucketsWithDefaults(given);
   if (typeof buckets === 'string') throw new TorcError('invalid', buckets);
   return buckets;

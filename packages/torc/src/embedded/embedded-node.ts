@@ -13,6 +13,7 @@ import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { EmbeddedServerOptions } from '@torc/server/embedded-server';
+import { errorCodeOf } from '@torc/server/process/error-code';
 import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
 import { toTorcError } from './failures.ts';
@@ -83,7 +84,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
       this.#listening = undefined;
       throw error instanceof TorcError
         ? error
-        : new TorcError('io', `cannot listen: ${String(error)}`, { cause: error });
+        : new TorcError('io', `cannot listen on port ${options.port}: ${listenProblemOf(error)}`, { cause: error });
     }));
   }
 
@@ -180,6 +181,11 @@ export class EmbeddedNode implements CommitLogBatchListener {
     this.#pendingCalls.delete(abort);
     if (this.#pendingCalls.size === 0) this.#onIdle?.();
   }
+}
+
+function listenProblemOf(error: unknown): string {
+  if (errorCodeOf(error) !== 'EADDRINUSE') return String(error);
+  return 'it is in use (EADDRINUSE). Omit the option port to get a free one';
 }
 
 function copyOf(bytes: Uint8Array): Uint8Array {

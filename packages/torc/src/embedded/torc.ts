@@ -2,18 +2,18 @@
 import { resolve } from 'node:path';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
-import { Refusal } from '@torc/base/errors';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { composeNode } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
-import { MembershipError } from '@torc/node/membership/enrol';
 import { requireNonMemberDirectory } from '@torc/server/directory/directory-check';
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/node/eviction/budget';
 import { defaultMemtableBytes, loweredMemoryBudget, memoryLimitBytes } from '@torc/server/process/memory-limit';
 import { NodeRuntime, type NodeRuntimeOptions } from '@torc/server/runtime';
+import { LIBRARY_ADVICE } from './advice.ts';
 import { createEmbeddedCommandChannel, EmbeddedNode } from './embedded-node.ts';
-import { toTorcError } from './failures.ts';
+import { toStartError } from './failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
+import { invalidOption, requireValidDirectory, requireValidTimeout } from './option-checks.ts';
 import { requireBucketByName, resolveBucketOptions, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
@@ -53,6 +53,9 @@ export interface OpenOptions {
 /** Default timeout of a call. It is documented in `docs/reference/limits.md`. */
 const DEFAULT_TIMEOUT_MS = 5000;
 
+const REMEDY_FOR_DAMAGE =
+  'Restore a backup, or copy the directory and then open it with the option salvage, which discards the damaged data';
+
 interface Opened {
   readonly directory: string;
   readonly runtime: NodeRuntime;
@@ -78,13 +81,15 @@ export class Torc extends Store {
 
   /** @internal */
   static async open(directory: string, options: OpenOptions): Promise<Torc> {
+    requireValidDirectory(directory);
+    requireValidTimeout(options.timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
     const bucket = requireBucketByName(buckets, options.bucket ?? 'default');
-    const settings = { ...settingOf(options), ...budgetOf(options) };
+    const settings = { ...settingOf(options), ...budgetOf(options), advice: LIBRARY_ADVICE };
     try {
       const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settings });
       try {
-        requireNonMemberDirectory(runtime.ports.disk);
+        requireNonMemberDirectory(runtime.ports.disk, LIBRARY_ADVICE);
         const node = await composeNode(runtime.ports, runtime.listener, { ...runtime.options, buckets });
         const embedded = new EmbeddedNode(node, runtime.ports);
         runtime.server = embedded;
@@ -103,7 +108,7 @@ export class Torc extends Store {
         throw error;
       }
     } catch (error) {
-      throw openingFailed(error);
+      throw toStartError(error, directory, REMEDY_FOR_DAMAGE);
     }
   }
 
@@ -139,9 +144,9 @@ export function open(directory: string, options: OpenOptions = {}): Promise<Torc
 }
 
 function nodeOf({ closing, embedded, runtime }: Opened): EmbeddedNode {
-  if (closing !== undefined) throw new TorcError('closed', 'the node was closed');
-  if (!runtime.holdsDirectory()) throw new TorcError('closed', 'another process has taken over the data directory');
-  return embedded;
+  if (closing !== undefined) throw new TorcError('closed', 'the store is closed');
+  if (runtime.holdsDirectory()) return embedded;
+  throw new TorcError('closed', 'another process has taken over the data directory, or its lock file was removed');
 }
 
 async function closeAll({ embedded, runtime }: Opened): Promise<void> {
@@ -153,6 +158,10 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions)
   readonly salvage: boolean;
   readonly engine: { readonly memoryBytes?: number; readonly memtableBytes?: number };
 } {
+  if (salvage && (salvage as unknown) !== true) throw invalidOption('salvage', 'true or false');
+  if (memoryBytes !== undefined && !(memoryBytes >= 0)) throw invalidOption('memoryBytes', 'a number of bytes');
+  if (memtableBytes !== undefined && !(memtableBytes > 0))
+    throw invalidOption('memtableBytes', 'a number of bytes above 0');
   const lowered = memoryBytes === undefined ? loweredMemoryBudget(memoryLimitBytes(), memtableBytes) : undefined;
   const engine = {
     ...(lowered === undefined ? {} : { memoryBytes: lowered, memtableBytes: defaultMemtableBytes(lowered) }),
@@ -169,10 +178,4 @@ function budgetOf({ maxmemoryBytes, maxmemoryPolicy }: OpenOptions): Omit<NodeRu
   if (!EVICTION_POLICIES.includes(maxmemoryPolicy ?? 'noeviction'))
     throw new TorcError('invalid', `maxmemoryPolicy must be one of ${EVICTION_POLICIES.join(', ')}`);
   return { maxmemoryBytes, maxmemoryPolicy };
-}
-
-function openingFailed(error: unknown): unknown {
-  const options = { cause: error };
-  if (error instanceof MembershipError) return new TorcError('invalid', error.message, options);
-  return error instanceof Refusal ? new TorcError('full', error.message, options) : toTorcError(error);
 }

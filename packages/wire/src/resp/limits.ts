@@ -2,6 +2,8 @@
 export interface RespLimits {
   /** Maximum size of one argument of a command. */
   readonly bulkBytes: number;
+  /** The name of that limit in errors. Default: that of `SERVER_ADVICE`. */
+  readonly bulkLimitName?: string;
   /** Maximum number of arguments of one command. */
   readonly args: number;
   /** Maximum encoded size of one command. */
