@@ -24,7 +24,7 @@ interface FlushMarkTracker {
   onWrite(key: EngineKey, view: RecordView, bytes: Uint8Array, at: number, change: number): number;
 }
 
-export class RecordWriter {
+export class PointWriter {
   /** The active memtable. The engine replaces it when it freezes one. */
   memtable: Memtable;
   publishedRecords = 0;
