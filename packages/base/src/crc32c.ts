@@ -29,13 +29,17 @@ function makeTables(): Int32Array {
  */
 const LONG_BYTES = 320;
 
+/** Long inputs are processed in calls of this size, for the reason given in `xxh32.ts`. */
+const CALL_BYTES: number = 16 * 1024;
+
 export function crc32c(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   const t = TABLES;
   let crc = ~seed;
   let i = start;
   if (end - start >= LONG_BYTES) {
     const stop = end - ((end - start) & 7);
-    crc = longCrc(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), start, stop, crc);
+    const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    for (let at = start; at < stop; at += CALL_BYTES) crc = longCrc(words, at, Math.min(at + CALL_BYTES, stop), crc);
     i = stop;
   }
   for (; i < end; i += 1) crc = (crc >>> 8) ^ (t[(crc ^ (bytes[i] as number)) & 0xff] as number);

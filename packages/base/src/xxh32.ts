@@ -15,6 +15,15 @@ const PRIME_5 = 0x165667b1;
 /** Bytes consumed per iteration of the main loop: one 32-bit word for each of the four accumulators. */
 const STRIPE_BYTES = 16;
 
+/**
+ * Long inputs are hashed in calls of this size. V8 switches to optimized code at a call, but often not within one long
+ * loop, which then takes five times as long.
+ */
+const CALL_BYTES: number = 16 * 1024;
+
+/** The accumulators between two calls of `addStripes`. */
+const ACCUMULATORS = new Int32Array(4);
+
 export function xxh32(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   return xxh32OfDataView(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), start, end, seed);
 }
@@ -33,12 +42,23 @@ export function xxh32OfDataView(words: DataView, start: number, end: number, see
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** The main loop of XXH32. It consumes 16 bytes per iteration, one word for each of four independent accumulators. */
 function hashStripes(words: DataView, start: number, end: number, seed: number): number {
-  let a = (seed + PRIME_1 + PRIME_2) | 0;
-  let b = (seed + PRIME_2) | 0;
-  let c = seed | 0;
-  let d = (seed - PRIME_1) | 0;
+  const sums = ACCUMULATORS;
+  sums[0] = seed + PRIME_1 + PRIME_2;
+  sums[1] = seed + PRIME_2;
+  sums[2] = seed;
+  sums[3] = seed - PRIME_1;
+  for (let at = start; at < end; at += CALL_BYTES) addStripes(words, at, Math.min(at + CALL_BYTES, end));
+  return rotate(sums[0], 1) + rotate(sums[1], 7) + rotate(sums[2], 12) + rotate(sums[3], 18);
+}
+
+/** The main loop of XXH32. It consumes 16 bytes per iteration, one word for each of four independent accumulators. */
+function addStripes(words: DataView, start: number, end: number): void {
+  const sums = ACCUMULATORS;
+  let a = sums[0] as number;
+  let b = sums[1] as number;
+  let c = sums[2] as number;
+  let d = sums[3] as number;
   for (let at = start; at < end; at += STRIPE_BYTES) {
     // Update all four accumulators with their input words before rotating any, so that the CPU can do the four updates
     // in parallel.
@@ -51,7 +71,10 @@ function hashStripes(words: DataView, start: number, end: number, seed: number):
     c = Math.imul(rotate(c, 13), PRIME_1);
     d = Math.imul(rotate(d, 13), PRIME_1);
   }
-  return rotate(a, 1) + rotate(b, 7) + rotate(c, 12) + rotate(d, 18);
+  sums[0] = a;
+  sums[1] = b;
+  sums[2] = c;
+  sums[3] = d;
 }
 
 function rotate(word: number, bits: number): number {

@@ -61,6 +61,12 @@ test('XXH32 matches the published test vectors and the reference implementation'
   }
 });
 
+test('both checksums match their references for an input that is processed in several calls', () => {
+  const bytes = Uint8Array.from({ length: 50_003 }, (_, i) => i % 251);
+  assert.equal(xxh32(bytes, 3, bytes.length - 1, 0x9e3779b1), 0x1f9661da);
+  assert.equal(crc32c(bytes, 3, bytes.length - 1), 0xd4fec3c7);
+});
+
 test('XXH32 detects every change confined to one 4-byte word', () => {
   const bytes = Uint8Array.from({ length: 61 }, (_, i) => (i * 73) & 0xff);
   const sum = xxh32(bytes, 0, bytes.length, 7);
