@@ -45,7 +45,8 @@ export interface LargeBufferHost {
 
 export class LargeBufferPool {
   readonly #spare = new SpareBuffers<ArrayBuffer>();
-  readonly #lent = new WeakSet<ArrayBufferLike>();
+  /** The number of holders of each buffer that is in use. */
+  readonly #lent = new WeakMap<ArrayBufferLike, number>();
   #host: LargeBufferHost | undefined;
   #isReviewScheduled = false;
   #wasUsed = false;
@@ -66,9 +67,19 @@ export class LargeBufferPool {
   take(length: number): Uint8Array {
     if (length <= LARGE_BUFFER_BYTES || this.#host === undefined) return new Uint8Array(length);
     const buffer = this.#spare.take(length) ?? new ArrayBuffer(largeBufferCapacity(length));
-    this.#lent.add(buffer);
+    this.#lent.set(buffer, 1);
     this.#wasUsed = true;
     return new Uint8Array(buffer, 0, length);
+  }
+
+  /**
+   * Adds a holder to an array from `take`, or to a large view of it. The buffer is reused only when every holder has
+   * called `give`. Returns false for any other array.
+   */
+  retain(bytes: Uint8Array): boolean {
+    const holders = this.#holdersOf(bytes);
+    if (holders > 0) this.#lent.set(bytes.buffer, holders + 1);
+    return holders > 0;
   }
 
   /**
@@ -76,7 +87,10 @@ export class LargeBufferPool {
    * the pool is ignored.
    */
   give(bytes: Uint8Array): void {
-    if (bytes.length <= LARGE_BUFFER_BYTES || !this.#lent.delete(bytes.buffer)) return;
+    const holders = this.#holdersOf(bytes);
+    if (holders > 1) this.#lent.set(bytes.buffer, holders - 1);
+    if (holders !== 1) return;
+    this.#lent.delete(bytes.buffer);
     this.#spare.add(detachViews(bytes.buffer as ArrayBuffer));
     this.#freeAbove(MAX_SPARE_BYTES);
     this.#scheduleReview();
@@ -102,6 +116,10 @@ export class LargeBufferPool {
   discardedShared(sizeBytes: number): void {
     this.#discardedSharedBytes += sizeBytes;
     if (this.#discardedSharedBytes >= COLLECT_BYTES) this.#collectSoon();
+  }
+
+  #holdersOf(bytes: Uint8Array): number {
+    return bytes.length <= LARGE_BUFFER_BYTES ? 0 : (this.#lent.get(bytes.buffer) ?? 0);
   }
 
   /** Collects in a later turn, because the caller may still hold a reference to the memory. */

@@ -49,6 +49,17 @@ test('foreign arrays and a second return are ignored, and a pool without a host 
   assert.equal(disabled.spareBytes, 0);
 });
 
+test('a retained buffer is reused only when its last holder has returned it', () => {
+  const { pool } = enabledPool();
+  const lent = pool.take(2 * MIB).fill(7);
+  const view = lent.subarray(10);
+  assert.deepEqual([pool.retain(view), pool.retain(new Uint8Array(MIB))], [true, false]);
+  pool.give(lent);
+  assert.deepEqual([pool.spareBytes, view[0]], [0, 7]);
+  pool.give(view);
+  assert.equal(pool.spareBytes, 2 * MIB);
+});
+
 test('spare buffers are limited to 54 MiB, and freed after an interval without use', () => {
   const { pool, fireTimers } = enabledPool();
   for (const bytes of Array.from({ length: 8 }, () => pool.take(16 * MIB))) pool.give(bytes);

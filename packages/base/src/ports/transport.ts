@@ -67,6 +67,11 @@ export interface Connection {
    */
   send(bytes: Uint8Array, start: number, end: number, isHeld?: boolean): SendResult;
   /**
+   * Like `send`, but may retain an array from `largeBuffers` instead of copying it. Unless the message is refused, the
+   * caller must not modify the array afterwards. It still gives the array back to the pool.
+   */
+  sendWithoutCopy?(bytes: Uint8Array, start: number, end: number, isHeld?: boolean): SendResult;
+  /**
    * Sends all queued messages as soon as possible, including those that `send` was allowed to delay (its `isHeld`
    * argument). This method is optional, but an implementation without it must never delay messages.
    *

@@ -32,7 +32,10 @@ export class MessageIo {
     this.#stallWarnings = stallWarnings;
   }
 
-  /** Returns false if the message was not sent. With `isHeld`, it may stay queued until the next one. */
+  /**
+   * Returns false if the message was not sent. With `isHeld`, it may stay queued until the next one. The memory of a
+   * large message with `hasHeadroom` must not be modified once it has been sent.
+   */
   send(connection: Connection, message: PeerMessage, isHeld = false): boolean {
     const length = encodedMessageBytes(message);
     // Nothing else from this node arrives on the connection until a large message has been transmitted.
@@ -46,7 +49,10 @@ export class MessageIo {
       if (!(error instanceof CodecError)) throw error;
       return false;
     }
-    const result = connection.send(bytes, 0, length, isHeld);
+    const result =
+      bytes === OUT || connection.sendWithoutCopy === undefined
+        ? connection.send(bytes, 0, length, isHeld)
+        : connection.sendWithoutCopy(bytes, 0, length, isHeld);
     if (inPlace === undefined) largeBuffers.give(bytes);
     return result !== 'refused';
   }

@@ -108,6 +108,8 @@ export class DatabaseFlush {
     if (this.#isLocked(db)) await this.#drain(db);
     const end = engine.valueCount(db) > limits.flushKeys ? 'large' : await this.#deleteKeys(db, isLast, true);
     if (end !== 'large') return end;
+    // Flushes that have waited for one another would otherwise all write their marks in the same turn.
+    await engine.pause();
     await formatGate.opening();
     if (!formatGate.isOpen) return (await this.#deleteKeys(db, isLast, false)) === true;
     const work = (): void => flushMarkWriter.write(slotsOfPart(db, 0, 0), this.#host.partition);

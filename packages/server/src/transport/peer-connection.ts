@@ -126,6 +126,14 @@ export class PeerConnection implements Connection, LinkEvents {
   }
 
   send(bytes: Uint8Array, start: number, end: number, isHeld = false): SendResult {
+    return this.#send(bytes, start, end, isHeld, false);
+  }
+
+  sendWithoutCopy(bytes: Uint8Array, start: number, end: number, isHeld = false): SendResult {
+    return this.#send(bytes, start, end, isHeld, true);
+  }
+
+  #send(bytes: Uint8Array, start: number, end: number, isHeld: boolean, mayRetain: boolean): SendResult {
     assert(
       Number.isInteger(start) && Number.isInteger(end) && start >= 0 && start <= end && end <= bytes.length,
       'connection.send: the range must lie inside the buffer',
@@ -136,7 +144,8 @@ export class PeerConnection implements Connection, LinkEvents {
       this.#owesDrained = true;
       return 'refused';
     }
-    this.#queue.push(FRAME_KIND_MESSAGE, bytes, start, end, true);
+    if (mayRetain) this.#queue.pushWithoutCopy(FRAME_KIND_MESSAGE, bytes, start, end);
+    else this.#queue.push(FRAME_KIND_MESSAGE, bytes, start, end, true);
     this.#owner.traffic.sentMessages += 1;
     if (!isHeld) this.#flushSoon();
     if (this.#queue.countedBytes < highWaterBytes) return 'sent';

@@ -3,7 +3,7 @@
  * system call, and a small message needs no buffer of its own.
  */
 import { largeBuffers } from '@torc/base/large-buffers';
-import { HEADER_BYTES, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import { HEADER_BYTES, writeFrame, writeFrameHeader, type FrameKind } from '@torc/wire/frame/frame';
 import type { ByteLink } from './link.ts';
 
 /** The normal chunk size. A larger frame gets a chunk of `LONG_CHUNK_BYTES`, or of its own size if that is larger. */
@@ -50,6 +50,18 @@ export class SendQueue {
     this.#number = (this.#number + 1) >>> 0;
     if (!counts) return;
     chunk.countedBytes += frameBytes;
+    this.#countedBytes += frameBytes;
+  }
+
+  /** Like `push`, but retains a payload from `largeBuffers` as a chunk of its own. It always counts. */
+  pushWithoutCopy(kind: FrameKind, bytes: Uint8Array, start: number, end: number): void {
+    const payload = bytes.subarray(start, end);
+    if (!largeBuffers.retain(payload)) return this.push(kind, bytes, start, end, true);
+    const header = this.#chunkFor(HEADER_BYTES);
+    header.end = writeFrameHeader(header.bytes, header.end, kind, this.#number, bytes, start, end);
+    this.#number = (this.#number + 1) >>> 0;
+    const frameBytes = HEADER_BYTES + payload.length;
+    this.#waiting.push({ bytes: payload, start: 0, end: payload.length, countedBytes: frameBytes });
     this.#countedBytes += frameBytes;
   }
 

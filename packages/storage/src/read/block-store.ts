@@ -11,7 +11,7 @@
  * progress even if the cache has no space for the block.
  */
 import { DamageError } from '@torc/base/errors';
-import { largeBuffers } from '@torc/base/large-buffers';
+import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -180,7 +180,11 @@ export class BlockStore implements BlockSource {
   loadNow(want: BlockRequest): Uint8Array {
     const { owner, handle } = want;
     const block = this.#readInto(owner, handle);
-    return this.#keep(owner, handle, block) ?? copyOf(block);
+    const cached = this.#keep(owner, handle, block);
+    if (cached !== undefined || block.length <= LARGE_BUFFER_BYTES) return cached ?? block.slice();
+    // A large block has a buffer of its own, whether it was compressed or not.
+    this.#buffers.keepLarge();
+    return block;
   }
 
   #readInto(owner: TableIdentity, handle: BlockHandle): Uint8Array {
@@ -299,9 +303,8 @@ export class BlockStore implements BlockSource {
   /** Pins a block until `unpin`, so that `peek` finds it even if the cache evicts it. */
   pin({ owner, handle }: BlockRequest, block: Uint8Array): void {
     const name = nameOf(owner, handle);
-    const held = this.#pinned.get(name);
-    if (held === undefined) this.#pinned.set(name, { block, holders: 1 });
-    else held.holders += 1;
+    // Only a read on the thread pool can find the block pinned already. Its copy is kept, as it outlasts the turn.
+    this.#pinned.set(name, { block, holders: (this.#pinned.get(name)?.holders ?? 0) + 1 });
   }
 
   unpin({ owner, handle }: BlockRequest): void {
@@ -361,10 +364,4 @@ function nameOf({ number }: TableIdentity, { offset }: BlockHandle): string {
 /** In an engine, every `TableIdentity` is an open `Table`. */
 function fileOf(owner: TableIdentity): Table['file'] {
   return (owner as Table).file;
-}
-
-function copyOf(block: Uint8Array): Uint8Array {
-  const copy = largeBuffers.allocateUnpooled(block.length);
-  copy.set(block);
-  return copy;
 }

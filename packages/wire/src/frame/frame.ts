@@ -48,16 +48,29 @@ export function writeFrame(
   start: number,
   end: number,
 ): number {
-  const from = at + HEADER_BYTES;
+  const from = writeFrameHeader(into, at, kind, number, payload, start, end);
+  copyBytes(payload, start, end, into, from);
+  return from + end - start;
+}
+
+/** Like `writeFrame`, but writes only the header. The caller must send the payload directly after it. */
+export function writeFrameHeader(
+  into: Uint8Array,
+  at: number,
+  kind: FrameKind,
+  number: number,
+  payload: Uint8Array,
+  start: number,
+  end: number,
+): number {
   writeU32(into, at, end - start);
   into[at + KIND_AT] = kind;
   const seed = headerSum(into, at, number);
   into[at + CHECK_AT] = seed;
   into[at + CHECK_AT + 1] = seed >>> 8;
   into[at + CHECK_AT + 2] = seed >>> 16;
-  copyBytes(payload, start, end, into, from);
-  writeU32(into, at + SUM_AT, payloadSum(into, from, from + end - start, seed));
-  return from + end - start;
+  writeU32(into, at + SUM_AT, payloadSum(payload, start, end, seed));
+  return at + HEADER_BYTES;
 }
 
 export function payloadLength(bytes: Uint8Array, at: number): number {

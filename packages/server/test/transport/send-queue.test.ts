@@ -1,0 +1,35 @@
+/** A large payload is queued without a copy, and its buffer returns to the pool once it has been written. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { largeBuffers } from '@torc/base/large-buffers';
+import { FRAME_KIND_MESSAGE, HEADER_BYTES } from '@torc/wire/frame/frame';
+import { SendQueue } from '../../src/transport/send-queue.ts';
+
+const MIB = 1024 * 1024;
+const SMALL = Uint8Array.of(1, 2, 3);
+
+largeBuffers.enable({ setTimer() {}, collectGarbage() {}, externalBytes: () => 0 });
+
+function drain(queue: SendQueue): Buffer {
+  const written: Buffer[] = [];
+  while (!queue.isEmpty) {
+    written.push(Buffer.concat(queue.take()));
+    queue.sent();
+  }
+  return Buffer.concat(written);
+}
+
+test('a retained payload is framed exactly like a copied one, between small messages', () => {
+  const [retaining, copying] = [new SendQueue(), new SendQueue()];
+  const payload = largeBuffers.take(MIB).fill(9).fill(4, 1000);
+  for (const queue of [retaining, copying]) queue.push(FRAME_KIND_MESSAGE, SMALL, 0, 3, true);
+  retaining.pushWithoutCopy(FRAME_KIND_MESSAGE, payload, 5, MIB - 5);
+  copying.push(FRAME_KIND_MESSAGE, payload, 5, MIB - 5, true);
+  for (const queue of [retaining, copying]) queue.pushWithoutCopy(FRAME_KIND_MESSAGE, SMALL, 1, 3);
+  largeBuffers.give(payload);
+  assert.deepEqual([largeBuffers.spareBytes, retaining.countedBytes], [0, 3 * HEADER_BYTES + MIB - 5]);
+
+  const stream = drain(retaining);
+  assert.deepEqual([largeBuffers.spareBytes, retaining.countedBytes], [MIB, 0]);
+  assert.ok(stream.equals(drain(copying)));
+});
