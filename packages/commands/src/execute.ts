@@ -187,7 +187,7 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
   }
   if (error === RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL) return workBudget.nextTurn().then(() => RETRY_COMMAND_AFTER_WAIT);
   if (error === RESTART_AFTER_FORMAT_UPGRADE_SIGNAL)
-    return Promise.resolve(call.node.formatGate.openingSoon()).then(() => RETRY_COMMAND_AFTER_WAIT);
+    return call.node.formatGate.shortWait.then(() => RETRY_COMMAND_AFTER_WAIT);
   if (error !== RESTART_AS_LONG_RUNNING_SIGNAL) throw error;
   return runLong(call, command, undefined);
 }

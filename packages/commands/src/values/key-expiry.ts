@@ -3,6 +3,7 @@
  * all expire (`packages/collections/src/types/hash-lifetime.ts`).
  */
 import { HASH, STRING } from '@torc/base/record/value-type';
+import { copyToSlab } from '@torc/base/slab';
 import { wholeHashExpiresAtMs, setWholeHashExpiry } from '@torc/collections/types/hash-lifetime';
 import type { KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
@@ -26,7 +27,7 @@ export function setKeyExpiry(call: Call, expiresAtMs: number): void {
   if (isLargeString && !hasBufferedWrite(call) && shouldEditInPages(call, valueEnd - valueStart, 0)) {
     return moveWithExpiry(call, valueEnd - valueStart, expiresAtMs);
   }
-  const value = bytes.slice(valueStart, valueEnd);
+  const value = isLargeString ? copyToSlab(bytes, valueStart, valueEnd) : bytes.slice(valueStart, valueEnd);
   replaceValueKeepingType(call, value, type === HASH ? setWholeHashExpiry(value, expiresAtMs) : expiresAtMs);
 }
 

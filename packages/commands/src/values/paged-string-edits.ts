@@ -26,7 +26,7 @@ export function shouldEditInPages(call: Call, length: number, changedBytes: numb
   if (isPagedString(view)) return true;
   if (length < node.treeSizes.pagedStringBytes || node.keepsSiblings(call.db) || !hasRoomForPages(call)) return false;
   if (node.formatGate.isOpen) return true;
-  if (node.formatGate.openingSoon() !== undefined && mayRestartCommand(call)) throw RESTART_AFTER_FORMAT_UPGRADE_SIGNAL;
+  if (node.formatGate.shouldWait(length) && mayRestartCommand(call)) throw RESTART_AFTER_FORMAT_UPGRADE_SIGNAL;
   return false;
 }
 

@@ -25,6 +25,8 @@ import type { TopologyChangeProposer } from './topology-change-proposer.ts';
 const PROPOSE_MS = 2000;
 /** Within one data centre, an attempt that succeeds takes far less than this. */
 const SHORT_WAIT_MS = 200;
+/** A rewrite of a large value takes about this long itself, and would delay the attempt further. */
+const WAIT_MS_PER_BYTE = 50 / (1024 * 1024);
 /** After a failed attempt, commands that can use an older form make no other one for this long. */
 const RETRY_MS = 5000;
 
@@ -81,10 +83,11 @@ export class DataFormatUpgrade implements FormatGatePolicy {
     return runInBackground(clock, attempt);
   }
 
-  attemptWithShortWait(): Promise<void> | undefined {
+  attemptWithShortWait(rewriteBytes: number): Promise<void> | undefined {
     const { clock } = this.#deps;
     const attempt = this.attemptIfPossible();
-    const leftMs = Math.floor(this.#attemptBeganMs + SHORT_WAIT_MS - clock.monotonicMs());
+    const waitMs = SHORT_WAIT_MS + rewriteBytes * WAIT_MS_PER_BYTE;
+    const leftMs = Math.floor(this.#attemptBeganMs + waitMs - clock.monotonicMs());
     return attempt === undefined || leftMs <= 0 ? undefined : Promise.race([attempt, sleep(clock, leftMs)]);
   }
 

@@ -6,13 +6,18 @@ export interface FormatGatePolicy {
   readonly isDone: boolean;
   /** Proposes the upgrade if it may succeed now, and returns a promise for the end of that attempt. */
   attemptIfPossible(): Promise<void> | undefined;
-  /** Like `attemptIfPossible`, but covers only the first moments of an attempt, and returns `undefined` after them. */
-  attemptWithShortWait(): Promise<void> | undefined;
+  /**
+   * Like `attemptIfPossible`, but covers only the first moments of an attempt, and returns `undefined` after them. They
+   * last longer for a command that would otherwise rewrite many bytes.
+   */
+  attemptWithShortWait(rewriteBytes: number): Promise<void> | undefined;
 }
 
 export class FormatGate {
   /** Undefined on a standalone node, whose gate is always open. */
   policy: FormatGatePolicy | undefined;
+  /** The wait for which `shouldWait` has last returned true. */
+  shortWait: Promise<void> = Promise.resolve();
 
   get isOpen(): boolean {
     return this.policy === undefined || this.policy.isDone;
@@ -29,8 +34,13 @@ export class FormatGate {
     return this.isOpen ? undefined : this.policy?.attemptIfPossible();
   }
 
-  /** Like `opening`, for a command that should use the older form rather than wait for members that do not answer. */
-  openingSoon(): Promise<void> | undefined {
-    return this.isOpen ? undefined : this.policy?.attemptWithShortWait();
+  /**
+   * Like `opening`, for a command that should rewrite `rewriteBytes` in the older form rather than wait for members
+   * that do not answer. If it returns true, the command should run again after `shortWait`.
+   */
+  shouldWait(rewriteBytes: number): boolean {
+    const wait = this.isOpen ? undefined : this.policy?.attemptWithShortWait(rewriteBytes);
+    if (wait !== undefined) this.shortWait = wait;
+    return wait !== undefined;
   }
 }
