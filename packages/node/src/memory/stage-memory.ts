@@ -5,6 +5,9 @@ import { type MemoryClient, StalledClientEvictor } from './stalled-client-evicto
 /** A client that holds at most this much is never evicted, so its memory must not make other work wait either. */
 const EVICTION_EXEMPT_BYTES: number = 16 * 1024;
 
+/** Small work cannot give a client this much, so the memory of such a client has been admitted. */
+const ADMITTED_CLIENT_BYTES: number = 8 * 1024 * 1024;
+
 export interface StageMemoryDeps {
   readonly clock: Clock;
   /** Work above this size is large. */
@@ -21,6 +24,8 @@ export class StageMemory {
   evictions = 0;
   /** The number of commands, replies and holdings that wait for room in this stage. */
   waiterCount = 0;
+  /** The part of `bytes` that belongs to clients above `ADMITTED_CLIENT_BYTES`, and is no longer growing. */
+  admittedBytes = 0;
   /** The part of `bytes` that belongs to clients below `EVICTION_EXEMPT_BYTES`. */
   #exemptBytes = 0;
   readonly #deps: StageMemoryDeps;
@@ -74,6 +79,8 @@ export class StageMemory {
     this.bytes += bytes - beforeBytes;
     if (holding.grows && (this.isLarge(bytes) || this.isLarge(beforeBytes))) this.#updateOrder(holding, beforeBytes);
     if (client !== undefined) this.#updateClient(client, beforeBytes, bytes);
+    if (client !== undefined && !holding.grows)
+      this.admittedBytes += admittedPartOf(bytes) - admittedPartOf(beforeBytes);
     if (bytes < beforeBytes) this.#deps.onFreed();
     else if (this.isFull) this.#evictor.watch();
   }
@@ -94,6 +101,10 @@ export class StageMemory {
     holding.ticket = this.#deps.nextTicket();
     this.#growing.add(holding);
   }
+}
+
+function admittedPartOf(clientBytes: number): number {
+  return clientBytes > ADMITTED_CLIENT_BYTES ? clientBytes : 0;
 }
 
 /** The memory that one connection, command or reply has in a stage. */

@@ -6,7 +6,7 @@
  * 3. Each round of evictions shortens the timeout, which then recovers slowly. Many stalled clients thus cannot delay
  *    other work by one timeout each.
  * 4. Small work never waits, so hundreds of connections can overfill a stage. Beyond `MAX_EXCESS_BYTES`, rule 1
- *    and the timeout do not apply.
+ *    and the timeout do not apply. Work that was admitted while the stage had room does not count as excess.
  * 5. CLIENT NO-EVICT only makes a client the last to be evicted, because any client may send it.
  */
 import type { Clock } from '@torc/base/ports/clock';
@@ -15,6 +15,9 @@ import type { Clock } from '@torc/base/ports/clock';
 const TIMEOUT_MS = 2000;
 const MIN_TIMEOUT_MS = 250;
 const MAX_EXCESS_BYTES: number = 96 * 1024 * 1024;
+
+/** Four long runs can finish while `output` is full, each with the largest reply. */
+const MAX_ADMITTED_BYTES: number = 128 * 1024 * 1024;
 
 const CHECK_MS = 125;
 
@@ -34,6 +37,7 @@ export interface MemoryClient {
 
 interface WatchedStage {
   evictions: number;
+  readonly admittedBytes: number;
   readonly excessBytes: number;
   readonly isFull: boolean;
   readonly waiterCount: number;
@@ -89,8 +93,8 @@ export class StalledClientEvictor {
   }
 
   get #isOverfull(): boolean {
-    const { excessBytes, oldestGrowing } = this.#stage;
-    return excessBytes - (oldestGrowing?.bytes ?? 0) > MAX_EXCESS_BYTES;
+    const { admittedBytes, excessBytes, oldestGrowing } = this.#stage;
+    return excessBytes - (oldestGrowing?.bytes ?? 0) - Math.min(admittedBytes, MAX_ADMITTED_BYTES) > MAX_EXCESS_BYTES;
   }
 
   #check(): void {

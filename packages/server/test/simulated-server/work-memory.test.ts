@@ -104,6 +104,20 @@ test('clients that have stopped reading are disconnected after two seconds, and 
   assert.ok(world.cuts.every(({ why }) => why === 'not-reading'));
 });
 
+test('long runs that overfill the output stage do not disconnect clients that are reading', async () => {
+  const world = await open({ workMemory: {}, engine: { memoryBytes: 256 * MIB, memtableBytes: 64 * MIB } });
+  for (let n = 0; n < 30; n += 1) await ask(world, `RPUSH list${` ${'v'.repeat(KIB)}`.repeat(1024)}`);
+  const { output } = world.node.workMemory;
+  const readers = slowReaders(world, 1, 'LRANGE list 0 -1');
+  await world.scheduler.runFor(100);
+  readers.push(...slowReaders(world, 4, 'LRANGE list 0 -1'));
+  await world.scheduler.runFor(1000);
+  assert.deepEqual(world.cuts, []);
+  assert.ok(output.excessBytes > 96 * MIB, `the excess is only ${output.excessBytes} bytes`);
+  await world.scheduler.runFor(3000);
+  assert.ok(readers.filter(({ socket }) => socket.destroyed).length >= 4, 'those that never read are still evicted');
+});
+
 test('a client with NO-EVICT is disconnected last', async () => {
   const world = await open();
   const [kept] = slowReaders(world, 1, 'CLIENT NO-EVICT ON', 'GET large') as [PlainClient];
