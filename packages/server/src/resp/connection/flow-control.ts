@@ -14,11 +14,13 @@ const OPEN_BYTES = 8 * 1024 * 1024;
 /** Checking the turn's work budget consumes it, so only the command loop does that, and calls `yieldTurn`. */
 type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
 
+/** Room to queue more input, or to enlarge a large command's buffer. */
+type MemoryNeed = 'queue' | 'buffer';
+
 export class FlowControl {
   #state: ConnectionState = 'running';
-  /** Whether the connection has asked for room to queue more input, or to enlarge a large command's buffer. */
-  #awaitsQueue = false;
-  #awaitsBuffer = false;
+  /** The kinds of memory that the connection has asked for. */
+  readonly #awaits: Record<MemoryNeed, boolean> = { queue: false, buffer: false };
   readonly #parts: ConnectionParts;
   readonly #stall: ClientReadStallDetector<ConnectionAsSeenByServer>;
 
@@ -43,7 +45,7 @@ export class FlowControl {
 
   /** Whether the node has no memory for more of the connection's input. A paused connection is then not read. */
   get #lacksMemory(): boolean {
-    return this.#awaitsBuffer || (this.#awaitsQueue && !this.#parts.input.mayQueue);
+    return this.#awaits.buffer || (this.#awaits.queue && !this.#parts.input.mayQueue);
   }
 
   /** Returns the reason why the next command cannot run now, if there is one. */
@@ -77,31 +79,27 @@ export class FlowControl {
 
   /** Stops reading the socket until more input may be queued. If the connection is paused, that pause ends as usual. */
   waitToQueue(): void {
-    const wasWaiting = this.#awaitsQueue;
-    this.#awaitsQueue = true;
-    if (this.#state === 'running') this.#enterPause('awaiting-memory');
-    if (wasWaiting) return;
-    this.#parts.input.whenMayQueue(() => {
-      this.#awaitsQueue = false;
-      this.#onMemory();
-    });
+    this.#waitForMemory('queue');
   }
 
   /** Like `waitToQueue`, until the buffer of a large command may grow. A connection can wait for both at once. */
   waitForBuffer(): void {
-    const wasWaiting = this.#awaitsBuffer;
-    this.#awaitsBuffer = true;
-    if (this.#state === 'running') this.#enterPause('awaiting-memory');
-    if (wasWaiting) return;
-    this.#parts.input.whenBufferMayGrow(() => {
-      this.#awaitsBuffer = false;
-      this.#onMemory();
-    });
+    this.#waitForMemory('buffer');
   }
 
-  #onMemory(): void {
-    if (this.#state === 'awaiting-memory') this.#parts.connection.resume();
-    else this.updateReading();
+  #waitForMemory(need: MemoryNeed): void {
+    const { connection, input } = this.#parts;
+    const wasWaiting = this.#awaits[need];
+    this.#awaits[need] = true;
+    if (this.#state === 'running') this.#enterPause('awaiting-memory');
+    if (wasWaiting) return;
+    const wake = (): void => {
+      this.#awaits[need] = false;
+      if (this.#state === 'awaiting-memory') connection.resume();
+      else this.updateReading();
+    };
+    if (need === 'queue') input.whenMayQueue(wake);
+    else input.whenBufferMayGrow(wake);
   }
 
   /** Called when a blocking command has its reply. The connection is still running if the command never waited. */
