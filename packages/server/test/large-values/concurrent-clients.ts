@@ -12,11 +12,14 @@ import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
+import type { TurnMeter } from './turn-meter.ts';
 
 const MIB = 1024 * 1024;
 
 /** The most that a node needs beyond `--memory` (`docs/operating/install.md#memory`). */
 export const OVERHEAD_MIB = 400;
+
+const MAX_TURN_CPU_MS = 100;
 
 type Command = readonly (string | Uint8Array)[];
 
@@ -77,15 +80,29 @@ export const BULK_LOADS: Record<string, Load> = {
   'write a value of 16 MiB each': { commands: (n) => [['SET', `written:${n}`, LARGEST]] },
 };
 
+const ELEMENTS = times(1024, () => LARGEST.subarray(0, 1024));
+const LIST_MIB = 30;
+
+/** Each reply is built in a long run. A leader cannot forward one of this size. */
+export const LONG_REPLY_LOAD: Load = {
+  setUp: () => times(LIST_MIB, () => ['RPUSH', 'list', ...ELEMENTS]),
+  commands: () => [['LRANGE', 'list', '0', '-1']],
+  replyBytes: `*${LIST_MIB * 1024}\r\n`.length + LIST_MIB * (MIB + 1024 * '$1024\r\n\r\n'.length),
+};
+
 export interface Servers {
   readonly nodes: readonly TorcProcess[];
   readonly memoryMib: number;
+  /** If present, no turn may take more than `MAX_TURN_CPU_MS`, even while the data is being stored. */
+  readonly turns?: TurnMeter;
 }
 
 /** The clients use the nodes in turn. Returns a summary of the measurements. */
-export async function runLoad({ nodes, memoryMib }: Servers, load: Load, clientCount = 64): Promise<string> {
+export async function runLoad({ nodes, memoryMib, turns }: Servers, load: Load, clientCount = 64): Promise<string> {
   const portOf = (n: number): number => (nodes[n % nodes.length] as TorcProcess).port;
   const leadership = await leadershipOf(nodes);
+  const takeTurnsMs = (): number[] => (turns === undefined ? [] : nodes.map(({ pid }) => turns.takeLongestMs(pid)));
+  takeTurnsMs();
   for (const command of load.setUp?.(clientCount) ?? []) await send(portOf(0), [command]);
   const meters = nodes.map(({ pid }) => new ResidentMemoryMeter(pid));
   const done = new AbortController();
@@ -103,8 +120,15 @@ export async function runLoad({ nodes, memoryMib }: Servers, load: Load, clientC
   assert.deepEqual(await leadershipOf(nodes), leadership, 'there was an election, or a command without a leader');
   const peaksMib = meters.map(({ peakBytes }) => Math.ceil(peakBytes / MIB));
   assert.ok(Math.max(...peaksMib) <= memoryMib + OVERHEAD_MIB, `resident memory reached ${peaksMib.join(', ')} MiB`);
-  const longestMs = Math.max(...waitsMs);
-  return `${tookMs.toFixed(0)} ms; small writes waited up to ${longestMs.toFixed(0)} ms; ${peaksMib.join(', ')} MiB resident`;
+  const turnsMs = takeTurnsMs();
+  const summary = [
+    `${tookMs.toFixed(0)} ms`,
+    `small writes waited up to ${Math.max(...waitsMs).toFixed(0)} ms`,
+    `${peaksMib.join(', ')} MiB resident`,
+    ...(turns === undefined ? [] : [`turns of up to ${turnsMs.join(', ')} ms of CPU time`]),
+  ].join('; ');
+  assert.ok(Math.max(0, ...turnsMs) <= MAX_TURN_CPU_MS, `a turn was too long: ${summary}`);
+  return summary;
 }
 
 /** Writes large arguments separately, so that the clients share one copy of them. */
