@@ -2,22 +2,50 @@
  * Keeps disk space in reserve, in a file of zeros. When the disk fills up, the file is deleted, so that there is still
  * room to log key deletions. Once there is enough free space to recreate the file, normal writes resume without a
  * restart.
+ *
+ * With the option `reserveStepBytes`, a small directory has a small reserve, because deleting, flushing and compacting
+ * little data takes little space. The engine grows the file before it admits a write, so the data cannot outrun it.
  */
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import type { EngineOptions } from './options.ts';
 
 const RESERVE_NAME = 'reserve';
 const PIECE_BYTES = 256 * 1024;
 
+/**
+ * The size of a growing reserve as a multiple of the data. Deleting every key logs a tombstone for each, flushes them,
+ * and rewrites the tables. The rest is a margin for keys that take less space in a compressed table than in the log.
+ */
+const RESERVE_PER_DATA_BYTE = 8;
+
+type ReserveSizes = Pick<EngineOptions, 'reserveBytes' | 'reserveStepBytes'>;
+
 export class DiskReserve {
   readonly #disk: Disk;
-  readonly #sizeBytes: number;
+  readonly #maxBytes: number;
+  readonly #stepBytes: number;
+  readonly #dataBytes: () => number;
+  /** The size of the finished file. 0 while there is none. */
+  #heldBytes = 0;
   /** Set when `release` deletes the reserve file. It tells a `refill` call that is still writing the file to stop. */
   #isReleased = false;
+  /** Whether the file exists, and is below its maximum size. */
+  mayGrow = false;
 
-  constructor(disk: Disk, sizeBytes: number) {
+  /** `dataBytes` returns the size of the tables and memtables. The defaults suit a caller that only releases. */
+  constructor(disk: Disk, sizes: ReserveSizes = { reserveBytes: 0 }, dataBytes: () => number = () => 0) {
     this.#disk = disk;
-    this.#sizeBytes = sizeBytes;
+    this.#maxBytes = sizes.reserveBytes;
+    this.#stepBytes = sizes.reserveStepBytes ?? sizes.reserveBytes;
+    this.#dataBytes = dataBytes;
+  }
+
+  /** The size that the file should have for the current data. */
+  get wantedBytes(): number {
+    if (this.#stepBytes >= this.#maxBytes) return this.#maxBytes;
+    const steps = Math.floor((this.#dataBytes() * RESERVE_PER_DATA_BYTE) / this.#stepBytes) + 1;
+    return Math.min(steps * this.#stepBytes, this.#maxBytes);
   }
 
   /**
@@ -26,7 +54,7 @@ export class DiskReserve {
    */
   fits(times: number): boolean {
     try {
-      return this.#disk.freeBytes() >= this.#sizeBytes * times;
+      return this.#disk.freeBytes() >= this.wantedBytes * times;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       return false;
@@ -35,13 +63,17 @@ export class DiskReserve {
 
   /** Creates the reserve asynchronously unless it exists. Returns `false` if it does not fit. */
   async refill(): Promise<boolean> {
-    if (this.#sizeBytes === 0) return true;
+    const { wantedBytes } = this;
+    if (wantedBytes === 0) return true;
     try {
-      if (this.#sizeNow() >= this.#sizeBytes) return true;
-      this.release();
-      this.#isReleased = false;
-      await this.#write(this.#disk.create(RESERVE_NAME));
-      return !this.#isReleased;
+      if (this.#trimTo(wantedBytes) < wantedBytes) {
+        this.release();
+        this.#isReleased = false;
+        await this.#write(this.#disk.create(RESERVE_NAME), wantedBytes);
+        if (this.#isReleased) return false;
+      }
+      this.#hold(wantedBytes);
+      return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.release();
@@ -49,31 +81,69 @@ export class DiskReserve {
     }
   }
 
+  /**
+   * Extends the file to the size that the data needs. Returns `false` if it does not fit. The new bytes are not synced:
+   * the file system sets their space aside when they are written, and a start after a crash restores the size.
+   */
+  grow(): boolean {
+    const { wantedBytes } = this;
+    if (wantedBytes <= this.#heldBytes) return true;
+    let file: DiskFile | undefined;
+    try {
+      file = this.#exists() ? this.#disk.open(RESERVE_NAME) : this.#disk.create(RESERVE_NAME);
+      const zeros = new Uint8Array(Math.min(PIECE_BYTES, this.#stepBytes));
+      for (let at = file.sizeBytes(); at < wantedBytes; ) {
+        at += file.writeNow(zeros, 0, Math.min(zeros.length, wantedBytes - at), at);
+      }
+      this.#hold(wantedBytes);
+      return true;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      // After any other failure, such as a lack of file descriptors, the next write tries again.
+      return error.code !== 'full';
+    } finally {
+      file?.close();
+    }
+  }
+
   /** Deletes the reserve. Returns whether it existed. */
   release(): boolean {
     this.#isReleased = true;
-    if (!this.#disk.list('').includes(RESERVE_NAME)) return false;
+    this.#hold(0);
+    if (!this.#exists()) return false;
     this.#disk.remove(RESERVE_NAME);
     return true;
   }
 
-  /**
-   * Returns the current size of the reserve file, or 0 if it does not exist. The file can be smaller than configured if
-   * a crash interrupted its creation.
-   */
-  #sizeNow(): number {
-    if (!this.#disk.list('').includes(RESERVE_NAME)) return 0;
-    const file = this.#disk.open(RESERVE_NAME);
-    const sizeBytes = file.sizeBytes();
-    file.close();
-    return sizeBytes;
+  #hold(sizeBytes: number): void {
+    this.#heldBytes = sizeBytes;
+    this.mayGrow = sizeBytes > 0 && sizeBytes < this.#maxBytes;
   }
 
-  async #write(file: DiskFile): Promise<void> {
+  #exists(): boolean {
+    return this.#disk.list('').includes(RESERVE_NAME);
+  }
+
+  /**
+   * Cuts off what the file has beyond `sizeBytes`, and returns its size, or 0 if it does not exist. The file can be
+   * smaller if a crash interrupted its creation.
+   */
+  #trimTo(sizeBytes: number): number {
+    if (!this.#exists()) return 0;
+    const file = this.#disk.open(RESERVE_NAME);
     try {
-      const zeros = new Uint8Array(Math.min(PIECE_BYTES, this.#sizeBytes));
-      for (let at = 0; at < this.#sizeBytes && !this.#isReleased; ) {
-        at += await file.writeLater(zeros, 0, Math.min(zeros.length, this.#sizeBytes - at), at);
+      if (file.sizeBytes() > sizeBytes) file.truncate(sizeBytes);
+      return file.sizeBytes();
+    } finally {
+      file.close();
+    }
+  }
+
+  async #write(file: DiskFile, sizeBytes: number): Promise<void> {
+    try {
+      const zeros = new Uint8Array(Math.min(PIECE_BYTES, sizeBytes));
+      for (let at = 0; at < sizeBytes && !this.#isReleased; ) {
+        at += await file.writeLater(zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
       }
       await file.syncLater();
     } finally {

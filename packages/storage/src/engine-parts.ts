@@ -143,7 +143,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     scrubber: new Scrubber(context, compactor),
     keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),
     summaries,
-    reserve: new DiskReserve(ports.disk, options.reserveBytes),
+    reserve: new DiskReserve(ports.disk, options, () => versionSet.liveBytes + memtables.usedBytes),
     state,
     counts,
     dropping: new WriteBarrierDuringKeyRemoval(),

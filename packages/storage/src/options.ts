@@ -14,6 +14,11 @@ export interface EngineOptions {
   readonly syncEveryMs: number;
   /** Disk space held in reserve, so that deletes and compactions still work when the disk is full. */
   readonly reserveBytes: number;
+  /**
+   * If set, the reserve starts at this size, and grows with the data in steps of this size until it reaches
+   * `reserveBytes`. By default the whole reserve is created at once.
+   */
+  readonly reserveStepBytes?: number;
   /** Total memory budget for memtables, pinned indexes, the record cache and the block cache. */
   readonly memoryBytes: number;
   /**

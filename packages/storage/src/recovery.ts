@@ -150,7 +150,7 @@ function retryWithReserve<T>(ports: LogFilePorts, durableLogFloor: number, work:
     return work();
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'full') throw error;
-    new DiskReserve(ports.disk, 0).release();
+    new DiskReserve(ports.disk).release();
     // Also delete the obsolete segments that were kept for recycling.
     for (const number of logSegmentNumbers(ports.disk.list('')))
       if (number < durableLogFloor) ports.disk.remove(logSegmentFileName(number));

@@ -1,5 +1,6 @@
 /** Tests an embedded node: acknowledged writes survive a restart, and calls have the right results and error codes. */
 import assert from 'node:assert/strict';
+import { readdirSync, statSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -164,4 +165,19 @@ describe('open', () => {
     await assert.rejects(bucket.put('k', 'v'), has('closed'));
     torc = await open(folder, { buckets });
   });
+});
+
+it('a directory with one key takes less than 1 MiB while open, and less than 300 KiB when closed', async (context) => {
+  const folder = await mkdtemp(join(tmpdir(), 'torc-small-'));
+  context.after(() => rm(folder, { recursive: true }));
+  const sizeBytes = (): number =>
+    readdirSync(folder)
+      .map((name) => statSync(join(folder, name)))
+      .reduce((sum, { size, blocks }) => sum + Math.max(size, 512 * blocks), 0);
+  {
+    await using torc = await open(folder);
+    await torc.put('k', 'v');
+    assert.ok(sizeBytes() < 1024 * 1024, `${sizeBytes()} bytes`);
+  }
+  assert.ok(sizeBytes() < 300 * 1024, `${sizeBytes()} bytes`);
 });

@@ -230,7 +230,7 @@ function retryIfDiskFull<T>(directory: string, work: () => T): T {
     return work();
   } catch (error: unknown) {
     const full = systemErrorToDiskError(error, directory);
-    if (full.code !== 'full' || !new DiskReserve(new FsDisk(directory), 0).release()) throw full;
+    if (full.code !== 'full' || !new DiskReserve(new FsDisk(directory)).release()) throw full;
     return work();
   }
 }

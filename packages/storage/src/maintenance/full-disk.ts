@@ -63,6 +63,11 @@ export class FullDiskHandler {
     if (!(await this.#refill())) this.onOutOfSpace();
   }
 
+  /** Lets the reserve keep up with the data. If it cannot, the disk is treated as full. */
+  growReserve(): void {
+    if (this.#reserve.mayGrow && !this.#closed && !this.#reserve.grow()) this.onOutOfSpace();
+  }
+
   /** Called when an operation ran out of disk space. Returns whether space was freed by deleting the reserve file. */
   onOutOfSpace(): boolean {
     // Delete the reserve file even if the disk is already marked full, because the file may be in the middle of being

@@ -53,6 +53,9 @@ export interface OpenOptions {
 /** Default timeout of a call. It is documented in `docs/reference/limits.md`. */
 const DEFAULT_TIMEOUT_MS = 5000;
 
+/** The size of an empty directory's reserve of disk space, which then grows with the data. */
+const RESERVE_STEP_BYTES = 256 * 1024;
+
 const REMEDY_FOR_DAMAGE =
   'Restore a backup, or copy the directory and then open it with the option salvage, which discards the damaged data';
 
@@ -156,7 +159,7 @@ async function closeAll({ embedded, runtime }: Opened): Promise<void> {
 
 function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions): {
   readonly salvage: boolean;
-  readonly engine: { readonly memoryBytes?: number; readonly memtableBytes?: number };
+  readonly engine: NonNullable<NodeRuntimeOptions['engine']>;
 } {
   if (salvage && (salvage as unknown) !== true) throw invalidOption('salvage', 'true or false');
   if (memoryBytes !== undefined && !(memoryBytes >= 0)) throw invalidOption('memoryBytes', 'a number of bytes');
@@ -164,6 +167,7 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions)
     throw invalidOption('memtableBytes', 'a number of bytes above 0');
   const lowered = memoryBytes === undefined ? loweredMemoryBudget(memoryLimitBytes(), memtableBytes) : undefined;
   const engine = {
+    reserveStepBytes: RESERVE_STEP_BYTES,
     ...(lowered === undefined ? {} : { memoryBytes: lowered, memtableBytes: defaultMemtableBytes(lowered) }),
     ...(memoryBytes === undefined ? {} : { memoryBytes }),
     ...(memtableBytes === undefined ? {} : { memtableBytes }),
