@@ -7,6 +7,7 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { packageVersion } from '@torc/cli/version';
 import { assetsFromEsbuildResult, bundleOptions } from '@torc/dashboard/bundle';
 import { build, type Plugin } from 'esbuild';
 import { root } from '../root.ts';
@@ -17,8 +18,8 @@ import { topLevelVariables, withConstants, withOriginalClassNames, withoutMember
  * The entry points of each kind of thread. Threads share no module instances, so they are bundled separately, which
  * gives fewer chunks. Workers find their modules by `siblingModuleUrl`.
  */
-const THREADS = [
-  ['torc/src/main.ts', 'torc/src/library.ts', 'torc/src/client.ts'],
+const MAIN_THREAD = ['torc/src/main.ts', 'torc/src/library.ts', 'torc/src/client.ts'];
+const WORKER_THREADS = [
   ['server/src/ports/executor-worker-entry.ts', 'server/src/engine-jobs.ts'],
   ['server/src/scripts/script-thread-entry.ts'],
 ];
@@ -34,7 +35,7 @@ const SMALL_COMMANDS = /\.\/commands\/(?!(?:start|dev|bench)\.)[\w-]+\.ts/g;
 /** Writes all files into `folder`, without subfolders. */
 export async function bundle(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
-  await Promise.all(THREADS.map((entries) => bundleThread(entries, folder)));
+  await Promise.all([MAIN_THREAD, ...WORKER_THREADS].map((entries) => bundleThread(entries, folder)));
   const assets = JSON.stringify(assetsFromEsbuildResult(await build(bundleOptions())), null, 2);
   writeFileSync(join(folder, LIVE_PAGE), `export async function loadAssets() {\n  return ${assets};\n}\n`);
   writeFileSync(join(folder, AWS_SDK), bundleAwsSdk());
@@ -57,7 +58,7 @@ async function bundleThread(entries: readonly string[], folder: string): Promise
     sourcesContent: false,
     write: false,
     metafile: true,
-    plugins: [globalProcess, externals, mergedCommands],
+    plugins: [globalProcess, externals, mergedCommands, fixedVersion, workerSources],
   });
   const sources = Object.keys(metafile.inputs).filter((path) => path.endsWith('.ts'));
   const variables = new Set(sources.flatMap((path) => topLevelVariables(readFileSync(join(root, path), 'utf8'))));
@@ -105,3 +106,43 @@ const mergedCommands: Plugin = {
     }));
   },
 };
+
+/** In an application's bundle, the nearest package.json is that of the application, or there is none. */
+const fixedVersion: Plugin = {
+  name: 'fixed-version',
+  setup(bundler) {
+    bundler.onLoad({ filter: /\/cli\/src\/version\.ts$/ }, () => ({
+      contents: `export function packageVersion() { return ${JSON.stringify(packageVersion())}; }`,
+    }));
+  },
+};
+
+/** Gives the library its workers' code as text, for applications that bundle it (`worker-modules.ts`). */
+const workerSources: Plugin = {
+  name: 'worker-sources',
+  setup(bundler) {
+    bundler.onLoad({ filter: /\/worker-sources\.ts$/ }, async () => ({
+      contents: `export const WORKER_SOURCES = ${JSON.stringify(await selfContainedWorkers())};`,
+    }));
+  },
+};
+
+/** Bundles each module of a worker with all its imports, because a data URL can import only Node's own modules. */
+async function selfContainedWorkers(): Promise<Readonly<Record<string, string>>> {
+  const { outputFiles } = await build({
+    entryPoints: WORKER_THREADS.flat().map((file) => join(root, 'packages', file)),
+    entryNames: '[name]',
+    outdir: root,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20.11',
+    conditions: ['torc-src'],
+    minifyWhitespace: true,
+    write: false,
+    plugins: [globalProcess],
+  });
+  const licence = `/*! luaparse: ${readFileSync(join(root, 'node_modules/luaparse/LICENSE'), 'utf8')}*/\n`;
+  const withLicence = (code: string): string => (code.includes('luaparse') ? licence + code : code);
+  return Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path, '.js'), withLicence(text)]));
+}

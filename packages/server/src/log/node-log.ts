@@ -1,11 +1,12 @@
 /** Writes each event as a log line with its name, fields and message. */
-import { pino, type Logger } from 'pino';
+import type { Logger } from 'pino';
 import { EVENTS, type LogEvent, type EventFields, type EventName } from './events.ts';
 
 export class NodeLog {
-  readonly #logger: Logger;
+  readonly #logger: Logger | undefined;
 
-  constructor(logger: Logger = pino({ level: 'silent' })) {
+  /** Without a logger nothing is logged, so that the library need not load one. */
+  constructor(logger?: Logger) {
     this.#logger = logger;
   }
 
@@ -13,6 +14,6 @@ export class NodeLog {
   emit<E extends EventName>(event: E, fields: EventFields<E>, isRepeat = false): void {
     const { level, text }: LogEvent = EVENTS[event];
     const shown: Readonly<Record<string, string | number | undefined>> = { event, ...fields };
-    this.#logger[isRepeat ? 'debug' : level](shown, text);
+    this.#logger?.[isRepeat ? 'debug' : level](shown, text);
   }
 }

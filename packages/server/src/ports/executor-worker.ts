@@ -20,6 +20,13 @@ import { ExecutorError } from '@torc/base/errors';
 import { type Executor, deserializeJobFailure } from '@torc/base/ports/executor';
 import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
 
+/** The URLs of the modules that a node's worker threads load, for a program in which they are not separate files. */
+export interface WorkerModuleUrls {
+  readonly 'executor-worker-entry': string;
+  readonly 'engine-jobs': string;
+  readonly 'script-thread-entry': string;
+}
+
 /** The URL of a module in the same folder as the file URL `importer`, with the same extension (`.ts` or `.js`). */
 export function siblingModuleUrl(importer: string, name: string): string {
   return new URL(`./${name}.${importer.endsWith('.ts') ? 'ts' : 'js'}`, importer).href;
@@ -43,6 +50,8 @@ const YOUNG_GENERATION_MIB = 6;
 export interface WorkerExecutorOptions {
   /** A module, by package specifier or file URL (`siblingModuleUrl`), that exports `createJobs(settings)`. */
   readonly module: string;
+  /** The URL of `executor-worker-entry.ts`. Default: the file beside this one. */
+  readonly entry?: string | undefined;
   /** The argument for the module's `createJobs` function. It is copied to the worker by structured cloning. */
   readonly settings?: unknown;
   readonly threads: number;
@@ -55,6 +64,7 @@ export interface WorkerExecutorOptions {
 export type JobCompletionListener = (kind: string, tookMs: number, error: Error | undefined) => void;
 
 export class WorkerExecutor implements Executor {
+  readonly #entry: string;
   readonly #settings: WorkerSettings;
   readonly #threads: (JobThread | undefined)[];
   readonly #dedicatedKind: string | undefined;
@@ -64,6 +74,7 @@ export class WorkerExecutor implements Executor {
 
   constructor(options: WorkerExecutorOptions) {
     assert(Number.isInteger(options.threads) && options.threads >= 1, 'an executor needs at least one thread');
+    this.#entry = options.entry ?? siblingModuleUrl(import.meta.url, 'executor-worker-entry');
     this.#settings = { module: options.module, settings: options.settings };
     this.#ended = options.ended ?? (() => {});
     this.#threads = new Array<JobThread | undefined>(options.threads).fill(undefined);
@@ -89,7 +100,8 @@ export class WorkerExecutor implements Executor {
   /** Starts the workers in advance, so that the first job does not wait for a thread to load its modules. */
   warm(): void {
     if (this.#closing !== undefined) return;
-    for (const [i, thread] of this.#threads.entries()) this.#threads[i] = thread ?? new JobThread(this.#settings);
+    for (const [i, thread] of this.#threads.entries())
+      this.#threads[i] = thread ?? new JobThread(this.#entry, this.#settings);
   }
 
   close(): Promise<void> {
@@ -103,7 +115,7 @@ export class WorkerExecutor implements Executor {
     const best = jobs.indexOf(Math.min(...jobs));
     let thread = threads[best];
     if (thread === undefined || thread.ended) {
-      thread = new JobThread(this.#settings);
+      thread = new JobThread(this.#entry, this.#settings);
       threads[best] = thread;
     }
     return thread;
@@ -123,9 +135,8 @@ class JobThread {
   #nextId = 0;
   #onIdle: (() => void) | undefined;
 
-  constructor(settings: WorkerSettings) {
-    const entry = workerEntryUrl(siblingModuleUrl(import.meta.url, 'executor-worker-entry'));
-    this.#worker = new Worker(entry, {
+  constructor(entry: string, settings: WorkerSettings) {
+    this.#worker = new Worker(workerEntryUrl(entry), {
       workerData: settings,
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
     });

@@ -38,11 +38,16 @@ export interface ScriptThreadSettings {
 }
 
 export class ScriptThreads implements ScriptWorkers {
+  readonly #entry: string;
   #idle: { readonly thread: Thread; readonly timer: NodeJS.Timeout } | undefined;
+
+  constructor(entry: string = siblingModuleUrl(import.meta.url, 'script-thread-entry')) {
+    this.#entry = entry;
+  }
 
   start(invocation: ScriptInvocation): WorkerScriptExecution {
     const idle = this.#takeIdle();
-    const thread = idle?.isAlive === true ? idle : new Thread();
+    const thread = idle?.isAlive === true ? idle : new Thread(this.#entry);
     let isOver = false;
     const settle = (step: ScriptStep): ScriptStep | undefined => {
       if (isOver) return undefined;
@@ -89,12 +94,12 @@ class Thread {
   /** Set if the script has got a reply in this event-loop turn. */
   #turn: { readonly deadlineMs: number; readonly ended: Promise<void> } | undefined;
 
-  constructor() {
+  constructor(entry: string) {
     const { port1, port2 } = new MessageChannel();
     const workerData: ScriptThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, mailboxBuffer: newMailboxBuffer() };
     this.#replies = port1;
     this.#mailbox = new MainMailbox(workerData.mailboxBuffer, port1);
-    this.#worker = new Worker(workerEntryUrl(siblingModuleUrl(import.meta.url, 'script-thread-entry')), {
+    this.#worker = new Worker(workerEntryUrl(entry), {
       workerData,
       transferList: [port2],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB, stackSizeMb: STACK_MIB },

@@ -17,6 +17,7 @@ import { errorCodeOf } from '@torc/server/process/error-code';
 import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
 import { toTorcError } from './failures.ts';
+import { inlineWorkerModules } from './worker-modules.ts';
 
 type Reply = Awaited<ReturnType<CommandChannel['ask']>>;
 
@@ -34,7 +35,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
    * would leak memory for every call until then.
    */
   readonly #pendingCalls = new Set<(why: TorcError) => void>();
-  readonly #workers = new ScriptThreads();
+  readonly #workers = new ScriptThreads(inlineWorkerModules()?.['script-thread-entry']);
   readonly #sinks = new Set<MessageSink>();
   #onIdle: (() => void) | undefined;
   #stopReason: TorcError | undefined;

@@ -15,6 +15,7 @@ import { toStartError } from './failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
 import { invalidOption, requireValidDirectory, requireValidTimeout } from './option-checks.ts';
 import { requireBucketByName, resolveBucketOptions, type BucketOptions } from './buckets.ts';
+import { inlineWorkerModules } from './worker-modules.ts';
 
 export interface OpenOptions {
   /**
@@ -88,7 +89,12 @@ export class Torc extends Store {
     requireValidTimeout(options.timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
     const bucket = requireBucketByName(buckets, options.bucket ?? 'default');
-    const settings = { ...settingOf(options), ...budgetOf(options), advice: LIBRARY_ADVICE };
+    const settings = {
+      ...settingOf(options),
+      ...budgetOf(options),
+      advice: LIBRARY_ADVICE,
+      workerModules: inlineWorkerModules(),
+    };
     try {
       const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settings });
       try {
