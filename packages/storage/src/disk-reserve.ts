@@ -15,7 +15,7 @@ const PIECE_BYTES = 256 * 1024;
 
 /**
  * The size of a growing reserve as a multiple of the data. Deleting every key logs a tombstone for each, flushes them,
- * and rewrites the tables. The rest is a margin for keys that take less space in a compressed table than in the log.
+ * and rewrites the tables. The rest is a margin for records that take less space in a table than in the log.
  */
 const RESERVE_PER_DATA_BYTE = 8;
 
@@ -33,7 +33,10 @@ export class DiskReserve {
   /** Whether the file exists, and is below its maximum size. */
   mayGrow = false;
 
-  /** `dataBytes` returns the size of the tables and memtables. The defaults suit a caller that only releases. */
+  /**
+   * `dataBytes` returns the size of the tables and memtables. It must be at least the uncompressed size of the keys,
+   * because the log does not compress tombstones. The defaults suit a caller that only releases.
+   */
   constructor(disk: Disk, sizes: ReserveSizes = { reserveBytes: 0 }, dataBytes: () => number = () => 0) {
     this.#disk = disk;
     this.#maxBytes = sizes.reserveBytes;

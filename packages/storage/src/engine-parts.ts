@@ -143,7 +143,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     scrubber: new Scrubber(context, compactor),
     keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),
     summaries,
-    reserve: new DiskReserve(ports.disk, options, () => versionSet.liveBytes + memtables.usedBytes),
+    reserve: new DiskReserve(ports.disk, options, () => dataBytesOf(parts)),
     state,
     counts,
     dropping: new WriteBarrierDuringKeyRemoval(),
@@ -207,4 +207,8 @@ function contextOf(
 
 function highestRank(versionSet: VersionSet): number {
   return Math.max(0, ...versionSet.current.runs.map(({ rank }) => rank));
+}
+
+function dataBytesOf({ versionSet, memtables }: EngineParts): number {
+  return Math.max(versionSet.liveBytes, versionSet.liveKeyBytes) + memtables.usedBytes;
 }

@@ -137,6 +137,13 @@ export class VersionSet {
     return bytes;
   }
 
+  /** The uncompressed size of the keys in the live tables. */
+  get liveKeyBytes(): number {
+    let bytes = 0;
+    for (const { tables } of this.#current.runs) for (const { placed } of tables) bytes += placed.meta.keyBytes;
+    return bytes;
+  }
+
   /** Memory that the open tables occupy outside the caches. */
   get pinnedBytes(): number {
     let bytes = this.#keyFilter.sizeBytes;

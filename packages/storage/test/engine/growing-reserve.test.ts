@@ -70,6 +70,21 @@ for (const isFlushed of [false, true]) {
   });
 }
 
+test('long keys that take little space in a compressed table can all be deleted on a full disk', async () => {
+  const world = new World();
+  const keys = Array.from({ length: 1000 }, (_, n) => keyOf(`${'prefix'.repeat(150)} ${n}`));
+  const first = await world.open(EMBEDDED);
+  for (const [n, key] of keys.entries()) put(first, key, recordOf(n + 1, 'v'));
+  await world.scheduler.settle(first.flush());
+  await world.scheduler.settle(first.close());
+  const engine = await world.open(EMBEDDED);
+  world.disk.capacityBytes = world.disk.usedBytes();
+  engine.setPurgeRule(() => ({ horizon: Number.MAX_SAFE_INTEGER, wallMs: 0 }));
+  for (const [n, key] of keys.entries()) engine.withLoaded(() => put(engine, key, recordOf(1_000_000 + n)));
+  await world.scheduler.runFor(10_000);
+  assert.deepEqual([engine.refusedBatches, engine.valueCount(0), engine.isFull], [0, 0, false]);
+});
+
 test('after a crash at any point of its growth, a start restores the reserve and the acknowledged writes', async () => {
   for (let operation = 1, hasCrashed = true; hasCrashed; operation += 1) {
     const world = new World({ seed: operation });
