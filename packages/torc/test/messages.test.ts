@@ -54,6 +54,12 @@ test('invalid options are rejected by name, before the directory is created', as
   assert.ok(!existsSync(directory));
 });
 
+test('null selects the default timeout and conflict rule, as it did in release 0.3', async () => {
+  const options = JSON.parse('{"timeoutMs":null,"buckets":[{"name":"sets","db":1,"conflict":null}]}') as OpenOptions;
+  await using store = await open(join(root, 'nulls'), options);
+  await store.bucket('sets').put('k', 'v');
+});
+
 test('a path that names a file is explained', async () => {
   const file = join(root, 'file');
   writeFileSync(file, '');

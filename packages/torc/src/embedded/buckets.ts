@@ -18,7 +18,7 @@ export interface BucketOptions {
  */
 export function resolveBucketOptions(given: readonly BucketOptions[]): readonly Bucket[] {
   if (!Array.isArray(given)) throw invalidOption('buckets', 'an array');
-  if (given.some(({ conflict }: BucketOptions) => ![undefined, 'latest', 'siblings'].includes(conflict)))
+  if (given.some(({ conflict }: BucketOptions) => !['latest', 'siblings'].includes(conflict ?? 'latest')))
     throw invalidOption('conflict of a bucket', 'latest or siblings');
   const buckets = bucketsWithDefaults(given);
   if (typeof buckets === 'string') throw new TorcError('invalid', buckets);

@@ -5,8 +5,8 @@ export function invalidOption(name: string, expected: string): TorcError {
   return new TorcError('invalid', `the option ${name} must be ${expected}`);
 }
 
-export function requireValidTimeout(timeoutMs: number | undefined): void {
-  if (timeoutMs === undefined || (timeoutMs > 0 && timeoutMs <= 2 ** 31)) return;
+export function requireValidTimeout(timeoutMs: number | null | undefined): void {
+  if (timeoutMs === undefined || timeoutMs === null || (timeoutMs > 0 && timeoutMs <= 2 ** 31)) return;
   throw invalidOption('timeoutMs', 'a number above 0 and at most 2^31');
 }
 
