@@ -1,24 +1,46 @@
 /** Encodes a client command as a RESP array of bulk strings. Each argument is copied once, into a single array. */
-import { asciiBytes, copyBytes } from '@torc/base/bytes';
+import { copyBytes } from '@torc/base/bytes';
 
-/** Encodes a command as a RESP array. String arguments must be ASCII, so pass keys and values as bytes. */
-export function encodeRespCommand(args: readonly (string | Uint8Array)[]): Uint8Array {
-  const parts = args.map((arg) => (typeof arg === 'string' ? asciiBytes(arg) : arg));
-  const heads = [asciiBytes(`*${parts.length}\r\n`), ...parts.map((part) => asciiBytes(`$${part.length}\r\n`))];
-  const size = [...heads, ...parts].reduce((sum, { length }) => sum + length, 2 * parts.length);
-  const bytes = new Uint8Array(size);
-  let at = 0;
-  const put = (from: Uint8Array): void => {
-    copyBytes(from, 0, from.length, bytes, at);
-    at += from.length;
-  };
-  put(heads[0] as Uint8Array);
-  for (const [index, part] of parts.entries()) {
-    put(heads[index + 1] as Uint8Array);
-    put(part);
-    bytes[at] = 0x0d;
-    bytes[at + 1] = 0x0a;
-    at += 2;
+const ARRAY = 0x2a;
+const BULK = 0x24;
+
+/**
+ * Encodes a command as a RESP array. String arguments must be ASCII, so pass keys and values as bytes. The array from
+ * `allocate` need not be zeroed.
+ */
+export function encodeRespCommand(
+  args: readonly (string | Uint8Array)[],
+  allocate: (length: number) => Uint8Array = (length) => new Uint8Array(length),
+): Uint8Array {
+  let size = headerBytes(args.length);
+  for (const { length } of args) size += headerBytes(length) + length + 2;
+  const bytes = allocate(size);
+  let at = writeHeader(bytes, 0, ARRAY, args.length);
+  for (const arg of args) {
+    at = writeHeader(bytes, at, BULK, arg.length);
+    if (typeof arg === 'string') for (let i = 0; i < arg.length; i += 1) bytes[at + i] = arg.charCodeAt(i) & 0x7f;
+    else copyBytes(arg, 0, arg.length, bytes, at);
+    at = writeLineEnd(bytes, at + arg.length);
   }
   return bytes;
+}
+
+/** The size of a type byte, the digits of `count`, and CRLF. */
+function headerBytes(count: number): number {
+  let size = 4;
+  for (let power = 10; power <= count; power *= 10) size += 1;
+  return size;
+}
+
+function writeHeader(bytes: Uint8Array, at: number, type: number, count: number): number {
+  const end = at + headerBytes(count) - 2;
+  bytes[at] = type;
+  for (let i = end - 1, rest = count; i > at; i -= 1, rest = Math.floor(rest / 10)) bytes[i] = 0x30 + (rest % 10);
+  return writeLineEnd(bytes, end);
+}
+
+function writeLineEnd(bytes: Uint8Array, at: number): number {
+  bytes[at] = 0x0d;
+  bytes[at + 1] = 0x0a;
+  return at + 2;
 }

@@ -60,8 +60,12 @@ interface Unfinished {
 const INCOMPLETE = Symbol('incomplete');
 const BEGUN = Symbol('begun');
 
+/** Returns a copy of a bulk string. */
+export type BulkCopier = (bytes: Uint8Array, start: number, end: number) => Uint8Array;
+
 export class ReplyDecoder {
   readonly #limits: ReplyLimits;
+  readonly #copy: BulkCopier | undefined;
   #bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
   /** The undecoded input is `#bytes[#at, #end)`. */
   #at = 0;
@@ -75,8 +79,9 @@ export class ReplyDecoder {
   #replyBytes = 0;
   #broken: CodecError | undefined;
 
-  constructor(limits: ReplyLimits = DEFAULT_REPLY_LIMITS) {
+  constructor(limits: ReplyLimits = DEFAULT_REPLY_LIMITS, copy?: BulkCopier) {
     this.#limits = limits;
+    this.#copy = copy;
   }
 
   /** Number of bytes received that are not part of a completed reply. */
@@ -227,7 +232,7 @@ export class ReplyDecoder {
       throw new CodecError('not RESP: a bulk string does not end with CRLF');
     this.#at = to + 2;
     if (kind === '!') return new ErrorReply(textOf(this.#bytes, from, to));
-    if (kind === '$') return this.#bytes.slice(from, to);
+    if (kind === '$') return this.#copy?.(this.#bytes, from, to) ?? this.#bytes.slice(from, to);
     // A verbatim string starts with a three-letter format and a colon.
     if (length < 4 || this.#bytes[from + 3] !== 0x3a)
       throw new CodecError('not RESP: a verbatim string has no format prefix');
