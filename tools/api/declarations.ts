@@ -63,7 +63,8 @@ function endOf(source: string, from: number): number {
     if ('})]'.includes(character)) depth -= 1;
     if (depth > 0) continue;
     if (character === ';') return at + 1;
-    if (character === '}' && /^export (declare )?(class|interface)/.test(source.slice(from, from + 30))) return at + 1;
+    if (character === '}' && /^export (declare )?(abstract )?(class|interface)/.test(source.slice(from, from + 40)))
+      return at + 1;
   }
   throw new Error('cannot find the end of a declaration');
 }

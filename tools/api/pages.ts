@@ -42,10 +42,11 @@ function section({ name, about, text }: Declaration, from: string): string {
   return `## ${name}\n\n${words}\`\`\`ts\n${text}\n\`\`\`\n\nFrom [${source}](../../${source}).\n`;
 }
 
+/** The overloads of a function are joined, under the docstring of the first. */
 function find(file: string, name: string): Declaration {
-  const found = declarationsOf(readBuilt(file)).find((declaration) => declaration.name === name);
-  if (found === undefined) throw new Error(`${file} does not declare ${name}`);
-  return found;
+  const found = declarationsOf(readBuilt(file)).filter((declaration) => declaration.name === name);
+  if (found[0] === undefined) throw new Error(`${file} does not declare ${name}`);
+  return { ...found[0], text: found.map(({ text }) => text).join('\n') };
 }
 
 function builtFile(folder: string, specifier: string): string {

@@ -7,19 +7,14 @@ import { checkServerIdentity, connect as connectTls, createSecureContext, type S
 import { TorcError } from './api/errors.ts';
 import type { ClientPlatform } from './connection/platform.ts';
 import type { TlsOptions } from './connection/setup.ts';
+import { NODE_JS_CLOCK } from './timers.ts';
 
-const LARGEST_DELAY_MS = 2 ** 31 - 1;
 const CONNECT_MS = 3000;
+const READ_BYTES = 64 * 1024;
 
 export const NODE_JS_PLATFORM: ClientPlatform = {
-  clock: {
-    monotonicMs: () => performance.now(),
-    setTimer(delayMs, callback) {
-      const timer = setTimeout(callback, Math.min(Math.ceil(delayMs), LARGEST_DELAY_MS));
-      return { cancel: () => clearTimeout(timer) };
-    },
-  },
-  dial: createDialer(undefined),
+  clock: NODE_JS_CLOCK,
+  dial: createDialer(undefined, new Uint8Array(READ_BYTES)),
   freshBytes: (count) => randomBytes(count),
   fraction: () => Math.random(),
 };

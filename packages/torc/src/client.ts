@@ -50,3 +50,14 @@ export type {
 export type { ScriptValue } from '@torc/client/api/script-value';
 export type { Message, Subscription } from '@torc/client/api/subscription';
 export type { Store };
+export type { IncrementOptions, Transaction } from '@torc/client/api/views/atomic/transaction';
+export type { WatchOptions } from '@torc/client/api/key-wait';
+export type { JsonPutOptions, JsonView, UpdateOptions } from '@torc/client/api/views/json-view';
+export type { ExpiryOptions } from '@torc/client/api/views/backend';
+export { InvalidValue, type ViewOptions } from '@torc/client/api/views/json-codec';
+export type { SchemaIssue, SchemaResult, StandardSchema } from '@torc/client/api/views/standard-schema';
+export type { CollectionView } from '@torc/client/api/views/collection-view';
+export type { HashView } from '@torc/client/api/views/hash-view';
+export type { ListView, PopOptions } from '@torc/client/api/views/list-view';
+export type { SetView } from '@torc/client/api/views/set-view';
+export type { RangeOptions, RankOptions, ScoredMember, SortedSetView } from '@torc/client/api/views/sorted-set-view';

@@ -17,11 +17,12 @@ import { root } from '../../../tools/root.ts';
 import { smokeTestServer, versionOf } from '../../../tools/smoke/serve.ts';
 import { filesUnder } from '../../../tools/source/files.ts';
 import { COMPILERS, installExternalTools, NODE_JS_BINARIES, runOutsideCheckout, PNPM, YARN } from './external-tools.ts';
+import { TYPE_PROGRAM, VALIDATORS } from './typed/type-program.ts';
 
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
 const [oldest = '', , newer = ''] = NODE_JS_BINARIES;
 
-/** The first program of the README: it writes and reads `hello`. */
+/** The first program of the README: it writes and updates an account. */
 const PROGRAM = /^```js\n(.*?)^```/ms.exec(readFileSync(join(root, 'README.md'), 'utf8'))?.[1] ?? '';
 
 /** A program that exercises more of the library's API, using only the built package. */
@@ -144,7 +145,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     assert.equal(await versionOf([node, command]), version);
     await smokeTestServer([node, command]);
     await writeFile(join(directory, 'first.mjs'), PROGRAM);
-    assert.equal(await runOutsideCheckout(directory, node, 'first.mjs'), 'hello\n');
+    assert.equal(await runOutsideCheckout(directory, node, 'first.mjs'), '101\n');
     await rm(join(directory, 'data'), { recursive: true });
   }
 
@@ -223,6 +224,24 @@ describe('the npm package', { timeout: 900_000 }, () => {
     for (const node of [oldest, process.execPath]) {
       assert.equal(await runOutsideCheckout(directory, node, 'dispose.mjs'), '0\nclosed\nclosed\n');
     }
+  });
+
+  it("infers types from three validators, rejects wrong uses, and compiles the library page's examples", async () => {
+    const directory = await project('typed');
+    await runOutsideCheckout(directory, 'npm', 'install', '--prefer-offline', tarball, ...VALIDATORS);
+    const page = readFileSync(join(root, 'docs/using/library.md'), 'utf8');
+    const examples = [...page.matchAll(/^```ts\n(.*?)^```/gms)].map(([, text = '']) => text);
+    assert.ok(examples.length > 0 && !examples.some((text) => / as [A-Za-z]|!\./.test(text)), 'no example has a cast');
+    for (const [at, text] of [TYPE_PROGRAM, ...examples].entries()) await writeFile(join(directory, `${at}.mts`), text);
+    for (const compiler of COMPILERS) {
+      await runOutsideCheckout(directory, newer, compiler, '--init');
+      await runOutsideCheckout(directory, newer, compiler, '--noEmit');
+      await rm(join(directory, 'tsconfig.json'));
+    }
+    const lines = ['zod', 'valibot', 'arktype'].map(
+      (name) => `1 the stored value of the key "${name}:b" is invalid at balance\n`,
+    );
+    assert.equal(await runOutsideCheckout(directory, process.execPath, '0.mts'), lines.join(''));
   });
 
   it('installs globally with the npm command in the manual', async () => {

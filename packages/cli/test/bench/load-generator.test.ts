@@ -37,6 +37,7 @@ function storeOf(before: (request: number, values: Map<string, Buffer>) => Promi
     eval: () => Promise.reject(new Error('not asked for')),
     command: () => Promise.reject(new Error('not asked for')),
     subscribe: () => Promise.reject(new Error('not asked for')),
+    track: () => assert.fail('not asked for'),
     close: () => Promise.resolve(),
   };
   return new Store(driver, NODE_JS_PLATFORM.clock, { timeoutMs: 5000 });

@@ -112,7 +112,7 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
       const commands = commandsOf(block).filter(isRun);
       const run = commands.some(({ command }) => command.includes(IMPORTS_REDIS)) ? runImports : runCommands;
       if (commands.length > 0) test(`the commands at ${block.at} succeed`, () => run(commands));
-      if (block.language === 'js')
+      if (block.language === 'js' || (block.language === 'ts' && block.at.startsWith('docs/using/')))
         test(`the program at ${block.at} prints its output`, () => runCommands([programCommand(block)]));
       if (block.language === 'redis') test(`the replies at ${block.at} are as shown`, () => runExchange(block));
     }
@@ -194,8 +194,9 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
 
 function programCommand(block: CodeBlock): DocumentedCommand {
   const node = `'${process.execPath}' --conditions=torc-src`;
+  const file = `program.m${block.language}`;
   return {
-    command: [`cat > program.mjs <<'END' && ${node} program.mjs`, ...block.lines, 'END'].join('\n'),
+    command: [`cat > ${file} <<'END' && ${node} ${file}`, ...block.lines, 'END'].join('\n'),
     prints: expectedOutputOf(block).join('\n'),
   };
 }

@@ -25,7 +25,7 @@ const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[
 
 /** Returns a copy, so the caller may modify its array afterwards. */
 export function bytesOf(
-  what: 'key' | 'value' | 'id' | 'prefix' | 'argument' | 'script' | 'channel' | 'message',
+  what: 'key' | 'value' | 'id' | 'prefix' | 'argument' | 'script' | 'channel' | 'message' | 'field' | 'member',
   bytes: Bytes,
 ): Uint8Array {
   if (typeof bytes === 'string') {
@@ -39,7 +39,7 @@ export function bytesOf(
 
 /** Wraps the bytes in a `Buffer` without copying them. */
 export function bufferOf(bytes: Uint8Array): NodeBuffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** Encodes bytes losslessly as a string, for use as a `Map` key. */

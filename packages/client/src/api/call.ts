@@ -28,15 +28,15 @@ export class PendingCall {
   mayHaveTakenEffect = false;
   /** Whether the call runs a script, whose errors have a code of their own. */
   runsScript = false;
+  /** Whether the reply's bytes are only parsed or copied, and never reach the application. */
+  isReplyTransient = false;
   readonly #clock: CallTimeoutClock;
   readonly #signal: AbortSignal | undefined;
   #interruption: TorcError | undefined;
   #interruptListeners: (() => void)[] = [];
 
   constructor(clock: CallTimeoutClock, options: CallOptions, timeoutMs: number, isWrite: boolean) {
-    const limitMs = options.timeoutMs ?? timeoutMs;
-    if (!(limitMs > 0 && limitMs <= 2 ** 31))
-      throw new TorcError('invalid', 'timeoutMs must be above 0 and at most 2^31');
+    const limitMs = checkTimeoutMs(options.timeoutMs ?? timeoutMs);
     this.level = options.level === undefined ? undefined : checkConsistencyLevel(options.level);
     this.deadlineMs = clock.monotonicMs() + limitMs;
     this.isWrite = isWrite;
@@ -57,6 +57,11 @@ export class PendingCall {
   whenInterrupted(listener: () => void): void {
     if (this.#interruption === undefined) this.#interruptListeners.push(listener);
     else listener();
+  }
+
+  /** Called just before a request of this call is written to a connection. */
+  onSend(): void {
+    this.mayHaveTakenEffect = true;
   }
 
   /** Throws if the call has timed out or was aborted. */
@@ -111,4 +116,9 @@ export class PendingCall {
     for (const listener of this.#interruptListeners.splice(0)) listener();
     return this.#interruption;
   }
+}
+
+export function checkTimeoutMs(timeoutMs: number): number {
+  if (timeoutMs > 0 && timeoutMs <= 2 ** 31) return timeoutMs;
+  throw new TorcError('invalid', 'timeoutMs must be above 0 and at most 2^31');
 }

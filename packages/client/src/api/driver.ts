@@ -69,6 +69,13 @@ export interface MessageSink {
   whenEnded(listener: () => void): void;
 }
 
+/** A request to hear of the next change of a key. */
+export interface KeyTracking {
+  /** Resolves with `true` once later changes will be reported, and with `false` if that is not possible now. */
+  readonly isActive: Promise<boolean>;
+  cancel(): void;
+}
+
 /**
  * The contract for implementations:
  *
@@ -98,5 +105,7 @@ export interface StoreDriver {
   publish(channel: Uint8Array, payload: Uint8Array, call: PendingCall): number | Promise<number>;
   /** Completes when the subscription is active. It stays active until `sink` has ended. */
   subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): void | Promise<void>;
+  /** Calls `onChange` when the key may have changed. That can happen during a command, so it must only set a flag. */
+  track(key: Uint8Array, onChange: () => void): KeyTracking;
   close(): Promise<void>;
 }

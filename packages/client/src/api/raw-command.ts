@@ -3,8 +3,14 @@ import { latin1Text } from '@torc/base/bytes';
 import { type Bytes, bytesOf } from './bytes.ts';
 import { TorcError } from './errors.ts';
 
+/** A command of the application or of a typed view. */
 export interface RawCommand {
-  readonly words: readonly Uint8Array[];
+  /** Strings must be ASCII. */
+  readonly words: readonly (string | Uint8Array)[];
+  /** The key whose leader should receive the command. */
+  readonly key: Uint8Array | undefined;
+  /** Reads may be repeated. A `current-read` goes to the leader even at a level that would accept a stale replica. */
+  readonly access: 'read' | 'current-read' | 'write';
   /** Whether the command may wait for other clients. It then needs a connection of its own. */
   readonly mayBlock: boolean;
   readonly runsScript: boolean;
@@ -23,11 +29,12 @@ export function rawCommandOf(given: readonly (Bytes | number)[]): RawCommand {
   if (words[0] === undefined) throw new TorcError('invalid', 'a command needs at least its name');
   const name = wordOf(words[0]);
   if (STATEFUL.has(name)) {
-    const advice = 'use eval for a transaction, subscribe for messages, or a Redis client';
+    const advice = 'use transaction, subscribe, or a Redis client';
     throw new TorcError('invalid', `${name.toUpperCase()} depends on the state of a connection: ${advice}`);
   }
   const mayBlock = BLOCKING.test(name) || (name.startsWith('xread') && words.some((word) => wordOf(word) === 'block'));
-  return { words, mayBlock, runsScript: /^(eval|fcall)/.test(name) };
+  // The first argument is usually the key. If it is not, the node forwards the command.
+  return { words, key: words[1], access: 'write', mayBlock, runsScript: /^(eval|fcall)/.test(name) };
 }
 
 function wordOf(bytes: Uint8Array): string {

@@ -3,16 +3,28 @@
  * copies arguments, and handles contexts, siblings, timeouts and abort signals.
  */
 import { groupBy } from '@torc/base/group-by';
+import { expiringIncrementWords } from './views/atomic/scripts.ts';
+import { type IncrementOptions, runTransaction, type Transaction } from './views/atomic/transaction.ts';
 import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer } from './bytes.ts';
-import { PendingCall, type CallTimeoutClock, type CallOptions } from './call.ts';
+import type { CallTimeoutClock, CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
+import { type WatchOptions, watchKey } from './key-wait.ts';
 import { rawCommandOf } from './raw-command.ts';
 import type { Resolver } from './resolvers.ts';
 import type { ScriptValue } from './script-value.ts';
 import { Session } from './session.ts';
+import { StoreCalls } from './store-calls.ts';
 import { Subscription } from './subscription.ts';
+import { durationWord, integerWord, nameBytes } from './views/backend.ts';
+import { HashView } from './views/hash-view.ts';
+import { JsonCodec, type ViewOptions } from './views/json-codec.ts';
+import { JsonView } from './views/json-view.ts';
+import { ListView } from './views/list-view.ts';
+import { SetView } from './views/set-view.ts';
+import { SortedSetView } from './views/sorted-set-view.ts';
+import { StoreBackend } from './views/store-backend.ts';
 
 export interface GetOptions extends CallOptions {
   /** Merges siblings into one value. Without a resolver, a key with several values fails with `conflict`. */
@@ -87,16 +99,71 @@ export interface StoreOptions {
  */
 export class Store {
   readonly #driver: StoreDriver;
-  readonly #clock: CallTimeoutClock;
-  readonly #options: StoreOptions;
+  readonly #calls: StoreCalls;
+  readonly #backend: StoreBackend;
   readonly #subscriptions = new Set<Subscription>();
-  #closing: Promise<void> | undefined;
 
   /** @internal */
   constructor(driver: StoreDriver, clock: CallTimeoutClock, options: StoreOptions) {
     this.#driver = driver;
-    this.#clock = clock;
-    this.#options = options;
+    this.#calls = new StoreCalls(driver, clock, options.timeoutMs);
+    this.#backend = new StoreBackend(this.#calls);
+  }
+
+  /**
+   * Returns a view of the JSON values whose keys start with `prefix`. Give their type as `json<Account>('account:')`,
+   * or pass a schema, which also validates them. A view holds no resources.
+   */
+  json<T = unknown, Input = T>(prefix = '', options: ViewOptions<T, Input> = {}): JsonView<T, Input> {
+    nameBytes('prefix', prefix);
+    return new JsonView(this.#backend, prefix, new JsonCodec(options));
+  }
+
+  /** Returns a view of a hash whose values are JSON. */
+  hash<T = unknown, Input = T>(key: string, options: ViewOptions<T, Input> = {}): HashView<T, Input> {
+    return new HashView(this.#backend, key, new JsonCodec(options));
+  }
+
+  /** Returns a view of a list whose elements are JSON. */
+  list<T = unknown, Input = T>(key: string, options: ViewOptions<T, Input> = {}): ListView<T, Input> {
+    return new ListView(this.#backend, key, new JsonCodec(options));
+  }
+
+  /** Returns a view of a set of strings. To write a value, use `put`. */
+  set<Member extends string = string>(key: string): SetView<Member> {
+    // Users of Redis clients will try `set(key, value)`, which must not appear to succeed.
+    if (arguments.length > 1)
+      throw new TorcError('invalid', 'set(key) returns a view of a set: use put to write a value');
+    return new SetView(this.#backend, key);
+  }
+
+  /** Returns a view of a sorted set of strings. */
+  sortedSet<Member extends string = string>(key: string): SortedSetView<Member> {
+    return new SortedSetView(this.#backend, key);
+  }
+
+  /**
+   * Runs `work`, commits all of its writes or none, and returns its result. If a value that it has read has changed
+   * meanwhile, it runs again, so it must have no other side effects. If it throws, nothing is written. Conflicts are
+   * retried until the timeout. After `unknown`, the transaction is not repeated.
+   */
+  transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
+    return runTransaction(this.#backend, work, options);
+  }
+
+  /** Adds an integer to a counter atomically, and returns the sum. A missing key starts at 0. */
+  async increment(key: Bytes, by = 1, options: IncrementOptions = {}): Promise<number> {
+    const [name, amount] = [bytesOf('key', key), integerWord('the increment', by)];
+    const words =
+      options.expiresInMs === undefined
+        ? ['INCRBY', name, amount]
+        : expiringIncrementWords(name, amount, durationWord('expiresInMs', options.expiresInMs));
+    return Number(await this.#calls.send('write', name, words, options));
+  }
+
+  /** Like `JsonView.watch`, for a value of any bytes. */
+  async *watch(key: Bytes, options: WatchOptions = {}): AsyncGenerator<NodeBuffer | undefined, void, undefined> {
+    yield* watchKey(this.#calls, bytesOf('key', key), options);
   }
 
   /** Returns the value of a key, or `undefined` if it does not exist. Siblings are merged with `options.resolver`. */
@@ -106,33 +173,38 @@ export class Store {
 
   /** Returns all values of a key, and the context for a write that supersedes them. */
   read(key: Bytes, options: CallOptions = {}): Promise<Reading> {
-    return this.#call(options, false, (call) => this.#driver.read(bytesOf('key', key), call));
+    return this.#calls.run(options, false, (call) => this.#driver.read(bytesOf('key', key), call));
   }
 
   /** Writes a value. Resolves once it is durable on as many replicas as the consistency level requires. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Applied> {
-    return this.#call(options, true, (call) =>
+    return this.#calls.run(options, true, (call) =>
       this.#driver.write(bytesOf('key', key), bytesOf('value', value), writeParametersOf(options), call),
     );
   }
 
   /** Deletes a key, and returns whether it had a value. */
   delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
-    return this.#call(options, true, (call) => this.#driver.remove(bytesOf('key', key), call));
+    return this.#calls.run(options, true, (call) => this.#driver.remove(bytesOf('key', key), call));
   }
 
   /**
-   * Reads a key, passes its values to `change`, and writes the result with the causal context of the read. This is not
-   * a transaction. After two concurrent updates, a database with the conflict rule `siblings` returns both values for
-   * the next reader to merge. One with the rule `latest` returns only one of them.
+   * Reads a key, passes its values to `change` once, and writes the result with the causal context of the read. It
+   * works without a leader. This store's updates of one key run in turn, but unlike `JsonView.update`, they are not
+   * atomic towards other stores. After two concurrent updates, a database with the conflict rule `siblings` returns
+   * both values for the next reader to merge. One with the rule `latest` returns only one of them.
    */
   async update(
     key: Bytes,
     change: (values: readonly NodeBuffer[]) => Bytes,
     options: Omit<PutOptions, 'context'> = {},
   ): Promise<Applied> {
-    const { values, context } = await this.read(key, options);
-    return this.put(key, change(values), { ...options, context });
+    const name = bytesToMapKey(bytesOf('key', key));
+    const ownKey = ownBytes(key);
+    return this.#calls.inTurn([name], options, async () => {
+      const { values, context } = await this.read(ownKey, options);
+      return this.put(ownKey, change(values), { ...options, context });
+    });
   }
 
   /**
@@ -145,12 +217,13 @@ export class Store {
       throw new TorcError('invalid', `the batch exceeds the limit of ${batchOperations} operations: nothing was done`);
     }
     const copied = operations.map(copyOf);
-    const endMs = this.#clock.monotonicMs() + (options.timeoutMs ?? this.#options.timeoutMs);
+    const { clock, timeoutMs } = this.#calls;
+    const endMs = clock.monotonicMs() + (options.timeoutMs ?? timeoutMs);
     return runSequentiallyPerKey(
       copied,
       ({ key }) => bytesToMapKey(key),
       batchWindow,
-      (operation) => this.#runOperation(operation, { ...options, timeoutMs: endMs - this.#clock.monotonicMs() }),
+      (operation) => this.#runOperation(operation, { ...options, timeoutMs: endMs - clock.monotonicMs() }),
     );
   }
 
@@ -160,15 +233,14 @@ export class Store {
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<NodeBuffer, void, undefined> {
     const prefix = bytesOf('prefix', options.prefix ?? '');
-    const beginCall = (): PendingCall => new PendingCall(this.#clock, options, this.#options.timeoutMs, false);
-    for await (const page of this.#driver.pages(prefix, beginCall)) {
+    for await (const page of this.#calls.pages(prefix, options)) {
       for (const key of page) yield bufferOf(key);
     }
   }
 
   /** Checks whether a write that failed with `UnknownOutcome` was applied. Pass the `id` of that error. */
   resolve(key: Bytes, id: string, options: CallOptions = {}): Promise<Resolution> {
-    return this.#call(options, false, (call) => this.#driver.resolve(bytesOf('key', key), id, call));
+    return this.#calls.run(options, false, (call) => this.#driver.resolve(bytesOf('key', key), id, call));
   }
 
   /**
@@ -176,7 +248,7 @@ export class Store {
    * call fails with the code `script`, and the script's earlier writes stay.
    */
   eval(script: Bytes, options: EvalOptions = {}): Promise<ScriptValue> {
-    return this.#call(options, true, (call) => {
+    return this.#calls.run(options, true, (call) => {
       const keys = (options.keys ?? []).map((key) => bytesOf('key', key));
       const args = (options.args ?? []).map((arg) => bytesOf('argument', typeof arg === 'number' ? String(arg) : arg));
       return this.#driver.eval(bytesOf('script', script), keys, args, call);
@@ -190,7 +262,7 @@ export class Store {
    * above its own timeout.
    */
   command(words: readonly (Bytes | number)[], options: CallOptions = {}): Promise<ScriptValue> {
-    return this.#call(options, true, (call) => this.#driver.command(rawCommandOf(words), call));
+    return this.#calls.run(options, true, (call) => this.#driver.command(rawCommandOf(words), call));
   }
 
   /**
@@ -198,7 +270,7 @@ export class Store {
    * bucket. Messages are not stored, and arrive at most once.
    */
   publish(channel: Bytes, message: Bytes, options: Omit<CallOptions, 'level'> = {}): Promise<number> {
-    return this.#call(options, true, (call) =>
+    return this.#calls.run(options, true, (call) =>
       this.#driver.publish(bytesOf('channel', channel), bytesOf('message', message), call),
     );
   }
@@ -215,7 +287,7 @@ export class Store {
     this.#subscriptions.add(subscription);
     subscription.sink.whenEnded(() => this.#subscriptions.delete(subscription));
     try {
-      await this.#call(options, false, (call) => this.#driver.subscribe(topics, subscription.sink, call));
+      await this.#calls.run(options, false, (call) => this.#driver.subscribe(topics, subscription.sink, call));
       return subscription;
     } catch (error) {
       subscription.close();
@@ -229,13 +301,13 @@ export class Store {
   }
 
   /**
-   * Closes the store and its subscriptions, and releases its resources. It is safe to call more than once. In a network
-   * client, pending calls fail with `closed`, except that writes which were already sent fail with `unknown`.
+   * Closes the store, ends its subscriptions and watches, and releases its resources. It is safe to call more than
+   * once. In a network client, pending calls fail with `closed`, except that writes which were already sent fail with
+   * `unknown`.
    */
   close(): Promise<void> {
     for (const subscription of this.#subscriptions) subscription.close();
-    this.#closing ??= this.#driver.close();
-    return this.#closing;
+    return this.#calls.close();
   }
 
   /** Closes the store at the end of an `await using` block. */
@@ -263,12 +335,6 @@ export class Store {
       if (!(error instanceof TorcError)) throw error;
       return { do: 'failed', error };
     }
-  }
-
-  async #call<T>(options: CallOptions, isWrite: boolean, work: (call: PendingCall) => T | Promise<T>): Promise<T> {
-    if (this.#closing !== undefined) throw new TorcError('closed', 'the store is closed');
-    const call = new PendingCall(this.#clock, options, this.#options.timeoutMs, isWrite);
-    return call.run(() => work(call));
   }
 }
 

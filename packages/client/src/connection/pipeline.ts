@@ -9,9 +9,10 @@
  *    that the following replies still match their requests.
  * 4. The setup requests (AUTH and SELECT) are sent first, and nothing else is sent until they have succeeded.
  */
+import { copyBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { ClientConnection, type ConnectionEnd } from '@torc/wire/resp/client-connection';
-import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ClientConnection, type ClientConnectionEvents, type ClientSocket, type ClientSocketEvents, type ConnectionEnd } from '@torc/wire/resp/client-connection';
+import { ErrorReply, type PushReply, type Reply } from '@torc/wire/resp/reply';
 import type { ClientPlatform } from './platform.ts';
 import type { ConnectionSetup } from './setup.ts';
 
@@ -56,6 +57,8 @@ export interface RequestCallbacks {
    * of the connection does not wait for such a reply.
    */
   readonly isInternal?: boolean;
+  /** Whether the reply is discarded soon and never reaches the application, so that it may use pooled memory. */
+  readonly isReplyTransient?: boolean;
   /** Called just before the request is sent. */
   onSend(): void;
 }
@@ -69,6 +72,8 @@ interface PendingRequest {
 }
 
 export class Pipeline {
+  /** Receives the RESP3 messages that answer no request. */
+  onPush: ((push: PushReply) => void) | undefined;
   readonly #connection: ClientConnection;
   readonly #limits: PipelineLimits;
   #waiting: PendingRequest[] = [];
@@ -79,6 +84,7 @@ export class Pipeline {
   #ended: { readonly why: string; readonly isRefusal: boolean } | undefined;
   readonly #onEnd: (why: string) => void;
   #receivedChunks = 0;
+  #hasAnswered = false;
   #isRetired = false;
 
   constructor(
@@ -90,12 +96,20 @@ export class Pipeline {
   ) {
     this.#limits = limits;
     this.#onEnd = onEnd;
-    this.#connection = new ClientConnection((events) => platform.dial(address, events, tls), requests, {
+    const events: ClientConnectionEvents = {
       ready: () => this.#flush(),
       received: () => (this.#receivedChunks += 1),
       reply: (reply) => this.#answer(reply),
+      push: (push) => this.onPush?.(push),
       ended: (end) => this.#end(end),
-    });
+    };
+    const dial = (socketEvents: ClientSocketEvents): ClientSocket => platform.dial(address, socketEvents, tls);
+    this.#connection = new ClientConnection(dial, requests, events, (bytes, start, end) => this.#copy(bytes, start, end));
+  }
+
+  /** Whether any request has been answered. */
+  get hasAnswered(): boolean {
+    return this.#hasAnswered;
   }
 
   get hasEnded(): boolean {
@@ -168,6 +182,14 @@ export class Pipeline {
     reject(new ConnectionLost('the request was cancelled before it was sent', false));
   }
 
+  /** Allocating and collecting a separate buffer costs as much as parsing a small JSON value. */
+  #copy(bytes: Uint8Array, start: number, end: number): Uint8Array {
+    if (this.#waiting[0]?.requester.isReplyTransient !== true) return bytes.slice(start, end);
+    const copy = Buffer.allocUnsafe(end - start);
+    copyBytes(bytes, start, end, copy, 0);
+    return copy;
+  }
+
   #answer(reply: Reply): void {
     if (reply instanceof ErrorReply && reply.text.startsWith(MAX_CLIENTS_ERROR)) {
       for (const waiting of this.#waiting) waiting.isSent = false;
@@ -177,6 +199,7 @@ export class Pipeline {
     if (first === undefined) throw new CodecError('received a reply without a pending request');
     this.#sentCount -= 1;
     this.#bytes -= first.bytes.length;
+    this.#hasAnswered = true;
     first.resolve(reply);
     if (this.#isRetired) this.retire();
   }

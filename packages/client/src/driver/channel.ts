@@ -11,7 +11,7 @@ export interface Request {
   readonly args: readonly Argument[];
   /** Whether it is safe to resend the request even if the first attempt may have reached the node. */
   readonly mayRepeat: boolean;
-  /** Whether the command comes from `Store.command`, so that its reply may have any form. */
+  /** Whether the command comes from `Store.command` or a view, so that its reply may have any form. */
   readonly isRaw?: true;
   /** Whether the command may wait for other clients, so that it must not share a connection. */
   readonly mayBlock?: boolean;
@@ -29,7 +29,7 @@ export interface Request {
   readonly connectionLevel?: Level | undefined;
 }
 
-export interface CommandChannel extends Pick<StoreDriver, 'subscribe'> {
+export interface CommandChannel extends Pick<StoreDriver, 'subscribe' | 'track'> {
   /** Whether the server is a standalone node of an earlier release, which supports only Redis commands. */
   readonly isRedisOnly: boolean;
   /** Returns a successful reply. Failures are thrown, according to the contract of `StoreDriver`. */

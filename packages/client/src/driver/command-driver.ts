@@ -7,6 +7,7 @@ import { encodeHex, operationIdText } from '@torc/base/hex';
 import type { PendingCall } from '../api/call.ts';
 import type {
   Applied,
+  KeyTracking,
   MessageSink,
   Reading,
   Resolution,
@@ -33,6 +34,8 @@ import type { Argument, CommandChannel, Request } from './channel.ts';
 const PAGE_KEYS = 1000;
 /** TORC.SCAN fails with these on an older release, for a user who may only SCAN, and rather than repeat keys. */
 const NEEDS_PLAIN_SCAN: ReadonlySet<TorcErrorCode> = new Set(['unsupported', 'denied', 'invalid']);
+/** The levels at which a read may be served by a replica that is behind its leader. */
+const REPLICA_LEVELS: ReadonlySet<Level> = new Set([1, 'one', 'local_one', 'local_quorum']);
 
 export interface DriverOptions {
   readonly readLevel?: Level | undefined;
@@ -138,13 +141,20 @@ export class RedisCommandStoreDriver implements StoreDriver {
     return this.#ask(call, { key: keys[0], args, mayRepeat: false, connectionLevel }, parseEvalReply);
   }
 
-  command({ words, mayBlock, runsScript }: RawCommand, call: PendingCall): ScriptValue | Promise<ScriptValue> {
-    const connectionLevel = this.#channel.isRedisOnly
-      ? undefined
-      : (call.level ?? this.#options.writeLevel ?? 'quorum');
-    call.runsScript = runsScript;
-    // The first argument is usually the key. If it is not, the node forwards the command.
-    const request = { key: words[1], args: words, mayRepeat: false, isRaw: true, mayBlock, connectionLevel } as const;
+  command(command: RawCommand, call: PendingCall): ScriptValue | Promise<ScriptValue> {
+    const { words, key, access, mayBlock } = command;
+    const wanted = call.level ?? (access === 'write' ? this.#options.writeLevel : this.#options.readLevel) ?? 'quorum';
+    const level = access === 'current-read' && REPLICA_LEVELS.has(wanted) ? 'quorum' : wanted;
+    call.runsScript = command.runsScript;
+    const request: Request = {
+      key,
+      args: words,
+      mayRepeat: access !== 'write',
+      isRaw: true,
+      mayBlock,
+      readsAnyReplica: level === 'one' || level === 1,
+      connectionLevel: this.#channel.isRedisOnly ? undefined : level,
+    };
     return this.#ask(call, request, parseEvalReply);
   }
 
@@ -158,6 +168,10 @@ export class RedisCommandStoreDriver implements StoreDriver {
 
   subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): void | Promise<void> {
     return this.#channel.subscribe(topics, sink, call);
+  }
+
+  track(key: Uint8Array, onChange: () => void): KeyTracking {
+    return this.#channel.track(key, onChange);
   }
 
   close(): Promise<void> {

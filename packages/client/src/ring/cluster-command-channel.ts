@@ -11,7 +11,7 @@
  */
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { PendingCall } from '../api/call.ts';
-import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
+import type { KeyTracking, MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
 import type { ClientPlatform } from '../connection/platform.ts';
@@ -23,6 +23,7 @@ import type { Endpoint } from './endpoint.ts';
 import type { RingEndpoints } from './endpoints.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import { SubscriberLink } from './subscriber-link.ts';
+import { TrackingLink } from './tracking-link.ts';
 
 /** The delay before the first retry. Published in `docs/reference/limits.md`. */
 const FIRST_BACKOFF_MS = 10;
@@ -41,6 +42,7 @@ export class ClusterCommandChannel implements CommandChannel {
   readonly #platform: ClientPlatform;
   readonly #endpoints: RingEndpoints;
   readonly #budget: RetryBudget;
+  readonly #tracking: TrackingLink;
   /**
    * Whether the servers support the `MET` command option, which makes a reply say whether the operation was
    * linearizable. Becomes `false` when a server rejects the option, as Torc 0.0 does.
@@ -51,6 +53,7 @@ export class ClusterCommandChannel implements CommandChannel {
     this.#platform = platform;
     this.#endpoints = endpoints;
     this.#budget = budget;
+    this.#tracking = new TrackingLink(platform, endpoints);
   }
 
   get isRedisOnly(): boolean {
@@ -58,7 +61,12 @@ export class ClusterCommandChannel implements CommandChannel {
   }
 
   close(): Promise<void> {
+    this.#tracking.close();
     return this.#endpoints.close();
+  }
+
+  track(key: Uint8Array, onChange: () => void): KeyTracking {
+    return this.#tracking.track(key, onChange);
   }
 
   subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): Promise<void> {
@@ -67,7 +75,7 @@ export class ClusterCommandChannel implements CommandChannel {
   }
 
   /** Sends a request, and retries it on other nodes where that is safe. */
-  async ask(request: Request, call: PendingCall): Promise<Reply> {
+  ask(request: Request, call: PendingCall): Promise<Reply> {
     const { levelDenial } = this.#endpoints;
     // Fail without sending if the request needs a non-default consistency level and the user lacks permission for
     // TORC.LEVEL, which sets that level. The command would be pipelined behind the rejected TORC.LEVEL, and would run
@@ -75,16 +83,27 @@ export class ClusterCommandChannel implements CommandChannel {
     if (levelDenial !== undefined && (request.connectionLevel ?? 'quorum') !== 'quorum') {
       throw new TorcError('denied', levelDenial);
     }
-    const tried = new Set<string>();
+    const tried: Endpoint[] = [];
+    const first = this.#send(this.#next(request, call, tried), request, call);
+    // Nearly every first attempt succeeds, and that case costs less without an asynchronous function.
+    const recover = (): Promise<Reply> => this.#recover(first, request, call, tried);
+    return first.reply.then((reply) => {
+      if (reply instanceof ErrorReply) return recover();
+      this.#budget.succeeded();
+      return reply;
+    }, recover);
+  }
+
+  /** Handles the failure of the first attempt. */
+  async #recover(first: Sent, request: Request, call: PendingCall, tried: Endpoint[]): Promise<Reply> {
     // True once a write has been sent without a reply arriving. From then on the write may have been applied, so the
     // call must not fail with an error code that means "nothing was written".
     let isOpen = false;
     // The last error reply from a node. It is more informative than a later connection failure, so it is preferred.
     let refusal: TorcError | undefined;
     for (let attempt = 0; ; attempt += 1) {
-      call.check();
-      const endpoint = this.#next(request, call, tried);
-      const outcome = await this.#attempt(endpoint, request, call);
+      const sent = attempt === 0 ? first : this.#send(this.#next(request, call, tried), request, call);
+      const outcome = await this.#outcomeOf(sent, request, call);
       if ('reply' in outcome) {
         this.#budget.succeeded();
         return outcome.reply;
@@ -99,45 +118,52 @@ export class ClusterCommandChannel implements CommandChannel {
         throw isOpen ? toUnknownOutcomeError(error, call) : error;
       if (isLost) this.#endpoints.refreshInBackground();
       await call.sleep(this.#backoffMs(attempt));
+      call.check();
     }
   }
 
   /** Picks the next node to try, preferring one that this call has not tried yet. */
-  #next({ key, readsAnyReplica }: Request, { isWrite }: PendingCall, tried: Set<string>): Endpoint {
+  #next({ key, readsAnyReplica }: Request, { isWrite }: PendingCall, tried: Endpoint[]): Endpoint {
     const read = readsAnyReplica === true ? 'reads-any-copy' : undefined;
     const endpoints = this.#endpoints.inOrder(key, isWrite ? 'writes' : read);
-    if (endpoints.every(({ address }) => tried.has(address))) tried.clear();
-    const endpoint = endpoints.find(({ address }) => !tried.has(address));
+    if (endpoints.every((one) => tried.includes(one))) tried.length = 0;
+    const endpoint = endpoints.find((one) => !tried.includes(one));
     if (endpoint === undefined) throw new TorcError('unavailable', 'the client has no node address to try');
-    tried.add(endpoint.address);
+    tried.push(endpoint);
     return endpoint;
   }
 
-  async #attempt(endpoint: Endpoint, request: Request, call: PendingCall, redirects = 0): Promise<Attempt> {
-    const { args, mayRepeat } = request;
+  #send(endpoint: Endpoint, request: Request, call: PendingCall): Sent {
+    const { args } = request;
     // If the command specifies no consistency level, reset the connection's level to `quorum`. Otherwise the command
     // would run at the level that an earlier call set on this connection.
     const connectionLevel = request.connectionLevel ?? (args.includes('LEVEL') ? undefined : 'quorum');
     const asksMet = request.wantsMet === true && this.#knowsMet;
     try {
-      const reply = await (request.mayBlock === true
-        ? endpoint.askOnOwnConnection(args, call, connectionLevel)
-        : endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel));
-      const [, host, port] = reply instanceof ErrorReply ? (MOVED.exec(reply.text) ?? []) : [];
+      const reply =
+        request.mayBlock === true
+          ? endpoint.askOnOwnConnection(args, call, connectionLevel)
+          : endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel);
+      return { endpoint, asksMet, reply };
+    } catch (error) {
+      return { endpoint, asksMet, reply: Promise.reject(error) };
+    }
+  }
+
+  async #outcomeOf(sent: Sent, request: Request, call: PendingCall, redirects = 0): Promise<Attempt> {
+    try {
+      const reply = await sent.reply;
+      if (!(reply instanceof ErrorReply)) return { reply };
+      const [, host, port] = MOVED.exec(reply.text) ?? [];
       if (host !== undefined && redirects < MAX_REDIRECTS) {
         call.check();
-        return await this.#attempt(
-          this.#endpoints.redirected(formatHostPort(host, Number(port))),
-          request,
-          call,
-          redirects + 1,
-        );
+        const target = this.#endpoints.redirected(formatHostPort(host, Number(port)));
+        return await this.#outcomeOf(this.#send(target, request, call), request, call, redirects + 1);
       }
-      const error = errorOfReply(reply, call);
-      if (error === undefined) return { reply };
-      if (asksMet && error.message === 'ERR syntax error') {
+      const error = errorOfReply(reply, call) as TorcError;
+      if (sent.asksMet && error.message === 'ERR syntax error') {
         this.#knowsMet = false;
-        return await this.#attempt(endpoint, request, call);
+        return await this.#outcomeOf(this.#send(sent.endpoint, request, call), request, call);
       }
       const mayTryAgain = error.code === 'unavailable' || (error.code === 'timed-out' && !call.isWrite);
       return { error, mayTryAgain, isLost: false };
@@ -152,7 +178,7 @@ export class ClusterCommandChannel implements CommandChannel {
         return { error: new TorcError('denied', message), mayTryAgain: false, isLost: false };
       }
       const lost = new TorcError('unavailable', `no node can be reached: ${message}`, { cause: error });
-      return { error: lost, mayTryAgain: !wasSent || !call.isWrite || mayRepeat, isLost: wasSent };
+      return { error: lost, mayTryAgain: !wasSent || !call.isWrite || request.mayRepeat, isLost: wasSent };
     }
   }
 
@@ -160,6 +186,13 @@ export class ClusterCommandChannel implements CommandChannel {
     const maxMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(attempt, 10));
     return maxMs * (0.5 + this.#platform.fraction() / 2);
   }
+}
+
+/** A request that was handed to an endpoint. */
+interface Sent {
+  readonly endpoint: Endpoint;
+  readonly asksMet: boolean;
+  readonly reply: Promise<Reply>;
 }
 
 /** The result of one attempt. `isLost` means that the request may have arrived but no reply was received. */

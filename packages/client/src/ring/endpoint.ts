@@ -47,11 +47,14 @@ export class Endpoint {
 
   /** Whether the node is in backoff after a recent failure. Other nodes are tried first. */
   get isPaused(): boolean {
-    return this.#platform.clock.monotonicMs() < this.#backoffUntilMs;
+    return this.#backoffUntilMs > 0 && this.#platform.clock.monotonicMs() < this.#backoffUntilMs;
   }
 
-  /** Sends a command. `connectionLevel` is set on the connection first, for commands that have no `LEVEL` option. */
-  async ask(args: readonly Argument[], call: PendingCall, connectionLevel?: Level): Promise<Reply> {
+  /**
+   * Sends a command, or throws if that is impossible. `connectionLevel` is set on the connection first, for commands
+   * that have no `LEVEL` option.
+   */
+  ask(args: readonly Argument[], call: PendingCall, connectionLevel?: Level): Promise<Reply> {
     if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
     const pipeline = this.#connected();
     const receivedChunks = pipeline.receivedChunks;
@@ -61,19 +64,11 @@ export class Endpoint {
       if (call.leftMs === 0 && pipeline.receivedChunks === receivedChunks && this.#pipeline === pipeline) {
         this.#pipeline = undefined;
         this.#retired.add(pipeline);
-        this.#onFailure();
+        this.#onFailure(pipeline);
       }
       if (this.#retired.has(pipeline)) pipeline.retire();
     });
-    const requester = {
-      get isOver(): boolean {
-        return call.isOver;
-      },
-      onSend: (): void => {
-        call.mayHaveTakenEffect = true;
-      },
-    };
-    const request = encodeRespCommand(args);
+    const request = encodeRespCommand(args, allocatePooled);
     if (connectionLevel !== undefined && connectionLevel !== this.#connectionLevel) {
       const level = levelBytes(connectionLevel);
       // Check that the pipeline has room for both TORC.LEVEL and the command before queuing either. Otherwise
@@ -84,9 +79,7 @@ export class Endpoint {
       this.#connectionLevel = connectionLevel;
       this.#setLevel(pipeline, level);
     }
-    const reply = await pipeline.ask(request, requester);
-    this.#failures = 0;
-    return reply;
+    return pipeline.ask(request, call);
   }
 
   /** Like `ask`, on a connection that no other command uses meanwhile. A call that is cut short closes it. */
@@ -162,11 +155,11 @@ export class Endpoint {
 
   #ended(pipeline: Pipeline): void {
     this.#retired.delete(pipeline);
-    if (this.#pipeline === pipeline) this.#onFailure();
+    if (this.#pipeline === pipeline) this.#onFailure(pipeline);
   }
 
-  #onFailure(): void {
-    this.#failures += 1;
+  #onFailure({ hasAnswered }: Pipeline): void {
+    this.#failures = hasAnswered ? 1 : this.#failures + 1;
     const pauseMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(this.#failures - 1, 10));
     this.#backoffUntilMs = this.#platform.clock.monotonicMs() + pauseMs * (0.5 + this.#platform.fraction() / 2);
     this.#options.lost();
@@ -175,4 +168,9 @@ export class Endpoint {
 
 function levelBytes(level: Level): Uint8Array {
   return encodeRespCommand(['TORC.LEVEL', 'READ', String(level), 'WRITE', String(level)]);
+}
+
+/** Uses Node's pool, because a separate buffer for each small request costs more than encoding it. */
+function allocatePooled(length: number): Uint8Array {
+  return Buffer.allocUnsafe(length);
 }

@@ -21,6 +21,8 @@ const MAX_ENDPOINTS = 1024;
 
 const READ_FROM_LEADER_MS = 1000;
 
+const NO_PREFERENCE: readonly string[] = [];
+
 export interface RingEndpointsOptions {
   readonly seeds: readonly string[];
   readonly setup: ConnectionSetup;
@@ -34,6 +36,8 @@ export class RingEndpoints {
   readonly #options: RingEndpointsOptions;
   readonly #endpoints = new Map<string, Endpoint>();
   #table: SlotTable | undefined;
+  /** Caches the order of the endpoints for each list of replicas in the table, because every call needs one. */
+  #orders = new WeakMap<readonly string[], readonly Endpoint[]>();
   readonly #readBalancer = new ReadBalancer(() => this.#platform.fraction());
   #isStandalone = false;
   #isRedisOnly = false;
@@ -92,7 +96,7 @@ export class RingEndpoints {
   inOrder(key: Uint8Array | undefined, access?: 'writes' | 'reads-any-copy'): readonly Endpoint[] {
     this.#refreshIfDue();
     const table = this.#table;
-    if (key === undefined || table === undefined) return this.#endpointsOf([]);
+    if (key === undefined || table === undefined) return this.#endpointsOf(NO_PREFERENCE);
     const replicas = table.replicasOf(key);
     if (access === 'writes') this.#readBalancer.wrote(key, this.#platform.clock.monotonicMs());
     if (access !== 'reads-any-copy') return this.#endpointsOf(replicas);
@@ -103,8 +107,12 @@ export class RingEndpoints {
 
   /** Returns the given nodes followed by all other known nodes, with recently failed ones moved to the end. */
   #endpointsOf(first: readonly string[]): readonly Endpoint[] {
-    const known = new Set([...first, ...(this.#table?.addresses ?? []), ...this.#options.seeds]);
-    const endpoints = [...known].map((address) => this.#endpoint(address));
+    let endpoints = this.#orders.get(first);
+    if (endpoints === undefined) {
+      const known = new Set([...first, ...(this.#table?.addresses ?? []), ...this.#options.seeds]);
+      endpoints = [...known].map((address) => this.#endpoint(address));
+      this.#orders.set(first, endpoints);
+    }
     const paused = endpoints.filter(({ isPaused }) => isPaused);
     return paused.length === 0 ? endpoints : [...endpoints.filter((endpoint) => !paused.includes(endpoint)), ...paused];
   }
@@ -149,7 +157,7 @@ export class RingEndpoints {
   /** Requests the slot table from each node in turn, until one answers. */
   async #ask(): Promise<void> {
     this.#refreshedMs = this.#platform.clock.monotonicMs();
-    for (const endpoint of this.#endpointsOf([]).slice(0, MAX_ENDPOINTS)) {
+    for (const endpoint of this.#endpointsOf(NO_PREFERENCE).slice(0, MAX_ENDPOINTS)) {
       if (this.#isClosed) return;
       try {
         if (await this.#askOne(endpoint)) return;
@@ -185,6 +193,7 @@ export class RingEndpoints {
     }
     if (isFirst && this.#options.hasLogin) await this.#probeLevels(endpoint, call);
     this.#table = table;
+    this.#orders = new WeakMap();
     this.#forgetAllBut([...table.addresses, ...this.#options.seeds]);
     return true;
   }

@@ -87,7 +87,7 @@ export class FakePlatform implements ClientPlatform {
     };
     void work.catch(() => undefined).finally(done);
     for (const endMs = this.nowMs + maxMs; ; ) {
-      for (let turn = 0; turn < 50 && !isDone; turn += 1) await Promise.resolve();
+      for (let turn = 0; turn < 500 && !isDone; turn += 1) await Promise.resolve();
       if (isDone) return work;
       const next = [...this.#timers].sort((a, b) => a.dueMs - b.dueMs)[0];
       assert.ok(next !== undefined && next.dueMs <= endMs, `nothing more happens; seen: ${this.seen.join(' | ')}`);

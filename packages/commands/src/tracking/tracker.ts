@@ -115,7 +115,7 @@ export class Tracker implements KeyChangeListener, TrackingHost {
   close(): void {
     this.#isClosed = true;
     this.#lingerTimer?.cancel();
-    this.#node.keyChanges.stopListening();
+    this.#node.keyChanges.stopListening(this);
   }
 
   changed(db: number, { bytes, start, end }: KeyBytes, writer: number): void {
@@ -160,6 +160,6 @@ export class Tracker implements KeyChangeListener, TrackingHost {
   #linger(): void {
     this.#lingerTimer?.cancel();
     if (this.#clients.size > 0 || this.#isClosed) return;
-    this.#lingerTimer = this.clock.setTimer(LINGER_MS, () => this.#node.keyChanges.stopListening());
+    this.#lingerTimer = this.clock.setTimer(LINGER_MS, () => this.#node.keyChanges.stopListening(this));
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Reports the keys that change on this node, for client-side caching (`docs/internals/tracking.md`). The reports go to
- * the local listener and, on a ring, to the members that have subscribed.
+ * the local listeners and, on a ring, to the members that have subscribed.
  *
  * 1. Every key that a standalone node or a leader writes is reported (`store/key-write-signal.ts`). That covers
  *    collections, because each change of one also writes its head.
@@ -70,6 +70,7 @@ interface KeyChangesDeps {
 export class KeyChanges {
   /** Whether this node or another member has a listener. */
   isActive = false;
+  /** Passes each report to all local listeners. Present while there is one. */
   listener: KeyChangeListener | undefined = undefined;
   /** Present on a ring member. */
   relay: KeyChangeRelay | undefined = undefined;
@@ -77,6 +78,8 @@ export class KeyChanges {
   localWriter = 0;
   readonly fieldExpiries: FieldExpirySchedule;
   readonly #deps: KeyChangesDeps;
+  /** The server's tracking clients have one listener, and the stores of an embedding application another. */
+  readonly #listeners = new Set<KeyChangeListener>();
   #isMuted = false;
 
   constructor(deps: KeyChangesDeps) {
@@ -89,12 +92,14 @@ export class KeyChanges {
 
   /** Resolves when the listener receives the changes of all reachable members. */
   listen(listener: KeyChangeListener): Promise<void> {
-    this.listener = listener;
+    this.#listeners.add(listener);
+    this.listener ??= broadcastTo(this.#listeners);
     this.updateHook();
-    return this.relay?.subscribe(listener) ?? Promise.resolve();
+    return this.relay?.subscribe(this.listener) ?? Promise.resolve();
   }
 
-  stopListening(): void {
+  stopListening(listener: KeyChangeListener): void {
+    if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return;
     this.listener = undefined;
     this.relay?.unsubscribe();
     this.updateHook();
@@ -149,4 +154,16 @@ export class KeyChanges {
     listener?.changed(db, key, request === undefined ? localWriter : (relay?.clientOf(request) ?? 0));
     relay?.changed(db, key, request);
   }
+}
+
+function broadcastTo(listeners: ReadonlySet<KeyChangeListener>): KeyChangeListener {
+  return {
+    changed(db, key, client): void {
+      for (const listener of listeners) listener.changed(db, key, client);
+    },
+    readByScript: (key, client) => listeners.forEach((listener) => listener.readByScript(key, client)),
+    readWithoutLeader: (key, client) => listeners.forEach((listener) => listener.readWithoutLeader(key, client)),
+    reset: (reason) => listeners.forEach((listener) => listener.reset(reason)),
+    completeUntil: (timeMs) => listeners.forEach((listener) => listener.completeUntil(timeMs)),
+  };
 }

@@ -4,9 +4,9 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Disk } from '@torc/base/ports/disk';
-import type { CallTimeoutClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
+import { NODE_JS_CLOCK } from '@torc/client/timers';
 import type { Bucket } from '@torc/node/bucket';
 import { enrolDataDirectory, type EnrolOptions } from '@torc/node/membership/enrol';
 import { composeNode } from '@torc/node/compose';
@@ -16,7 +16,7 @@ import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { LIBRARY_ADVICE } from '../embedded/advice.ts';
 import { requireBucketByName } from '../embedded/buckets.ts';
-import { createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
+import { batchListenerFor, createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
 import { toStartError } from '../embedded/failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from '../embedded/listening.ts';
 
@@ -36,7 +36,6 @@ export interface ClusterNodeDeps {
   readonly takeDisk: () => Promise<{ readonly disk: Disk; readonly release: () => void }>;
   readonly expected: Omit<EnrolOptions, 'node'>;
   readonly buckets: readonly Bucket[];
-  readonly clock: CallTimeoutClock;
   readonly storeOptions: StoreOptions;
 }
 
@@ -69,12 +68,16 @@ export class ClusterNode {
 
   /** Returns the store for the named bucket on this node. */
   bucket(name: string): Store {
-    const { buckets, clock, storeOptions } = this.#parts;
+    const { buckets, storeOptions } = this.#parts;
     const channel = createEmbeddedCommandChannel(
       requireBucketByName(buckets, name).db,
       () => this.#requireRunning().embedded,
     );
-    return new Store(new RedisCommandStoreDriver(channel, { freshId: () => randomBytes(8) }), clock, storeOptions);
+    return new Store(
+      new RedisCommandStoreDriver(channel, { freshId: () => randomBytes(8) }),
+      NODE_JS_CLOCK,
+      storeOptions,
+    );
   }
 
   /**
@@ -127,12 +130,7 @@ export class ClusterNode {
       const { identity, topology } = await enrolDataDirectory(runtime.ports.disk, { ...expected, node: name });
       const node = await composeNode(
         runtime.ports,
-        {
-          durable: (batch) => embedded?.durable(batch),
-          refused: (batch) => embedded?.refused(batch),
-          abandoned: (above) => embedded?.abandoned(above),
-          stopped: (error) => embedded?.stopped(error),
-        },
+        batchListenerFor(() => embedded),
         runtime.options,
         { ...identity, topology, transport: (own) => network.open({ clock, address: name, identity: own }) },
       );

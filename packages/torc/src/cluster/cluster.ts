@@ -122,7 +122,6 @@ export class Cluster {
           ports,
           directory: options.directory === undefined ? '' : join(options.directory, name),
           buckets,
-          clock,
           expected,
           storeOptions: { timeoutMs },
           takeDisk: diskOf(options.directory, name),

@@ -1,6 +1,6 @@
 /** Runs library calls on an in-process node (standalone or a ring member), and tracks the pending ones. */
 import type { PendingCall } from '@torc/client/api/call';
-import type { MessageSink, SubscriptionTopics } from '@torc/client/api/driver';
+import type { KeyTracking, MessageSink, SubscriptionTopics } from '@torc/client/api/driver';
 import { TorcError } from '@torc/client/api/errors';
 import { errorOfReply, toUnknownOutcomeError } from '@torc/client/driver/reply-parsers';
 import type { CommandChannel, Request } from '@torc/client/driver/channel';
@@ -16,6 +16,7 @@ import type { EmbeddedServerOptions } from '@torc/server/embedded-server';
 import { errorCodeOf } from '@torc/server/process/error-code';
 import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
+import { EmbeddedTracking } from './embedded-tracking.ts';
 import { toTorcError } from './failures.ts';
 import { inlineWorkerModules } from './worker-modules.ts';
 
@@ -27,6 +28,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
   readonly #commands: EmbeddedCommands;
   /** Runs the commands of `Store.command`. */
   readonly #rawCommands: EmbeddedCommands;
+  readonly #tracking: EmbeddedTracking;
   #server: RespServer | undefined;
   #listening: Promise<number> | undefined;
   /**
@@ -45,6 +47,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
     this.#host = startEmbeddedHost(node, ports, this.#workers);
     this.#commands = new EmbeddedCommands(this.#host, new JsValueReplyBuffer());
     this.#rawCommands = new EmbeddedCommands(this.#host, new DecodingReplyBuffer());
+    this.#tracking = new EmbeddedTracking(node.keyChanges, ports.clock);
   }
 
   ask(
@@ -77,6 +80,11 @@ export class EmbeddedNode implements CommitLogBatchListener {
       this.#sinks.delete(sink);
       end();
     });
+  }
+
+  track(key: Uint8Array, onChange: () => void): KeyTracking {
+    if (this.#stopReason !== undefined) throw this.#stopReason;
+    return this.#tracking.track(key, onChange);
   }
 
   /** Starts to serve RESP, unless it does already, and resolves with the port. */
@@ -132,6 +140,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
     this.#server?.stopped();
     void this.#server?.close();
     this.node.keyLocks.stop();
+    this.#tracking.close();
     for (const sink of this.#sinks) sink.failed(why);
     for (const abort of this.#pendingCalls) {
       abort(why);
@@ -142,6 +151,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
 
   /** Waits for pending calls, then closes the node. The caller must ensure that no new calls arrive. */
   async close(): Promise<void> {
+    this.#tracking.close();
     this.node.waits.stop();
     if (this.#pendingCalls.size > 0) {
       await new Promise<void>((resolve) => {
@@ -184,6 +194,16 @@ export class EmbeddedNode implements CommitLogBatchListener {
   }
 }
 
+/** Returns a listener for a node that is still starting. It passes the events on once `now` returns the node. */
+export function batchListenerFor(now: () => EmbeddedNode | undefined): CommitLogBatchListener {
+  return {
+    durable: (batch) => now()?.durable(batch),
+    refused: (batch) => now()?.refused(batch),
+    abandoned: (above) => now()?.abandoned(above),
+    stopped: (error) => now()?.stopped(error),
+  };
+}
+
 function listenProblemOf(error: unknown): string {
   if (errorCodeOf(error) !== 'EADDRINUSE') return String(error);
   return 'it is in use (EADDRINUSE). Omit the option port to get a free one';
@@ -214,6 +234,7 @@ export function createEmbeddedCommandChannel(
     isRedisOnly: false,
     ask: (request, call) => now().ask(request, db, call),
     subscribe: (topics, sink) => now().subscribe(topics, sink),
+    track: (key, onChange) => now().track(key, onChange),
     close,
   };
 }

@@ -3,14 +3,17 @@ import { resolve } from 'node:path';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
+import { NODE_JS_CLOCK } from '@torc/client/timers';
 import { composeNode } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
 import { requireNonMemberDirectory } from '@torc/server/directory/directory-check';
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/node/eviction/budget';
+import { InProcessRuntime } from '@torc/server/in-process-runtime';
+import { MemoryDisk } from '@torc/server/ports/disk-memory';
 import { defaultMemtableBytes, loweredMemoryBudget, memoryLimitBytes } from '@torc/server/process/memory-limit';
 import { NodeRuntime, type NodeRuntimeOptions } from '@torc/server/runtime';
 import { LIBRARY_ADVICE } from './advice.ts';
-import { createEmbeddedCommandChannel, EmbeddedNode } from './embedded-node.ts';
+import { batchListenerFor, createEmbeddedCommandChannel, EmbeddedNode } from './embedded-node.ts';
 import { toStartError } from './failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
 import { invalidOption, requireValidDirectory, requireValidTimeout } from './option-checks.ts';
@@ -28,7 +31,10 @@ export interface OpenOptions {
   readonly bucket?: string;
   /** Timeout of a call in ms. Default: 5,000. */
   readonly timeoutMs?: number;
-  /** Memory budget for memtables and caches, in bytes. Default: 512 MiB, or less to fit a container's limit. */
+  /**
+   * Memory budget for memtables and caches, in bytes. Default: 512 MiB, or less to fit a container's limit. A store
+   * without a directory ignores this and `memtableBytes`, and uses 32 MiB besides its data.
+   */
   readonly memoryBytes?: number;
   /** The size at which a memtable is flushed to disk, in bytes. Default: 64 MiB, or less in a small container. */
   readonly memtableBytes?: number;
@@ -60,10 +66,15 @@ const RESERVE_STEP_BYTES = 256 * 1024;
 const REMEDY_FOR_DAMAGE =
   'Restore a backup, or copy the directory and then open it with the option salvage, which discards the damaged data';
 
-interface Opened {
+/** A node that has started. */
+interface Started {
+  /** Empty if the data is kept in memory. */
   readonly directory: string;
-  readonly runtime: NodeRuntime;
+  readonly runtime: Pick<NodeRuntime, 'holdsDirectory' | 'close'>;
   readonly embedded: EmbeddedNode;
+}
+
+interface Opened extends Started {
   readonly buckets: readonly Bucket[];
   readonly options: StoreOptions;
   closing?: Promise<void>;
@@ -77,48 +88,21 @@ export class Torc extends Store {
     const close = (): Promise<void> => (opened.closing ??= closeAll(opened));
     super(
       new RedisCommandStoreDriver(createEmbeddedCommandChannel(bucket.db, () => nodeOf(opened), close)),
-      opened.runtime.ports.clock,
+      NODE_JS_CLOCK,
       opened.options,
     );
     this.#opened = opened;
   }
 
   /** @internal */
-  static async open(directory: string, options: OpenOptions): Promise<Torc> {
-    requireValidDirectory(directory);
+  static async open(directory: string | undefined, options: OpenOptions): Promise<Torc> {
     requireValidTimeout(options.timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
     const bucket = requireBucketByName(buckets, options.bucket ?? 'default');
-    const settings = {
-      ...settingOf(options),
-      ...budgetOf(options),
-      advice: LIBRARY_ADVICE,
-      workerModules: inlineWorkerModules(),
-    };
-    try {
-      const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settings });
-      try {
-        requireNonMemberDirectory(runtime.ports.disk, LIBRARY_ADVICE);
-        const node = await composeNode(runtime.ports, runtime.listener, { ...runtime.options, buckets });
-        const embedded = new EmbeddedNode(node, runtime.ports);
-        runtime.server = embedded;
-        return new Torc(
-          {
-            directory: resolve(directory),
-            runtime,
-            embedded,
-            buckets,
-            options: { timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS },
-          },
-          bucket,
-        );
-      } catch (error) {
-        await runtime.close();
-        throw error;
-      }
-    } catch (error) {
-      throw toStartError(error, directory, REMEDY_FOR_DAMAGE);
-    }
+    const started = await (directory === undefined
+      ? startInMemory(buckets, options)
+      : startOnDisk(directory, buckets, options));
+    return new Torc({ ...started, buckets, options: { timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS } }, bucket);
   }
 
   /**
@@ -126,11 +110,11 @@ export class Torc extends Store {
    * also closes the store.
    */
   bucket(name: string): Store {
-    const { runtime, options, buckets } = this.#opened;
+    const { options, buckets } = this.#opened;
     const driver = new RedisCommandStoreDriver(
       createEmbeddedCommandChannel(requireBucketByName(buckets, name).db, () => nodeOf(this.#opened)),
     );
-    return new Store(driver, runtime.ports.clock, options);
+    return new Store(driver, NODE_JS_CLOCK, options);
   }
 
   /**
@@ -146,10 +130,60 @@ export class Torc extends Store {
 
 /**
  * Opens an embedded database in a directory, creating it if necessary. Only one process can have a directory open at a
- * time.
+ * time. Without a directory, the data is kept in memory, up to 1 GiB, until the store is closed.
  */
-export function open(directory: string, options: OpenOptions = {}): Promise<Torc> {
-  return Torc.open(directory, options);
+export function open(options?: OpenOptions): Promise<Torc>;
+export function open(directory: string, options?: OpenOptions): Promise<Torc>;
+export async function open(...args: [first?: string | OpenOptions, options?: OpenOptions]): Promise<Torc> {
+  const [first, options = {}] = args;
+  if (args.length === 0) return Torc.open(undefined, {});
+  // A directory that is missing by mistake, as in `open(process.env.DATA)`, must not give a store that loses its data.
+  const isOptions = args.length === 1 && Object.prototype.toString.call(first) === '[object Object]';
+  if (isOptions && ['directory', 'dir', 'path'].some((name) => name in (first as object))) {
+    throw new TorcError('invalid', 'the directory is not an option: pass it as the first argument');
+  }
+  if (isOptions) return Torc.open(undefined, first as OpenOptions);
+  requireValidDirectory(first);
+  return Torc.open(first as string, options);
+}
+
+async function startOnDisk(directory: string, buckets: readonly Bucket[], options: OpenOptions): Promise<Started> {
+  const settings = {
+    ...settingOf(options),
+    ...budgetOf(options),
+    advice: LIBRARY_ADVICE,
+    workerModules: inlineWorkerModules(),
+  };
+  try {
+    const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settings });
+    try {
+      requireNonMemberDirectory(runtime.ports.disk, LIBRARY_ADVICE);
+      const node = await composeNode(runtime.ports, runtime.listener, { ...runtime.options, buckets });
+      const embedded = new EmbeddedNode(node, runtime.ports);
+      runtime.server = embedded;
+      return { directory: resolve(directory), runtime, embedded };
+    } catch (error) {
+      await runtime.close();
+      throw error;
+    }
+  } catch (error) {
+    throw toStartError(error, directory, REMEDY_FOR_DAMAGE);
+  }
+}
+
+/** The node has the small buffers of a cluster's node, whatever the options for memory say. */
+async function startInMemory(buckets: readonly Bucket[], options: OpenOptions): Promise<Started> {
+  const { maxmemoryBytes: maxBytes, maxmemoryPolicy: policy } = budgetOf(options);
+  const maxmemory = (maxBytes ?? policy) === undefined ? undefined : { maxBytes, policy };
+  const runtime = new InProcessRuntime(new MemoryDisk(), { buckets, advice: LIBRARY_ADVICE });
+  let embedded: EmbeddedNode | undefined;
+  const node = await composeNode(
+    runtime.ports,
+    batchListenerFor(() => embedded),
+    { ...runtime.options, maxmemory },
+  );
+  embedded = new EmbeddedNode(node, runtime.ports);
+  return { directory: '', embedded, runtime: { holdsDirectory: () => true, close: () => runtime.close() } };
 }
 
 function nodeOf({ closing, embedded, runtime }: Opened): EmbeddedNode {

@@ -7,7 +7,7 @@
  * 2. `ended` is the last event. Replies that were already received are dropped.
  */
 import { CodecError } from '@torc/base/errors';
-import { ReplyDecoder } from './reply-decoder.ts';
+import { type BulkCopier, DEFAULT_REPLY_LIMITS, ReplyDecoder } from './reply-decoder.ts';
 import { ErrorReply, PushReply, type Reply } from './reply.ts';
 
 export interface ClientSocketEvents {
@@ -37,13 +37,14 @@ export interface ClientConnectionEvents {
   received?(sizeBytes: number): void;
   /** Called for each reply, except setup replies and push messages. A `CodecError` from it ends the connection. */
   reply(reply: Reply): void;
+  push?(push: PushReply): void;
   ended(end: ConnectionEnd): void;
 }
 
 export class ClientConnection {
   readonly #socket: ClientSocket;
   readonly #events: ClientConnectionEvents;
-  readonly #decoder = new ReplyDecoder();
+  readonly #decoder: ReplyDecoder;
   #pendingSetupCount: number;
   #wasReady = false;
   #end: ConnectionEnd | undefined;
@@ -53,7 +54,9 @@ export class ClientConnection {
     dial: (events: ClientSocketEvents) => ClientSocket,
     setup: readonly Uint8Array[],
     events: ClientConnectionEvents,
+    copy?: BulkCopier,
   ) {
+    this.#decoder = new ReplyDecoder(DEFAULT_REPLY_LIMITS, copy);
     this.#events = events;
     this.#pendingSetupCount = setup.length;
     this.#socket = dial({
@@ -101,8 +104,8 @@ export class ClientConnection {
       while (this.#end === undefined) {
         const reply = this.#decoder.next();
         if (reply === undefined) return;
-        if (reply instanceof PushReply) continue;
-        if (this.#wasReady) this.#events.reply(reply);
+        if (reply instanceof PushReply) this.#events.push?.(reply);
+        else if (this.#wasReady) this.#events.reply(reply);
         else if (reply instanceof ErrorReply) this.#abort({ kind: 'refused', why: reply.text });
         else if ((this.#pendingSetupCount -= 1) === 0) this.#becomeReady();
       }

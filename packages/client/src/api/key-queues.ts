@@ -1,0 +1,83 @@
+/**
+ * Makes one store's updates of a key run in turn, so that they do not conflict with each other.
+ *
+ * 1. A call joins the queues of all its keys at once. It thus waits only for older calls, and there is no deadlock.
+ * 2. A call that stops waiting does not let the later calls overtake the earlier ones.
+ * 3. A key has a queue only while a call runs or waits in it.
+ */
+import { TorcError } from './errors.ts';
+
+/** Published in `docs/reference/limits.md`. */
+const MAX_CALLS_PER_KEY = 65_536;
+
+interface Queue {
+  /** Resolves when all calls that have joined so far have ended. */
+  tail: Promise<unknown> | undefined;
+  callCount: number;
+  /** The number of calls that have ended without an error of the store. */
+  completedCount: number;
+}
+
+export class KeyQueues {
+  readonly #queues = new Map<string, Queue>();
+
+  isBusy(name: string): boolean {
+    return this.#queues.has(name);
+  }
+
+  /**
+   * Runs `work` in its turn, synchronously if the keys are free. `wait` must reject with `timed-out` if the turn does
+   * not come in time. It is called again if another call has completed meanwhile.
+   */
+  async run<T>(
+    names: readonly string[],
+    wait: (turn: Promise<unknown>) => unknown,
+    work: () => Promise<T>,
+  ): Promise<T> {
+    if (names.some((name) => (this.#queues.get(name)?.callCount ?? 0) >= MAX_CALLS_PER_KEY)) {
+      throw new TorcError('busy', `${MAX_CALLS_PER_KEY} updates of one key are already waiting: nothing was written`);
+    }
+    const queues = names.map((name) => this.#join(name));
+    const earlier = queues.flatMap(({ tail }) => tail ?? []);
+    let leave = (): void => {};
+    const left = new Promise<void>((resolve) => (leave = resolve));
+    const turn = Promise.all(earlier);
+    const tail = turn.then(() => left);
+    for (const queue of queues) queue.tail = tail;
+    let isCompleted = true;
+    try {
+      if (earlier.length > 0) await waitWhileMoving(queues, () => wait(turn));
+      return await work();
+    } catch (error) {
+      isCompleted = !(error instanceof TorcError);
+      throw error;
+    } finally {
+      leave();
+      for (const [at, queue] of queues.entries()) {
+        if (isCompleted) queue.completedCount += 1;
+        queue.callCount -= 1;
+        if (queue.callCount === 0) this.#queues.delete(names[at] as string);
+      }
+    }
+  }
+
+  #join(name: string): Queue {
+    const queue = this.#queues.get(name) ?? { tail: undefined, callCount: 0, completedCount: 0 };
+    this.#queues.set(name, queue);
+    queue.callCount += 1;
+    return queue;
+  }
+}
+
+async function waitWhileMoving(queues: readonly Queue[], wait: () => unknown): Promise<void> {
+  const progress = (): number => queues.reduce((sum, { completedCount }) => sum + completedCount, 0);
+  for (;;) {
+    const before = progress();
+    try {
+      await wait();
+      return;
+    } catch (error) {
+      if (!(error instanceof TorcError && error.code === 'timed-out') || progress() === before) throw error;
+    }
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * Waits until a key is in some state, for `watch` and for blocking pops. The node reports changes as it does for
+ * client-side caching. A report only prompts a read, and the key is also read at intervals, so a lost report causes a
+ * delay but never a wrong result. The wait itself writes nothing, so it can be cut short at any time.
+ */
+import type { NodeBuffer } from './bytes.ts';
+import type { CallOptions } from './call.ts';
+import { TorcError, type TorcErrorCode } from './errors.ts';
+import type { StoreCalls } from './store-calls.ts';
+
+/** Intervals between reads, with and without reports of changes. Published in `docs/reference/limits.md`. */
+const POLL_MS = { tracked: 5000, untracked: 250 };
+/** How long a read is delayed for a node to confirm that it tracks the key. */
+const TRACKING_START_MS = 1000;
+/** Without a leader, a node reports a change after every read. The pauses between such reads grow to this length. */
+const MAX_PAUSE_MS = 100;
+
+const TRANSIENT: ReadonlySet<TorcErrorCode> = new Set(['unavailable', 'timed-out', 'busy']);
+
+type Probe<T> = () => Promise<T | undefined>;
+
+/** The options of `watch`. */
+export interface WatchOptions extends Pick<CallOptions, 'level'> {
+  /** Ends the loop without an error. */
+  readonly signal?: AbortSignal;
+}
+
+export class KeyWait {
+  readonly #calls: StoreCalls;
+  readonly #key: Uint8Array;
+  readonly #signal: AbortSignal | undefined;
+  readonly #endMs: number;
+
+  constructor(calls: StoreCalls, key: Uint8Array, signal: AbortSignal | undefined, waitMs: number = Infinity) {
+    this.#calls = calls;
+    this.#key = key;
+    this.#signal = signal;
+    this.#endMs = calls.clock.monotonicMs() + waitMs;
+  }
+
+  /**
+   * Calls `probe` after each possible change until it returns a result, which is then returned. Returns `undefined` at
+   * the end of the wait. If `probe` fails with a code that may pass, such as `unavailable`, it is called again.
+   * `shortcut` is tried first, without the cost of tracking.
+   */
+  async until<T>(probe: Probe<T>, shortcut?: Probe<T>): Promise<T | undefined> {
+    const early = shortcut && (await outcomeOf(shortcut)).found;
+    if (early !== undefined) return early;
+    for (let round = 0; ; round += 1) {
+      this.#check();
+      let onChange = (): void => {};
+      const changed = new Promise<void>((resolve) => (onChange = resolve));
+      // Tracking starts before the read, so that a change cannot fall between them.
+      const tracking = this.#calls.driver.track(this.#key, onChange);
+      try {
+        const isTracked = await this.#race(TRACKING_START_MS, tracking.isActive);
+        const outcome = await outcomeOf(probe);
+        if (outcome.found !== undefined) return outcome.found;
+        if (this.#leftMs === 0 && outcome.error !== undefined) throw outcome.error;
+        if (this.#leftMs === 0) return undefined;
+        await this.#race(isTracked === true && !outcome.error ? POLL_MS.tracked : POLL_MS.untracked, changed);
+      } finally {
+        tracking.cancel();
+      }
+      if (round > 0) await this.#race(Math.min(MAX_PAUSE_MS, 2 ** round));
+    }
+  }
+
+  get #leftMs(): number {
+    return Math.max(0, this.#endMs - this.#calls.clock.monotonicMs());
+  }
+
+  #check(): void {
+    if (this.#calls.isClosed) throw new TorcError('closed', 'the store is closed');
+    if (this.#signal?.aborted === true) {
+      throw new TorcError('aborted', 'the call was aborted', { cause: this.#signal.reason });
+    }
+  }
+
+  /** Waits for `event` for at most `ms`. Throws if the store is closed or the signal fires. */
+  async #race<T>(ms: number, event?: Promise<T>): Promise<T | undefined> {
+    this.#check();
+    const { clock, closeListeners } = this.#calls;
+    const result = await new Promise<T | undefined>((resolve) => {
+      const finish = (value?: T): void => {
+        timer.cancel();
+        closeListeners.delete(interrupt);
+        this.#signal?.removeEventListener('abort', interrupt);
+        resolve(value);
+      };
+      const interrupt = (): void => finish();
+      const timer = clock.setTimer(Math.min(ms, this.#leftMs), interrupt);
+      closeListeners.add(interrupt);
+      this.#signal?.addEventListener('abort', interrupt);
+      void event?.then(finish);
+    });
+    this.#check();
+    return result;
+  }
+}
+
+async function outcomeOf<T>(probe: Probe<T>): Promise<{ readonly found?: T | undefined; readonly error?: TorcError }> {
+  try {
+    return { found: await probe() };
+  } catch (error) {
+    if (error instanceof TorcError && TRANSIENT.has(error.code)) return { error };
+    throw error;
+  }
+}
+
+/** Yields a string's current value, and then each different one that a read finds. */
+export async function* watchKey(
+  calls: StoreCalls,
+  key: Uint8Array,
+  options: WatchOptions,
+): AsyncGenerator<NodeBuffer | undefined, void, undefined> {
+  if (calls.isClosed) throw new TorcError('closed', 'the store is closed');
+  const wait = new KeyWait(calls, key, options.signal);
+  let last: { readonly value: Buffer | null } | undefined;
+  const readIfChanged = async (): Promise<typeof last> => {
+    const value = (await calls.send('current-read', key, ['GET', key], options)) as Buffer | null;
+    const isSame = last !== undefined && (value && last.value ? value.equals(last.value) : value === last.value);
+    return isSame ? undefined : { value };
+  };
+  try {
+    for (;;) {
+      last = await wait.until(readIfChanged);
+      // The application gets a copy, because it may modify the bytes.
+      yield last?.value ? Buffer.from(last.value) : undefined;
+    }
+  } catch (error) {
+    const isEnded = error instanceof TorcError && (error.code === 'aborted' || calls.isClosed);
+    if (!isEnded) throw error;
+  }
+}

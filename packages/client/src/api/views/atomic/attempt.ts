@@ -1,0 +1,139 @@
+/**
+ * One run of a transaction's function, and its commit.
+ *
+ * 1. Operations take effect in the order of their calls, whether or not they are awaited. Reads run concurrently.
+ * 2. The commit waits for all operations. If a write or a command has failed, nothing is committed, even if the
+ *    function has caught the error.
+ * 3. The function may have seen values that never existed together. Its result or its error is therefore reported only
+ *    after its reads have been validated.
+ */
+import type { CallOptions } from '../../call.ts';
+import { TorcError } from '../../errors.ts';
+import type { Retries } from '../../retries.ts';
+import type { ScriptValue } from '../../script-value.ts';
+import { bytesIn, type Change, conditionalSet, type KeyCommand, type ViewBackend } from '../backend.ts';
+import type { StoreBackend } from '../store-backend.ts';
+import { Draft } from './draft.ts';
+import { commitWords, isCommitted } from './scripts.ts';
+
+/** The number of concurrent reads of `readMany`, which is far below a connection's limit of pending requests. */
+const READ_WINDOW = 256;
+
+type Outcome<T> = { readonly result: T } | { readonly error: unknown };
+
+export class Attempt implements ViewBackend {
+  readonly owner: StoreBackend;
+  readonly draft: Draft;
+  readonly #retries: Retries;
+  /** Resolves when the writes that were called so far are in the draft, or have failed. */
+  #lastWrite: Promise<unknown> = Promise.resolve();
+  readonly #pending = new Set<Promise<unknown>>();
+  #failure: { readonly error: unknown } | undefined;
+  #hasEnded = false;
+
+  constructor(owner: StoreBackend, retries: Retries) {
+    this.owner = owner;
+    this.#retries = retries;
+    this.draft = new Draft((command) => owner.calls.send('current-read', command[1], command, retries.stepOptions()));
+  }
+
+  /** Runs the function, and waits for its operations. Throws only at the deadline, after an abort or a close. */
+  async run<T>(work: () => T | Promise<T>): Promise<Outcome<T>> {
+    try {
+      return await this.#retries.beforeDeadline(async () => {
+        try {
+          const result = await work();
+          while (this.#pending.size > 0) await Promise.all(this.#pending);
+          return this.#failure ?? { result };
+        } catch (error) {
+          return { error };
+        }
+      });
+    } finally {
+      this.#hasEnded = true;
+    }
+  }
+
+  /** Returns the function's result, or throws its error. Returns `undefined` if a read is no longer valid. */
+  async commit<T>(outcome: Outcome<T>, options: CallOptions): Promise<{ readonly result: T } | undefined> {
+    const { reads } = this.draft;
+    // Stale reads cannot explain an error such as `unavailable`. After `unknown`, the function must not run again.
+    if ('error' in outcome && outcome.error instanceof TorcError && outcome.error.code !== 'invalid')
+      throw outcome.error;
+    const writes = 'error' in outcome ? [] : this.draft.writes;
+    const key = (reads[0] ?? writes[0])?.command[1];
+    if (key !== undefined) {
+      const access = writes.length === 0 ? 'current-read' : 'write';
+      if (!isCommitted(await this.owner.calls.send(access, key, commitWords(reads, writes), options))) return undefined;
+    }
+    if ('error' in outcome) throw outcome.error;
+    return outcome;
+  }
+
+  store(operation: string): never {
+    throw new TorcError('invalid', `${operation} cannot be used in a transaction`);
+  }
+
+  read(command: KeyCommand): Promise<ScriptValue> {
+    return this.#track(() => this.#read(command));
+  }
+
+  readMany(keys: readonly Uint8Array[]): Promise<readonly ScriptValue[]> {
+    return this.#track(() =>
+      // Later writes wait, so that they cannot affect the later windows.
+      this.#afterWrites(async () => {
+        const replies: ScriptValue[] = [];
+        for (let at = 0; at < keys.length; at += READ_WINDOW) {
+          const window = keys.slice(at, at + READ_WINDOW);
+          replies.push(...(await Promise.all(window.map((key) => this.draft.read(['GET', key])))));
+        }
+        return replies;
+      }),
+    );
+  }
+
+  write(prepare: () => KeyCommand | Promise<KeyCommand>): Promise<ScriptValue> {
+    return this.#track(() => this.#write(prepare()));
+  }
+
+  /** The comparison fails only if the transaction itself has written the key while `apply` ran. */
+  update<R>(prepare: () => Change<R>): Promise<R> {
+    return this.#track(async () => {
+      const change = prepare();
+      for (;;) {
+        this.#retries.stepOptions();
+        const old = bytesIn(await this.#read(['GET', change.key]));
+        const { bytes, result } = await change.apply(old);
+        if (bytes === undefined || (await this.#write(conditionalSet(change, old, bytes))) !== null) return result;
+      }
+    });
+  }
+
+  #read(command: KeyCommand): Promise<ScriptValue> {
+    return this.#lastWrite.then(() => this.draft.read(command));
+  }
+
+  #write(command: KeyCommand | Promise<KeyCommand>): Promise<ScriptValue> {
+    // A validation may fail while earlier writes are pending. The error is reported in this write's turn.
+    if (command instanceof Promise) command.catch(() => {});
+    return this.#afterWrites(async () => this.draft.write(await command));
+  }
+
+  #afterWrites<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#lastWrite.then(work);
+    this.#lastWrite = done.catch(() => {});
+    return done;
+  }
+
+  #track<T>(operation: () => Promise<T>): Promise<T> {
+    const running = (async (): Promise<T> => {
+      if (this.#hasEnded) throw new TorcError('invalid', 'the transaction has ended: await its operations inside it');
+      return operation();
+    })();
+    const settled: Promise<unknown> = running
+      .catch((error: unknown) => (this.#failure ??= { error }))
+      .finally(() => this.#pending.delete(settled));
+    this.#pending.add(settled);
+    return running;
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * The Lua scripts behind transactions and expiring counters. A script keeps its writes if it fails halfway, so these
+ * check everything that could fail before their first write. A limit or a full disk drops all writes anyway.
+ */
+import { TorcError } from '../../errors.ts';
+import type { ScriptValue } from '../../script-value.ts';
+import { bytesToMapKey } from '../../bytes.ts';
+import { type KeyCommand, textIn, type Word } from '../backend.ts';
+
+/**
+ * Repeats the reads, and runs the writes if every reply is the same as before. The transaction is then equivalent to
+ * one that ran entirely at this instant. Returns 1, or 0 after a conflict.
+ *
+ *   ARGV    := list(read) list(write)
+ *   read    := command list(item of the reply)
+ *   write   := command type
+ *   command := name, index into KEYS, list(argument)
+ *
+ * A list starts with its length. A null reply has no item, and a number or a string has one.
+ */
+const COMMIT = `local at = 0
+local function word() at = at + 1 return ARGV[at] end
+local function command()
+  local words = {word()}
+  words[2] = KEYS[tonumber(word())]
+  for i = 1, tonumber(word()) do words[i + 2] = word() end
+  return words
+end
+for _ = 1, tonumber(word()) do
+  local reply = redis.pcall(unpack(command()))
+  if type(reply) ~= 'table' then reply = {reply or nil} end
+  if reply.err then return reply.err:find('^WRONGTYPE') and 0 or reply end
+  if #reply ~= tonumber(word()) then return 0 end
+  for i = 1, #reply do if tostring(reply[i]) ~= word() then return 0 end end
+end
+local writes, types = {}, {}
+for i = 1, tonumber(word()) do
+  local words = command()
+  local key, wanted = words[2], word()
+  if not redis.acl_check_cmd(unpack(words)) then return {err = 'NOPERM this user may not run ' .. words[1]} end
+  if wanted ~= '' and wanted ~= 'none' and wanted ~= 'string' then
+    local found = types[key] or redis.call('TYPE', key).ok
+    if found ~= 'none' and found ~= wanted then
+      return {err = 'WRONGTYPE the key ' .. key:sub(1, 200) .. ' holds a ' .. found .. ', not a ' .. wanted}
+    end
+  end
+  if wanted ~= '' then types[key] = wanted end
+  writes[i] = words
+end
+for i, words in ipairs(writes) do
+  local reply = redis.pcall(unpack(words))
+  if type(reply) == 'table' and reply.err then return i == 1 and reply or reply.err end
+end
+return 1`;
+
+const INCREMENT = `if not redis.acl_check_cmd('PEXPIRE', KEYS[1], ARGV[2], 'NX') then
+  return {err = 'NOPERM this user may not run PEXPIRE'}
+end
+local sum = redis.pcall('INCRBY', KEYS[1], ARGV[1])
+if type(sum) == 'number' then redis.call('PEXPIRE', KEYS[1], ARGV[2], 'NX') end
+return sum`;
+
+/** The type of a key, as `TYPE` reports it. */
+export type KeyType = 'none' | 'string' | 'hash' | 'list' | 'set' | 'zset';
+
+export interface RecordedRead {
+  readonly command: KeyCommand;
+  readonly reply: ScriptValue;
+}
+
+export interface DeferredWrite {
+  readonly command: KeyCommand;
+  /** The key's type after the write, or `undefined` if the write accepts and keeps any type. */
+  readonly type: KeyType | undefined;
+}
+
+/** Returns the call of the commit script. All keys are declared, so that a ring can lock them at once. */
+export function commitWords(reads: readonly RecordedRead[], writes: readonly DeferredWrite[]): Word[] {
+  const keys: Uint8Array[] = [];
+  const indexes = new Map<string, number>();
+  const args: Word[] = [String(reads.length)];
+  const addCommand = ([name, key, ...rest]: KeyCommand): void => {
+    const keyName = bytesToMapKey(key);
+    if (!indexes.has(keyName)) indexes.set(keyName, keys.push(key));
+    args.push(name, String(indexes.get(keyName)), String(rest.length), ...rest);
+  };
+  for (const { command, reply } of reads) {
+    addCommand(command);
+    const items = [reply ?? []].flat() as (Uint8Array | string | number)[];
+    args.push(String(items.length));
+    for (const item of items) args.push(item instanceof Uint8Array ? item : String(item));
+  }
+  args.push(String(writes.length));
+  for (const { command, type } of writes) {
+    addCommand(command);
+    args.push(type ?? '');
+  }
+  return [writes.length === 0 ? 'EVAL_RO' : 'EVAL', COMMIT, String(keys.length), ...keys, ...args];
+}
+
+/** Whether the commit script has committed. */
+export function isCommitted(reply: ScriptValue): boolean {
+  if (typeof reply === 'number') return reply === 1;
+  // No write is known to fail after the script's checks. If one does, the code must not claim that nothing was written.
+  throw new TorcError('script', `a write failed after the transaction's earlier writes were applied: ${textIn(reply)}`);
+}
+
+/** Returns the call of a script that increments a counter, and sets its time to live if it has none. */
+export function expiringIncrementWords(key: Uint8Array, by: string, expiresInMs: string): Word[] {
+  return ['EVAL', INCREMENT, '1', key, by, expiresInMs];
+}

@@ -1,0 +1,95 @@
+/**
+ * Optimistic transactions. The function reads from the store, and its writes are deferred. One script then checks that
+ * the reads would still return the same, and applies the writes. After a conflict the function runs again.
+ */
+import { type Bytes, bytesOf, type NodeBuffer } from '../../bytes.ts';
+import type { CallOptions } from '../../call.ts';
+import { TorcError } from '../../errors.ts';
+import { Retries } from '../../retries.ts';
+import {
+  bytesIn,
+  durationWord,
+  type ExpiryOptions,
+  expiryWords,
+  integerWord,
+  type KeyCommand,
+  type ViewBackend,
+} from '../backend.ts';
+import type { StoreBackend } from '../store-backend.ts';
+import { Attempt } from './attempt.ts';
+
+/** The options of `Store.increment`. */
+export interface IncrementOptions extends CallOptions {
+  /** Gives the counter this time to live in ms, unless it already has one. */
+  readonly expiresInMs?: number;
+}
+
+/**
+ * The argument of the function that `Store.transaction` runs. Its methods are like those of `Store`, and `view.in(tx)`
+ * gives a typed view. The level, timeout and signal of the transaction apply to all of its calls.
+ */
+export class Transaction {
+  readonly #attempt: Attempt;
+
+  /** @internal */
+  constructor(attempt: Attempt) {
+    this.#attempt = attempt;
+  }
+
+  async get(key: Bytes): Promise<NodeBuffer | undefined> {
+    const bytes = bytesIn(await this.#attempt.read(['GET', bytesOf('key', key)]));
+    // The transaction keeps the original for its commit.
+    return bytes && Buffer.from(bytes);
+  }
+
+  async put(key: Bytes, value: Bytes, options: ExpiryOptions = {}): Promise<void> {
+    const expiry = (): readonly string[] => expiryWords(options) ?? [];
+    await this.#attempt.write(() => ['SET', bytesOf('key', key), bytesOf('value', value), ...expiry()]);
+  }
+
+  async delete(key: Bytes): Promise<boolean> {
+    return (await this.#attempt.write(() => ['DEL', bytesOf('key', key)])) === 1;
+  }
+
+  async increment(key: Bytes, by = 1, { expiresInMs }: Pick<IncrementOptions, 'expiresInMs'> = {}): Promise<number> {
+    const commands: (() => KeyCommand)[] = [() => ['INCRBY', bytesOf('key', key), integerWord('the increment', by)]];
+    if (expiresInMs !== undefined) {
+      commands.push(() => ['PEXPIRE', bytesOf('key', key), durationWord('expiresInMs', expiresInMs), 'NX']);
+    }
+    const [sum] = await Promise.all(commands.map((command) => this.#attempt.write(command)));
+    return Number(sum);
+  }
+
+  /** Returns the backend for a view that so far uses `current`. @internal */
+  backendFor(current: ViewBackend): ViewBackend {
+    if (current.store('in') === this.#attempt.owner) return this.#attempt;
+    throw new TorcError('invalid', 'the view and the transaction must come from the same Store object');
+  }
+}
+
+/**
+ * The first attempt does not know its keys, so it waits for nothing. If it conflicts, or if other calls of this store
+ * are queued for a key that it would change, it joins the queues of the keys that it has read. Transactions on a busy
+ * key thus run in turn, and new ones cannot starve those that wait.
+ */
+export async function runTransaction<T>(
+  store: StoreBackend,
+  work: (transaction: Transaction) => T | Promise<T>,
+  options: CallOptions,
+): Promise<T> {
+  const { calls } = store;
+  const first = new Attempt(store, new Retries(calls, options));
+  const outcome = await first.run(() => work(new Transaction(first)));
+  const { read, rewritten } = first.draft.keyNames();
+  if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
+    const committed = await first.commit(outcome, options);
+    if (committed !== undefined) return committed.result;
+  }
+  return calls.inTurn(read, options, () => {
+    const retries = new Retries(calls, options);
+    return retries.untilCommitted(async () => {
+      const attempt = new Attempt(store, retries);
+      return attempt.commit(await attempt.run(() => work(new Transaction(attempt))), options);
+    });
+  });
+}

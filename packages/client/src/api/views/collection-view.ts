@@ -1,0 +1,62 @@
+/** The operations that the views of a hash, a list, a set and a sorted set have in common. */
+import type { CallOptions } from '../call.ts';
+import type { ScriptValue } from '../script-value.ts';
+import { durationWord, type KeyCommand, listIn, nameBytes, textIn, type ViewBackend, type Word } from './backend.ts';
+import { whenReady } from './json-codec.ts';
+import { PageSizer } from './store-backend.ts';
+
+/** A collection under one key. As in Redis, a missing key is an empty collection, and an empty one has no key. */
+export abstract class CollectionView {
+  readonly key: string;
+  /** @internal */
+  protected readonly backend: ViewBackend;
+  readonly #keyBytes: Uint8Array;
+  readonly #sizeCommand: string;
+
+  /** @internal */
+  constructor(backend: ViewBackend, key: string, sizeCommand: string) {
+    this.key = key;
+    this.backend = backend;
+    this.#keyBytes = nameBytes('key', key);
+    this.#sizeCommand = sizeCommand;
+  }
+
+  /** Returns the number of elements. */
+  async size(options: CallOptions = {}): Promise<number> {
+    return Number(await this.read(this.#sizeCommand, [], options));
+  }
+
+  /** Deletes the key with all its elements. */
+  async clear(options: CallOptions = {}): Promise<void> {
+    await this.write('DEL', () => [], options);
+  }
+
+  /** Sets the time to live of the whole collection. It has no effect on an empty one. */
+  async expire(expiresInMs: number, options: CallOptions = {}): Promise<void> {
+    await this.write('PEXPIRE', () => [durationWord('expiresInMs', expiresInMs)], options);
+  }
+
+  /** @internal */
+  protected read(name: string, args: readonly Word[], options: CallOptions): Promise<ScriptValue> {
+    return this.backend.read([name, this.#keyBytes, ...args], options);
+  }
+
+  /** @internal */
+  protected write(name: string, args: () => Word[] | Promise<Word[]>, options: CallOptions): Promise<ScriptValue> {
+    const command = (words: readonly Word[]): KeyCommand => [name, this.#keyBytes, ...words];
+    return this.backend.write(() => whenReady(args(), command), options);
+  }
+
+  /** Yields the pages of `HSCAN`, `SSCAN` or `ZSCAN`, which return no element twice. @internal */
+  protected async *pages(name: string, options: CallOptions): AsyncGenerator<readonly ScriptValue[], void, undefined> {
+    this.backend.store('an iteration');
+    const sizer = new PageSizer();
+    let cursor = '0';
+    do {
+      const reply = await sizer.fetch((count) => this.read(name, [cursor, 'COUNT', String(count)], options));
+      const [next, items] = listIn(reply);
+      cursor = textIn(next);
+      yield listIn(items);
+    } while (cursor !== '0');
+  }
+}

@@ -1,0 +1,71 @@
+/** Typed access to a hash whose values are JSON texts. */
+import type { Transaction } from './atomic/transaction.ts';
+import type { CallOptions } from '../call.ts';
+import type { ScriptValue } from '../script-value.ts';
+import { bytesIn, integerWord, listIn, nameBytes, pairsOf, type ViewBackend, type Word } from './backend.ts';
+import { CollectionView } from './collection-view.ts';
+import { type JsonCodec, whenReady } from './json-codec.ts';
+
+/** A map from fields to JSON values under one key, created by `Store.hash`. */
+export class HashView<T, Input = T> extends CollectionView {
+  readonly #codec: JsonCodec<T, Input>;
+
+  /** @internal */
+  constructor(backend: ViewBackend, key: string, codec: JsonCodec<T, Input>) {
+    super(backend, key, 'HLEN');
+    this.#codec = codec;
+  }
+
+  async get(field: string, options: CallOptions = {}): Promise<T | undefined> {
+    const reply = await this.read('HGET', [nameBytes('field', field)], options);
+    return reply === null ? undefined : this.#decode(reply, field);
+  }
+
+  /** Returns all fields in one reply. Use `entries` for a large hash. */
+  async getAll(options: CallOptions = {}): Promise<Record<string, T>> {
+    const entries: [string, T][] = [];
+    for (const [field, reply] of pairsOf(listIn(await this.read('HGETALL', [], options)))) {
+      entries.push([field, await this.#decode(reply, field)]);
+    }
+    return Object.fromEntries(entries);
+  }
+
+  async has(field: string, options: CallOptions = {}): Promise<boolean> {
+    return (await this.read('HEXISTS', [nameBytes('field', field)], options)) === 1;
+  }
+
+  async put(field: string, value: Input, options: CallOptions = {}): Promise<void> {
+    const args = (): Word[] | Promise<Word[]> => {
+      const name = nameBytes('field', field);
+      return whenReady(this.#codec.encode(value, this.key, field), ({ bytes }) => [name, bytes]);
+    };
+    await this.write('HSET', args, options);
+  }
+
+  /** Deletes a field, and returns whether it existed. */
+  async delete(field: string, options: CallOptions = {}): Promise<boolean> {
+    return (await this.write('HDEL', () => [nameBytes('field', field)], options)) === 1;
+  }
+
+  /** Adds an integer to a field of a hash of numbers, and returns the sum. The schema does not check the sum. */
+  async increment(field: number extends T ? string : never, by = 1, options: CallOptions = {}): Promise<number> {
+    const args = (): Word[] => [nameBytes('field', field), integerWord('the increment', by)];
+    return Number(await this.write('HINCRBY', args, options));
+  }
+
+  /** Iterates over the fields and values in no particular order, one page at a time. */
+  async *entries(options: CallOptions = {}): AsyncGenerator<[field: string, value: T], void, undefined> {
+    for await (const page of this.pages('HSCAN', options)) {
+      for (const [field, reply] of pairsOf(page)) yield [field, await this.#decode(reply, field)];
+    }
+  }
+
+  /** Returns this view as a part of a transaction. */
+  in(transaction: Transaction): Omit<HashView<T, Input>, 'entries' | 'in'> {
+    return new HashView(transaction.backendFor(this.backend), this.key, this.#codec);
+  }
+
+  #decode(reply: ScriptValue, field: string): T | Promise<T> {
+    return this.#codec.decode(bytesIn(reply) as Uint8Array, this.key, field);
+  }
+}

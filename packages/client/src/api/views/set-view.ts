@@ -1,0 +1,42 @@
+/** Typed access to a set of strings. */
+import type { Transaction } from './atomic/transaction.ts';
+import type { CallOptions } from '../call.ts';
+import { listIn, nameBytes, textIn, type ViewBackend } from './backend.ts';
+import { CollectionView } from './collection-view.ts';
+
+/** A set of strings under one key, created by `Store.set`. Members are stored as plain text. */
+export class SetView<Member extends string = string> extends CollectionView {
+  /** @internal */
+  constructor(backend: ViewBackend, key: string) {
+    super(backend, key, 'SCARD');
+  }
+
+  /** Adds a member, and returns whether it is new. */
+  async add(member: Member, options: CallOptions = {}): Promise<boolean> {
+    return (await this.write('SADD', () => [nameBytes('member', member)], options)) === 1;
+  }
+
+  async has(member: Member, options: CallOptions = {}): Promise<boolean> {
+    return (await this.read('SISMEMBER', [nameBytes('member', member)], options)) === 1;
+  }
+
+  /** Removes a member, and returns whether it existed. */
+  async delete(member: Member, options: CallOptions = {}): Promise<boolean> {
+    return (await this.write('SREM', () => [nameBytes('member', member)], options)) === 1;
+  }
+
+  /** Returns all members in one reply, in no particular order. Use `values` for a large set. */
+  async getAll(options: CallOptions = {}): Promise<Member[]> {
+    return listIn(await this.read('SMEMBERS', [], options)).map(textIn) as Member[];
+  }
+
+  /** Iterates over the members in no particular order, one page at a time. */
+  async *values(options: CallOptions = {}): AsyncGenerator<Member, void, undefined> {
+    for await (const page of this.pages('SSCAN', options)) yield* page.map(textIn) as Member[];
+  }
+
+  /** Returns this view as a part of a transaction. */
+  in(transaction: Transaction): Omit<SetView<Member>, 'values' | 'in'> {
+    return new SetView<Member>(transaction.backendFor(this.backend), this.key);
+  }
+}

@@ -1,0 +1,14 @@
+/** The clock for the timeouts of calls. It is not a node's clock, whose timers stop when the node is closed. */
+// Imported because the global `performance` is a getter, which makes each use slower.
+import { performance } from 'node:perf_hooks';
+import type { CallTimeoutClock } from './api/call.ts';
+
+const LARGEST_DELAY_MS = 2 ** 31 - 1;
+
+export const NODE_JS_CLOCK: CallTimeoutClock = {
+  monotonicMs: () => performance.now(),
+  setTimer(delayMs, callback) {
+    const timer = setTimeout(callback, Math.min(Math.ceil(delayMs), LARGEST_DELAY_MS));
+    return { cancel: () => clearTimeout(timer) };
+  },
+};

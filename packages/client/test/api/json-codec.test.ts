@@ -1,0 +1,117 @@
+/** Tests which values a view refuses, and how it uses schemas. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import fc from 'fast-check';
+import { z } from 'zod';
+import { InvalidValue, JsonCodec } from '../../src/api/views/json-codec.ts';
+import type { StandardSchema } from '../../src/api/views/standard-schema.ts';
+
+const plain = new JsonCodec<unknown, unknown>({});
+
+/** Writes a value and reads it back, and asserts that the write has predicted the result of the read. */
+async function roundTrip<T, Input>(schema: StandardSchema<Input, T>, input: Input): Promise<[string, T]> {
+  const codec = new JsonCodec({ schema });
+  const { bytes, value } = await codec.encode(input, 'k');
+  assert.deepEqual(await codec.decode(bytes, 'k'), value);
+  return [Buffer.from(bytes).toString(), value];
+}
+
+it('a value that JSON would damage is refused, with the path of the damage', () => {
+  const circular: unknown[] = [];
+  circular.push(circular, circular);
+  const classes = [
+    new Map(),
+    new Set(),
+    new Date(),
+    new Uint8Array(1),
+    Buffer.from('x'),
+    /x/,
+    new (class Point {
+      x = 1;
+    })(),
+  ];
+  const others = [Number.NaN, Infinity, 1n, Symbol('s'), () => {}, { toJSON: () => 1 }, [undefined], new Array(1)];
+  for (const value of [...classes, ...others]) {
+    assert.throws(() => plain.encode({ a: [0, value] }, 'k'), { code: 'invalid', message: /key "k" .* at a\.1\b/ });
+  }
+  assert.throws(() => plain.encode(undefined, 'k'), /cannot represent undefined/);
+  assert.throws(() => plain.encode(circular, 'k'), /circular/);
+});
+
+it('undefined properties, -0, shared parts and plain objects of any realm are accepted', async () => {
+  const shared = Object.assign(Object.create(null) as object, { n: -0 });
+  const value = { gone: undefined, twice: [shared, shared], other: runInNewContext('({ list: [{}] })') as unknown };
+  const { bytes } = await plain.encode(value, 'k');
+  assert.equal(Buffer.from(bytes).toString(), '{"twice":[{"n":0},{"n":0}],"other":{"list":[{}]}}');
+});
+
+it('any value is either refused or read back equal', async () => {
+  const kinds = { withBigInt: true, withDate: true, withMap: true, withSet: true, withBoxedValues: true };
+  const values = fc.anything({ ...kinds, withTypedArray: true, withSparseArray: true, withUnicodeString: true });
+  const normalized = (value: unknown): unknown => {
+    if (Array.isArray(value)) return Array.from(value, normalized);
+    if (value?.constructor !== Object) return value === 0 ? 0 : value;
+    const entries = Object.entries(value).filter(([, item]) => item !== undefined);
+    return Object.fromEntries(entries.map(([name, item]) => [name, normalized(item)]));
+  };
+  const property = fc.asyncProperty(values, async (value) => {
+    try {
+      assert.deepEqual(await plain.decode((await plain.encode(value, 'k')).bytes, 'k'), normalized(value));
+    } catch (error) {
+      if (!(error instanceof InvalidValue) || error.text !== undefined) throw error;
+    }
+  });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
+});
+
+it('bytes that are not UTF-8 are reported instead of being replaced', () => {
+  assert.throws(() => plain.decode(Uint8Array.of(0x22, 0xff, 0x22), 'k'), /not UTF-8/);
+  assert.equal(plain.decode(Buffer.from('"\ufffd"'), 'k'), '\ufffd');
+});
+
+it('a generated default is stored, and so is the removal of unknown properties', async () => {
+  let next = 1;
+  const schema = z.object({ id: z.number().default(() => next++) });
+  assert.deepEqual(await roundTrip(schema, { id: undefined, ...{ password: 'x' } }), ['{"id":1}', { id: 1 }]);
+});
+
+it('a transformation is applied once, whether its output is JSON or not', async () => {
+  assert.deepEqual(
+    await roundTrip(
+      z.number().transform((n) => n * 100),
+      2,
+    ),
+    ['2', 200],
+  );
+  assert.deepEqual(
+    await roundTrip(
+      z.string().transform((text) => JSON.parse(text) as unknown),
+      '"x"',
+    ),
+    ['"\\"x\\""', 'x'],
+  );
+  assert.deepEqual(
+    await roundTrip(
+      z.array(z.number()).transform((list) => new Set(list)),
+      [1],
+    ),
+    ['[1]', new Set([1])],
+  );
+});
+
+it('a Date is accepted only if the schema restores it', async () => {
+  const at = new Date(0);
+  assert.deepEqual(await roundTrip(z.object({ at: z.coerce.date() }), { at }), [JSON.stringify({ at }), { at }]);
+  for (const part of [z.date(), z.unknown()]) await assert.rejects(roundTrip(z.object({ at: part }), { at }), /coerce/);
+  await assert.rejects(roundTrip(z.coerce.date().nullable(), new Date(Number.NaN)), /invalid Date/);
+});
+
+it('an asynchronous schema is awaited, and sees the value as it was at the call', async () => {
+  const schema = z.object({ n: z.number().refine(async (n) => n > 0) });
+  const input = { n: 1 };
+  const written = roundTrip(schema, input);
+  input.n = -1;
+  assert.deepEqual(await written, ['{"n":1}', { n: 1 }]);
+  await assert.rejects(roundTrip(schema, input), { name: 'InvalidValue', message: / at n: / });
+});

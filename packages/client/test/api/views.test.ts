@@ -1,0 +1,69 @@
+/** Tests what typed views send to a node that fails or misses a report, which a real node does only rarely. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import type { Store } from '../../src/api/store.ts';
+import { connectOnPlatform } from '../../src/connect.ts';
+import { FakePlatform, slotsReply } from '../support/fake-platform.ts';
+
+/** Connects to one node. `replies` gives the reply to each command by name; other commands get OK. */
+async function connected(replies: Record<string, () => string>): Promise<[Store, FakePlatform]> {
+  const defaults: typeof replies = {
+    CLUSTER: () => slotsReply([[0, 16_383, ['a:1']]]),
+    GET: () => '$1\r\n1\r\n',
+    EXISTS: () => ':1\r\n',
+  };
+  const platform = new FakePlatform(([name = '']) => (replies[name] ?? defaults[name])?.() ?? '+OK\r\n');
+  return [await platform.drive(connectOnPlatform(platform, { nodes: ['a:1'] })), platform];
+}
+
+const countOf = ({ seen }: FakePlatform, name: string): number =>
+  seen.filter((one) => one.split(' ')[1] === name).length;
+
+it('an update or a transaction whose commit has an unknown outcome is not repeated', async () => {
+  for (const failure of ['BREAK', 'SILENCE', '-UNKNOWN no leader confirmed the write\r\n']) {
+    const [store, platform] = await connected({ SET: () => failure, EVAL: () => failure });
+    await assert.rejects(platform.drive(store.json<number>().update('k', (n = 0) => n + 1)), { code: 'unknown' });
+    await assert.rejects(platform.drive(store.transaction((tx) => tx.increment('k'))), { code: 'unknown' });
+    assert.deepEqual(
+      ['GET', 'SET', 'EVAL'].map((name) => countOf(platform, name)),
+      [2, 1, 1],
+    );
+  }
+});
+
+it('conflicts are retried with backoff until the deadline', async () => {
+  const [store, platform] = await connected({ SET: () => '$-1\r\n', EVAL: () => ':0\r\n' });
+  const expected = { code: 'timed-out', message: /after \d+ conflicts/ };
+  await assert.rejects(platform.drive(store.json().update('k', () => 2)), expected);
+  await assert.rejects(platform.drive(store.transaction((tx) => tx.increment('k'))), expected);
+  assert.equal(Math.round(platform.nowMs), 10_000);
+  for (const name of ['SET', 'EVAL']) assert.ok(countOf(platform, name) > 50 && countOf(platform, name) < 200);
+});
+
+it('a watch whose report is lost still reaches the latest value, also through failed reads', async () => {
+  const replies = ['$1\r\n1\r\n', '$1\r\n1\r\n', ...new Array<string>(20).fill('-UNAVAILABLE no leader\r\n')];
+  const [store, platform] = await connected({ GET: () => replies.shift() ?? '$1\r\n2\r\n' });
+  const values = store.json().watch('k');
+  assert.equal((await platform.drive(values.next())).value, 1);
+  assert.equal((await platform.drive(values.next())).value, 2);
+});
+
+it('all watches of a store share one connection, which is closed when none has waited for five seconds', async () => {
+  const [store, platform] = await connected({});
+  const sleep = (ms: number): Promise<void> => new Promise((resolve) => platform.clock.setTimer(ms, resolve));
+  for (const [key, pauseMs, dials] of [
+    ['a', 4000, 2],
+    ['b', 6000, 2],
+    ['c', 0, 3],
+  ] as const) {
+    await platform.drive(store.watch(key).next());
+    await platform.drive(sleep(pauseMs));
+    assert.equal(platform.dials, dials);
+  }
+});
+
+it('a pop that is aborted after it was sent still returns its element', async () => {
+  const controller = new AbortController();
+  const [store, platform] = await connected({ LPOP: () => (controller.abort(), '$1\r\n7\r\n') });
+  assert.equal(await platform.drive(store.list('l').shift({ waitMs: 1000, signal: controller.signal })), 7);
+});
