@@ -15,6 +15,8 @@ import { benchImport } from './import/import.ts';
 import { IMPORT_COMMAND } from './import/options.ts';
 import { benchLatency } from './latency/latency.ts';
 import { LATENCY_COMMAND } from './latency/options.ts';
+import { benchLibrary } from './library/library.ts';
+import { LIBRARY_COMMAND } from './library/options.ts';
 import { benchProfile } from './profile/profile.ts';
 import { PROFILE_COMMAND } from './profile/options.ts';
 import { benchPubSub } from './pubsub/pubsub.ts';
@@ -40,6 +42,7 @@ export function benchProgram(): Command {
     SCRIPT_COMMAND.create(benchScript),
     COLLECTIONS_COMMAND.create(benchCollections),
     QUEUE_COMMAND.create(benchQueue),
+    LIBRARY_COMMAND.create(benchLibrary),
     CROSS_SLOT_COMMAND.create(benchCrossSlot),
     CACHE_COMMAND.create(benchCache),
     IMPORT_COMMAND.create(benchImport),
