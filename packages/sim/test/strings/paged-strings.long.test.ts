@@ -45,7 +45,7 @@ test('each partial change of 12 MB logs under 4 kB on every member, even as the 
     ['PERSIST k', 1],
   ] as const) {
     for (const id of MEMBERS) await ring.world.settle(ring.node(id).node.flush());
-    // The first write after a flush logs about 1.6 kB more, whatever it changes.
+    // After a flush, the next write of any kind is followed by a bookmark of about 1.6 kB (`bookmarks.ts`).
     await logged('RPUSH other 1');
     const [answer, bytes] = await logged(command);
     assert.deepEqual(answer, reply);
