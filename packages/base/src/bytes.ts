@@ -135,6 +135,19 @@ export function equalBytes(
   return true;
 }
 
+/** Whether `words` has the bytes `[start, end)` at offset `at`. It compares four at a time, unlike `equalBytes`. */
+export function matchesBytes(words: DataView, at: number, bytes: Uint8Array, start: number, end: number): boolean {
+  const shift = (at - start) | 0;
+  let i = start | 0;
+  for (const last = (end - 4) | 0; i <= last; i = (i + 4) | 0) {
+    const low = (bytes[i] as number) | ((bytes[(i + 1) | 0] as number) << 8);
+    const high = (bytes[(i + 2) | 0] as number) | ((bytes[(i + 3) | 0] as number) << 8);
+    if (words.getInt32((i + shift) | 0, true) !== (low | (high << 16))) return false;
+  }
+  for (; i < end; i += 1) if (words.getUint8(i + shift) !== bytes[i]) return false;
+  return true;
+}
+
 /** Compares in unsigned lexicographic order. Returns a negative number, zero or a positive number. */
 export function compareBytes(
   a: Uint8Array,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf, moveBytes } from '../src/bytes.ts';
+import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf, matchesBytes, moveBytes } from '../src/bytes.ts';
 
 const SIDE_BYTES = 70_000;
 
@@ -25,6 +25,18 @@ test('copyBetweenDataViews gives the same result as copyBytes, into shared and u
       },
     ),
   );
+});
+
+test('matchesBytes notices a change of any byte in its range, and of none outside it', () => {
+  const stored = Uint8Array.from({ length: 20 }, (_, i) => 250 - 7 * i);
+  for (let length = 0; length <= 13; length += 1) {
+    for (let changed = 0; changed < 17; changed += 1) {
+      const bytes = stored.slice(3);
+      bytes[changed] = (bytes[changed] as number) ^ 0x80;
+      const isOutside = changed < 2 || changed >= 2 + length;
+      assert.equal(matchesBytes(dataViewOf(stored), 5, bytes, 2, 2 + length), isOutside, `${changed} of ${length}`);
+    }
+  }
 });
 
 test('moveBytes gives the same result as copyWithin, for overlapping ranges in both directions', () => {

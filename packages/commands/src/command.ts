@@ -418,6 +418,8 @@ export interface Command
    * Whether the command always takes exactly one key, and has no option to override the connection's consistency level.
    */
   readonly isSimple: boolean;
+  /** Whether it may be abandoned to wait for memory. Only commands on keys can be restarted safely after any read. */
+  readonly mayWaitForMemory: boolean;
   /**
    * Whether a script may call the command. Torc's own commands with a LEVEL option are excluded, because their replies
    * depend on replication.

@@ -64,7 +64,7 @@ export function execute(
     call.origin.isForwarded ? 2 * requestBytesOf(call, command) : 0,
     prepared?.reservation,
   );
-  if (call.origin.isEmbedded || !mayWaitForMemory(command)) runSize.exempt();
+  if (call.origin.isEmbedded || !command.mayWaitForMemory) runSize.exempt();
   let waiting: Promise<CommandPreparationResult> | undefined;
   try {
     waiting = attempt(call, command, prepared, keysAhead);
@@ -86,13 +86,6 @@ export function execute(
 export function requestBytesOf({ args, session }: Call, { runsQueue }: Command): number {
   if (runsQueue === true) return session.transaction?.keptBytes ?? 0;
   return (args.ends[args.count - 1] as number) - (args.starts[0] as number);
-}
-
-/** Only commands on keys can be restarted safely after any read. */
-function mayWaitForMemory({ begin, keys, opensCollections, runsQueue, script }: Command): boolean {
-  return (
-    begin === undefined && (keys[0] > 0 || opensCollections === true || runsQueue === true || script !== undefined)
-  );
 }
 
 function attempt(

@@ -137,6 +137,9 @@ function command(row: CommandTableRow, group: CommandGroup, subcommands?: readon
     keys,
     isRead: flags.includes('readonly'),
     isSimple: hasOneKey && row.optionsAt === undefined && row.onRing === undefined,
+    mayWaitForMemory:
+      row.begin === undefined &&
+      (keys[0] > 0 || opensCollections || row.runsQueue === true || row.script !== undefined),
     runsInScripts: !flags.includes('noscript') && !flags.includes('admin') && row.optionsAt === undefined,
     hasMovableKeys: flags.includes('movablekeys'),
     isQuick: row.isQuick ?? flags.includes('fast'),

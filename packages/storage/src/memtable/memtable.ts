@@ -17,7 +17,7 @@
  * 3. A frozen memtable never changes. Its newest entries may belong to a log batch that is not yet durable.
  */
 import { assert } from '@torc/base/assert';
-import { copyBytes, copyBetweenDataViews, equalBytes } from '@torc/base/bytes';
+import { copyBytes, copyBetweenDataViews, matchesBytes } from '@torc/base/bytes';
 import { readIsTombstone, readSiblingCount, readWinningSiblingExpiresAtMs } from '@torc/base/record/in-place';
 import { MAX_PATCHED_RECORD_BYTES, type RecordPatchView } from '@torc/base/record/patch';
 import { winningSiblingType } from '@torc/base/record/encoded-record';
@@ -460,7 +460,6 @@ export class Memtable implements UndoableMemtable {
   }
 
   #holds(ref: number, key: EngineKey): boolean {
-    const bytes = this.#arena.bytesOf(ref);
     const offset = offsetOfArenaRef(ref);
     const words = this.#arena.wordsOf(ref);
     const keyStart = offset + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES;
@@ -468,7 +467,7 @@ export class Memtable implements UndoableMemtable {
     if (keyBytes !== key.end - key.start) return false;
     // A stored key starts with its database number (bucket), as a big-endian u16.
     if (words.getUint16(offset + ENTRY_HEADER_BYTES) !== key.bucket) return false;
-    return equalBytes(bytes, keyStart, keyStart + keyBytes, key.bytes, key.start, key.end);
+    return matchesBytes(words, keyStart, key.bytes, key.start, key.end);
   }
 }
 
