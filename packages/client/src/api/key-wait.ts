@@ -12,10 +12,10 @@ import type { StoreCalls } from './store-calls.ts';
 const POLL_MS = { tracked: 5000, untracked: 250 };
 /** How long a read is delayed for a node to confirm that it tracks the key. */
 const TRACKING_START_MS = 1000;
-/** Without a leader, a node reports a change after every read. The pauses between such reads grow to this length. */
-const MAX_PAUSE_MS = 100;
+/** Without a leader, a node reports a change after every read. The interval between such reads grows to this. */
+const MAX_SPACING_MS = 100;
 
-const TRANSIENT: ReadonlySet<TorcErrorCode> = new Set(['unavailable', 'timed-out', 'busy']);
+const TRANSIENT: ReadonlySet<TorcErrorCode> = new Set(['unavailable', 'timed-out', 'busy', 'full']);
 
 type Probe<T> = () => Promise<T | undefined>;
 
@@ -48,6 +48,7 @@ export class KeyWait {
     if (early !== undefined) return early;
     for (let round = 0; ; round += 1) {
       this.#check();
+      const nextRoundMs = this.#calls.clock.monotonicMs() + Math.min(MAX_SPACING_MS, 2 ** round - 1);
       let onChange = (): void => {};
       const changed = new Promise<void>((resolve) => (onChange = resolve));
       // Tracking starts before the read, so that a change cannot fall between them.
@@ -62,7 +63,8 @@ export class KeyWait {
       } finally {
         tracking.cancel();
       }
-      if (round > 0) await this.#race(Math.min(MAX_PAUSE_MS, 2 ** round));
+      const pauseMs = nextRoundMs - this.#calls.clock.monotonicMs();
+      if (pauseMs > 0) await this.#race(pauseMs);
     }
   }
 

@@ -21,6 +21,7 @@ it('a value that JSON would damage is refused, with the path of the damage', () 
   const circular: unknown[] = [];
   circular.push(circular, circular);
   const classes = [
+    new (class Stack extends Array {})(),
     new Map(),
     new Set(),
     new Date(),
@@ -70,10 +71,17 @@ it('bytes that are not UTF-8 are reported instead of being replaced', () => {
   assert.equal(plain.decode(Buffer.from('"\ufffd"'), 'k'), '\ufffd');
 });
 
+it('a schema that is given in the wrong place or form is not ignored', () => {
+  for (const options of [z.number(), { schema: JSON.parse }]) {
+    assert.throws(() => new JsonCodec(options as never), { code: 'invalid' });
+  }
+});
+
 it('a generated default is stored, and so is the removal of unknown properties', async () => {
   let next = 1;
   const schema = z.object({ id: z.number().default(() => next++) });
-  assert.deepEqual(await roundTrip(schema, { id: undefined, ...{ password: 'x' } }), ['{"id":1}', { id: 1 }]);
+  const input = { id: undefined, password: 'x' };
+  assert.deepEqual(await roundTrip(schema, input), ['{"id":1}', { id: 1 }]);
 });
 
 it('a transformation is applied once, whether its output is JSON or not', async () => {

@@ -59,7 +59,9 @@ type FoundDate = readonly [path: Path, timeMs: number];
 export class JsonCodec<T, Input> {
   readonly #schema: StandardSchema<Input, T>['~standard'] | undefined;
 
-  constructor({ schema }: ViewOptions<T, Input>) {
+  constructor(options: ViewOptions<T, Input>) {
+    if ('~standard' in Object(options)) throw new TorcError('invalid', 'pass the schema as an option: { schema }');
+    const { schema } = options;
     this.#schema = schema?.['~standard'];
     if (schema !== undefined && typeof this.#schema?.validate !== 'function') {
       throw new TorcError('invalid', 'the option schema must be a Standard Schema, such as one of Zod or Valibot');
@@ -159,8 +161,9 @@ function findDamage(value: unknown, path: Path, dates: FoundDate[]): SchemaIssue
   if (path.length >= MAX_DEPTH) return { message: `it is circular, or nested more than ${MAX_DEPTH} levels deep` };
   const isArray = Array.isArray(value);
   const prototype = Object.getPrototypeOf(value) as object | null;
-  // Test runners such as Jest have an `Object.prototype` of their own, so it is recognized by its place in the chain.
-  if (!isArray && prototype !== null && Object.getPrototypeOf(prototype) !== null) {
+  // Test runners such as Jest have built-in prototypes of their own, so those are not recognized by their identity.
+  const isPlain = isArray ? Array.isArray(prototype) : prototype === null || Object.getPrototypeOf(prototype) === null;
+  if (!isPlain) {
     const timeMs = timeMsOf(value);
     if (timeMs === undefined) return damageAt(path, `an instance of ${value.constructor?.name || 'a class'}`);
     if (Number.isNaN(timeMs)) return damageAt(path, 'an invalid Date');

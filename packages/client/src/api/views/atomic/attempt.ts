@@ -1,7 +1,8 @@
 /**
  * One run of a transaction's function, and its commit.
  *
- * 1. Operations take effect in the order of their calls, whether or not they are awaited. Reads run concurrently.
+ * 1. Operations take effect in the order of their calls, whether or not they are awaited, except that an update takes
+ *    effect when its function has returned. Reads run concurrently.
  * 2. The commit waits for all operations. If a write or a command has failed, nothing is committed, even if the
  *    function has caught the error.
  * 3. The function may have seen values that never existed together. Its result or its error is therefore reported only
