@@ -42,7 +42,7 @@ test('a directory that is open already is reported as open in this process, or i
 
 test('invalid options are rejected by name, before the directory is created', async () => {
   const directory = join(root, 'never');
-  const invalid = { memoryBytes: '1gb', memtableBytes: 0, timeoutMs: 0, salvage: 'no', buckets: 'one' };
+  const invalid = { memoryBytes: '1gb', memtableBytes: Number.NaN, timeoutMs: 0, salvage: 'no', buckets: 'one' };
   for (const [name, value] of Object.entries(invalid))
     await fails(open(directory, { [name]: value }), 'invalid', new RegExp(`the option ${name} must`));
   const buckets = [{ name: 'sets', db: 1, conflict: 'sibling' }];
@@ -58,6 +58,12 @@ test('null selects the default timeout and conflict rule, as it did in release 0
   const options = JSON.parse('{"timeoutMs":null,"buckets":[{"name":"sets","db":1,"conflict":null}]}') as OpenOptions;
   await using store = await open(join(root, 'nulls'), options);
   await store.bucket('sets').put('k', 'v');
+});
+
+test('sizes of zero or less are accepted, as they were in release 0.3', async () => {
+  await using store = await open(join(root, 'small'), { memoryBytes: -1, memtableBytes: 0 });
+  await store.put('k', 'v');
+  assert.equal(String(await store.get('k')), 'v');
 });
 
 test('a path that names a file is explained', async () => {

@@ -22,7 +22,8 @@ import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenP
 
 export type NodeState = 'up' | 'stopped' | 'killed';
 
-const REMEDY_FOR_DAMAGE = "Restore a backup, or remove this node's directory to rebuild it from the other replicas";
+const REMEDY_FOR_DAMAGE =
+  "Restore a backup. If other nodes have replicas of its data, you can instead remove this node's directory";
 
 /** @internal */
 export interface ClusterNodeDeps {

@@ -104,7 +104,8 @@ export class Cluster {
     if (!(Number.isInteger(count) && count >= 1 && count <= CLUSTER_LIMITS.nodes)) {
       throw new TorcError('invalid', `the option nodes must be an integer from 1 to ${CLUSTER_LIMITS.nodes}`);
     }
-    if (options.directory !== undefined) requireValidDirectory(options.directory);
+    // An empty path stands for the current directory.
+    if (options.directory !== undefined && options.directory !== '') requireValidDirectory(options.directory);
     requireValidTimeout(timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);

@@ -202,9 +202,8 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions)
   readonly engine: NonNullable<NodeRuntimeOptions['engine']>;
 } {
   if (salvage && (salvage as unknown) !== true) throw invalidOption('salvage', 'true or false');
-  if (memoryBytes !== undefined && !(memoryBytes >= 0)) throw invalidOption('memoryBytes', 'a number of bytes');
-  if (memtableBytes !== undefined && !(memtableBytes > 0))
-    throw invalidOption('memtableBytes', 'a number of bytes above 0');
+  for (const [name, bytes] of Object.entries({ memoryBytes, memtableBytes }))
+    if (Number.isNaN(Number(bytes ?? 0))) throw invalidOption(name, 'a number of bytes');
   const lowered = memoryBytes === undefined ? loweredMemoryBudget(memoryLimitBytes(), memtableBytes) : undefined;
   const engine = {
     reserveStepBytes: RESERVE_STEP_BYTES,
