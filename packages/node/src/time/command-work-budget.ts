@@ -24,6 +24,9 @@ const TURN_UNITS = 16_384;
 const SMALL_MS = 1;
 const SMALL_UNITS = 128;
 
+/** Replaces `SMALL_MS` in a turn that is used up, where each postponed run wastes this much time. */
+const SMALL_MS_IN_FULL_TURN = 0.25;
+
 const WAKES_PER_TURN = 32;
 
 /** `long`: the run must continue over several turns. `postponed`: it must start again after `nextTurn`. */
@@ -67,8 +70,9 @@ export class CommandWorkBudget {
     const clock = this.#clock;
     this.#runUnits += units;
     const elapsedMs = clock.monotonicMs() - this.#beganMs;
-    if (this.#runUnits < SMALL_UNITS && elapsedMs < SMALL_MS) return 'within';
-    if (this.#turnUnits >= TURN_UNITS || this.#turnMs >= TURN_MS) return 'postponed';
+    const isTurnFull = this.#turnUnits >= TURN_UNITS || this.#turnMs >= TURN_MS;
+    if (this.#runUnits < SMALL_UNITS && elapsedMs < (isTurnFull ? SMALL_MS_IN_FULL_TURN : SMALL_MS)) return 'within';
+    if (isTurnFull) return 'postponed';
     this.#baseCpuMs ??= clock.cpuMs();
     const isLong = this.#runUnits > RUN_UNITS || (elapsedMs >= RUN_MS && clock.cpuMs() - this.#baseCpuMs >= RUN_MS);
     return isLong ? 'long' : 'within';
