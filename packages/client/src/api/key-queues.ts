@@ -14,8 +14,6 @@ interface Queue {
   /** Resolves when all calls that have joined so far have ended. */
   tail: Promise<unknown> | undefined;
   callCount: number;
-  /** The number of calls that have ended without an error of the store. */
-  completedCount: number;
 }
 
 export class KeyQueues {
@@ -25,10 +23,7 @@ export class KeyQueues {
     return this.#queues.has(name);
   }
 
-  /**
-   * Runs `work` in its turn, synchronously if the keys are free. `wait` must reject with `timed-out` if the turn does
-   * not come in time. It is called again if another call has completed meanwhile.
-   */
+  /** Runs `work` in its turn, synchronously if the keys are free. Otherwise `wait` is called, and may give up. */
   async run<T>(
     names: readonly string[],
     wait: (turn: Promise<unknown>) => unknown,
@@ -44,17 +39,12 @@ export class KeyQueues {
     const turn = Promise.all(earlier);
     const tail = turn.then(() => left);
     for (const queue of queues) queue.tail = tail;
-    let isCompleted = true;
     try {
-      if (earlier.length > 0) await waitWhileMoving(queues, () => wait(turn));
+      if (earlier.length > 0) await wait(turn);
       return await work();
-    } catch (error) {
-      isCompleted = !(error instanceof TorcError);
-      throw error;
     } finally {
       leave();
       for (const [at, queue] of queues.entries()) {
-        if (isCompleted) queue.completedCount += 1;
         queue.callCount -= 1;
         if (queue.callCount === 0) this.#queues.delete(names[at] as string);
       }
@@ -62,22 +52,9 @@ export class KeyQueues {
   }
 
   #join(name: string): Queue {
-    const queue = this.#queues.get(name) ?? { tail: undefined, callCount: 0, completedCount: 0 };
+    const queue = this.#queues.get(name) ?? { tail: undefined, callCount: 0 };
     this.#queues.set(name, queue);
     queue.callCount += 1;
     return queue;
-  }
-}
-
-async function waitWhileMoving(queues: readonly Queue[], wait: () => unknown): Promise<void> {
-  const progress = (): number => queues.reduce((sum, { completedCount }) => sum + completedCount, 0);
-  for (;;) {
-    const before = progress();
-    try {
-      await wait();
-      return;
-    } catch (error) {
-      if (!(error instanceof TorcError && error.code === 'timed-out') || progress() === before) throw error;
-    }
   }
 }

@@ -1,11 +1,13 @@
 /**
- * Repeats an update or a transaction after conflicts, until its deadline. Only a conflict is retried. Any error ends
- * the call, so a write with an unknown outcome is never sent twice.
+ * Repeats an update or a transaction after conflicts. Only a conflict is retried. Any error ends the call, so a write
+ * with an unknown outcome is never sent twice.
  *
- * The deadline covers reads, the application's function and the pauses. A commit has a timeout of its own, because one
- * that was sent just before the deadline would otherwise end as `unknown`.
+ * The call's deadline limits when an attempt may start. Each attempt has a whole timeout of its own, so the call ends
+ * within twice its timeout. If an attempt had only the remaining time, a commit just before the deadline would end as
+ * `unknown`, and in an overloaded queue no call would have enough time left to succeed.
  */
-import { type CallOptions, checkTimeoutMs } from './call.ts';
+import type { CallOptions } from './call.ts';
+import { Deadline } from './deadline.ts';
 import { TorcError } from './errors.ts';
 import type { StoreCalls } from './store-calls.ts';
 
@@ -13,44 +15,42 @@ import type { StoreCalls } from './store-calls.ts';
 const FIRST_BACKOFF_MS = 2;
 const MAX_BACKOFF_MS = 100;
 
+/** Runs one attempt by its deadline. Returns `undefined` after a conflict. */
+type RunAttempt<T> = (deadline: Deadline) => Promise<{ readonly result: T } | undefined>;
+
+/** Create this when the call begins, because that starts its deadline. */
 export class Retries {
   readonly #calls: StoreCalls;
   readonly #options: CallOptions;
-  readonly #deadlineMs: number;
-  #conflictCount = 0;
+  readonly #deadline: Deadline;
 
   constructor(calls: StoreCalls, options: CallOptions) {
     this.#calls = calls;
     this.#options = options;
-    this.#deadlineMs = calls.clock.monotonicMs() + checkTimeoutMs(options.timeoutMs ?? calls.timeoutMs);
+    this.#deadline = new Deadline(calls, options);
   }
 
-  /** Returns the options for a call that must end by the deadline. Throws `timed-out` if that has passed. */
-  stepOptions(): CallOptions {
-    const timeoutMs = this.#deadlineMs - this.#calls.clock.monotonicMs();
-    if (timeoutMs <= 0) throw new TorcError('timed-out', 'the call timed out: nothing was written');
-    return { ...this.#options, timeoutMs };
+  /** Waits for this store's earlier updates of the keys, and then runs `attempt` until it returns a result. */
+  untilCommitted<T>(names: readonly string[], attempt: RunAttempt<T>): Promise<T> {
+    return this.#calls.inTurn(names, this.#deadline.callOptions(), () => this.#repeat(attempt));
   }
 
-  /** Waits for `work`, but not beyond the deadline or an abort. */
-  beforeDeadline<T>(work: () => Promise<T>): Promise<T> {
-    return this.#calls.run(this.stepOptions(), true, work);
+  async #repeat<T>(attempt: RunAttempt<T>): Promise<T> {
+    for (let conflictCount = 1; ; conflictCount += 1) {
+      const committed = await attempt(new Deadline(this.#calls, this.#options));
+      if (committed !== undefined) return committed.result;
+      await this.#pause(conflictCount);
+    }
   }
 
-  /** Runs `attempt` until it returns a result. `undefined` reports a conflict. */
-  async untilCommitted<T>(attempt: () => Promise<{ readonly result: T } | undefined>): Promise<T> {
+  async #pause(conflictCount: number): Promise<void> {
+    // The pause is random, so that processes which have collided once do not collide again.
+    const pauseMs = Math.random() * Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (conflictCount - 1));
     try {
-      for (;;) {
-        const committed = await attempt();
-        if (committed !== undefined) return committed.result;
-        // The pause is random, so that processes which have collided once do not collide again.
-        const pauseMs = Math.random() * Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** this.#conflictCount);
-        this.#conflictCount += 1;
-        await this.#calls.run(this.stepOptions(), true, (call) => call.sleep(pauseMs));
-      }
+      await this.#deadline.waitFor((call) => call.sleep(pauseMs));
     } catch (error) {
-      if (this.#conflictCount === 0 || !(error instanceof TorcError && error.code === 'timed-out')) throw error;
-      const text = `the call timed out after ${this.#conflictCount} conflicts with other writes: nothing was written`;
+      if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
+      const text = `the call timed out after ${conflictCount} conflicts with other writes: nothing was written`;
       throw new TorcError('timed-out', text, { cause: error });
     }
   }

@@ -55,12 +55,15 @@ export class StoreCalls {
     return this.driver.pages(prefix, () => this.#begin(options, false));
   }
 
-  /**
-   * Runs `work` after this store's earlier updates of the keys have ended. The wait times out only if none of them
-   * succeeds for a whole timeout, so a long queue does not fail while it moves.
-   */
+  /** Runs `work` after this store's earlier updates of the keys have ended. `options` apply only to the wait. */
   inTurn<T>(names: readonly string[], options: CallOptions, work: () => Promise<T>): Promise<T> {
-    return this.queues.run(names, (turn) => this.run(options, true, () => turn), work);
+    const failed = (error: unknown): never => {
+      if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
+      const text =
+        "the call timed out while it waited for this store's earlier updates of the key: nothing was written";
+      throw new TorcError('timed-out', text);
+    };
+    return this.queues.run(names, (turn) => this.run(options, true, () => turn).catch(failed), work);
   }
 
   close(): Promise<void> {

@@ -17,7 +17,7 @@ import type { ScriptValue } from './script-value.ts';
 import { Session } from './session.ts';
 import { StoreCalls } from './store-calls.ts';
 import { Subscription } from './subscription.ts';
-import { durationWord, integerWord, nameBytes } from './views/backend.ts';
+import { durationWord, integerWord, nameBytes } from './views/command-words.ts';
 import { HashView } from './views/hash-view.ts';
 import { JsonCodec, type ViewOptions } from './views/json-codec.ts';
 import { JsonView } from './views/json-view.ts';
@@ -145,13 +145,13 @@ export class Store {
   /**
    * Runs `work`, commits all of its writes or none, and returns its result. If a value that it has read has changed
    * meanwhile, it runs again, so it must have no other side effects. If it throws, nothing is written. Conflicts are
-   * retried until the timeout. After `unknown`, the transaction is not repeated.
+   * retried until the timeout, and the last attempt may take as long again. After `unknown`, it is not repeated.
    */
   transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
     return runTransaction(this.#backend, work, options);
   }
 
-  /** Adds an integer to a counter atomically, and returns the sum. A missing key starts at 0. */
+  /** Adds an integer to a counter atomically, and returns the sum, rounded above 2^53. A missing key starts at 0. */
   async increment(key: Bytes, by = 1, options: IncrementOptions = {}): Promise<number> {
     const [name, amount] = [bytesOf('key', key), integerWord('the increment', by)];
     const words =

@@ -17,6 +17,7 @@ const CODES: Readonly<Record<string, TorcErrorCode>> = {
   BUSY: 'busy',
   SIBLINGS: 'too-many-siblings',
   UNAVAILABLE: 'unavailable',
+  LOADING: 'unavailable',
   LEVEL: 'level-impossible',
   TIMEOUT: 'timed-out',
   DAMAGED: 'damaged',

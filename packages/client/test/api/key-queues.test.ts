@@ -29,10 +29,6 @@ it('calls on a common key run in turn, in any order of their keys, and others ru
   assert.equal(await eventsOf(['a', 10], ['ba', 10], ['ab', 10], ['c', 10], ['b', 10]), '0@0 3@0 1@10 2@20 4@30');
 });
 
-it('a call may wait longer than its timeout while its queue moves', async () => {
-  assert.equal(await eventsOf(['a', 90], ['a', 90], ['a', 90], ['a', 90]), '0@0 1@90 2@180 3@270');
-});
-
 it('a call that times out in a stalled queue does not let later calls overtake the running one', async () => {
   assert.equal(await eventsOf(['a', 500], ['a', 10], ['a', 10, 1000]), '0@0 1:timed-out 2@500');
 });

@@ -1,7 +1,9 @@
 /** Tests what typed views send to a node that fails or misses a report, which a real node does only rarely. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import type { TorcError } from '../../src/api/errors.ts';
 import type { Store } from '../../src/api/store.ts';
+import type { Transaction } from '../../src/api/views/atomic/transaction.ts';
 import { connectOnPlatform } from '../../src/connect.ts';
 import { FakePlatform, slotsReply } from '../support/fake-platform.ts';
 
@@ -16,6 +18,9 @@ async function connected(replies: Record<string, () => string>): Promise<[Store,
   return [await platform.drive(connectOnPlatform(platform, { nodes: ['a:1'] })), platform];
 }
 
+const sleep = ({ clock }: FakePlatform, ms: number): Promise<void> =>
+  new Promise((resolve) => clock.setTimer(ms, resolve));
+
 const countOf = ({ seen }: FakePlatform, name: string): number =>
   seen.filter((one) => one.split(' ')[1] === name).length;
 
@@ -29,6 +34,45 @@ it('an update or a transaction whose commit has an unknown outcome is not repeat
       [2, 1, 1],
     );
   }
+});
+
+it('the time that a call waits for its turn counts towards its deadline', async () => {
+  const [store, platform] = await connected({ EVAL: () => ':1\r\n' });
+  const slowly = (): Promise<number> => sleep(platform, 2000).then(() => 2);
+  const calls = [
+    ...[1, 2, 3, 4].map(() => store.json().update('k', slowly)),
+    store.transaction((tx) => tx.increment('k').then(slowly)),
+    store.update('k', () => '2'),
+  ];
+  const outcomes = calls.map(async (call) => {
+    const code = await call.then(
+      () => 'ok',
+      (error: unknown) => (error as TorcError).code,
+    );
+    return `${code}@${Math.round(platform.nowMs / 1000)}`;
+  });
+  const expected = ['ok@2', 'ok@4', 'ok@6', 'timed-out@5', 'timed-out@5', 'timed-out@5'];
+  assert.deepEqual(await platform.drive(Promise.all(outcomes)), expected);
+});
+
+it('the first attempt of a transaction counts towards its deadline', async () => {
+  const [store, platform] = await connected({ EVAL: () => ':0\r\n' });
+  let runs = 0;
+  const running = store.transaction((tx) => tx.increment('k').then(() => sleep(platform, runs++ === 0 ? 4000 : 0)));
+  await assert.rejects(platform.drive(running), { code: 'timed-out' });
+  assert.equal(Math.round(platform.nowMs), 5000);
+});
+
+it('a transaction whose function returns before its operations have ended writes nothing', async () => {
+  const [store, platform] = await connected({ EVAL: () => ':1\r\n' });
+  const transfer = async (tx: Transaction): Promise<void> => {
+    await tx.increment('from', -1);
+    await sleep(platform, 1);
+    await tx.increment('to');
+  };
+  const forgetful = store.transaction((tx) => void transfer(tx).catch(() => {}));
+  await assert.rejects(platform.drive(forgetful), { code: 'invalid', message: /await/ });
+  assert.equal(countOf(platform, 'EVAL'), 0);
 });
 
 it('conflicts are retried with backoff until the deadline', async () => {
@@ -48,16 +92,26 @@ it('a watch whose report is lost still reaches the latest value, also through fa
   assert.equal((await platform.drive(values.next())).value, 2);
 });
 
+it('a watch and a waiting pop outlast a node that has been replaced and has not joined yet', async () => {
+  const loadingUntil = (endMs: number, reply: string) => (): string =>
+    platform.nowMs < endMs ? '-LOADING this node is not in a cluster yet\r\n' : reply;
+  const replies = { GET: '$1\r\n2\r\n', LLEN: ':1\r\n', LPOP: '$1\r\n7\r\n' };
+  const [store, platform]: [Store, FakePlatform] = await connected(
+    Object.fromEntries(Object.entries(replies).map(([name, reply]) => [name, loadingUntil(10_000, reply)])),
+  );
+  const waits = Promise.all([store.json().watch('k').next(), store.list('l').shift({ waitMs: Infinity })]);
+  assert.deepEqual(await platform.drive(waits), [{ done: false, value: 2 }, 7]);
+});
+
 it('all watches of a store share one connection, which is closed when none has waited for five seconds', async () => {
   const [store, platform] = await connected({});
-  const sleep = (ms: number): Promise<void> => new Promise((resolve) => platform.clock.setTimer(ms, resolve));
   for (const [key, pauseMs, dials] of [
     ['a', 4000, 2],
     ['b', 6000, 2],
     ['c', 0, 3],
   ] as const) {
     await platform.drive(store.watch(key).next());
-    await platform.drive(sleep(pauseMs));
+    await platform.drive(sleep(platform, pauseMs));
     assert.equal(platform.dials, dials);
   }
 });

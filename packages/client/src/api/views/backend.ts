@@ -1,10 +1,8 @@
 /**
  * The interface between a typed view and the place where its commands run: a store, which sends them at once, or a
- * transaction, which defers the writes until its commit. This file also builds the words that several views share.
+ * transaction, which defers the writes until its commit.
  */
-import { bufferOf, bytesOf } from '../bytes.ts';
 import type { CallOptions } from '../call.ts';
-import { TorcError } from '../errors.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreBackend } from './store-backend.ts';
 
@@ -39,67 +37,4 @@ export interface ViewBackend {
   readMany(keys: readonly Uint8Array[], options: CallOptions): Promise<readonly ScriptValue[]>;
   write(prepare: () => KeyCommand | Promise<KeyCommand>, options: CallOptions): Promise<ScriptValue>;
   update<R>(prepare: () => Change<R>, options: CallOptions): Promise<R>;
-}
-
-/** Far enough below the server's limit that no expiry fails in the middle of a commit. */
-const MAX_EXPIRY_MS = 2 ** 52;
-
-export function durationWord(name: string, ms: number): string {
-  if (Number.isInteger(ms) && ms > 0 && ms <= MAX_EXPIRY_MS) return String(ms);
-  throw new TorcError('invalid', `${name} must be a positive integer of at most 2^52`);
-}
-
-/** Returns the options of `SET` for an expiry, if there is one. */
-export function expiryWords({ expiresInMs, expiresAtMs }: ExpiryOptions): readonly string[] | undefined {
-  if (expiresInMs !== undefined && expiresAtMs !== undefined) {
-    throw new TorcError('invalid', 'expiresInMs and expiresAtMs cannot be used together');
-  }
-  if (expiresInMs !== undefined) return ['PX', durationWord('expiresInMs', expiresInMs)];
-  return expiresAtMs === undefined ? undefined : ['PXAT', durationWord('expiresAtMs', expiresAtMs)];
-}
-
-export function integerWord(name: string, value: number): string {
-  if (Number.isSafeInteger(value)) return String(value);
-  throw new TorcError('invalid', `${name} must be a safe integer`);
-}
-
-/** Encodes a name. Views take only strings, because they return names as strings. */
-export function nameBytes(what: 'key' | 'prefix' | 'field' | 'member', name: string): Uint8Array {
-  if (typeof name !== 'string') throw new TorcError('invalid', `the ${what} must be a string`);
-  return bytesOf(what, name);
-}
-
-/** Returns the command that writes `bytes` only if the key still has the value `old`. Otherwise its reply is `null`. */
-export function conditionalSet(change: Change<unknown>, old: Uint8Array | undefined, bytes: Uint8Array): KeyCommand {
-  return ['SET', change.key, bytes, ...(old === undefined ? ['NX'] : ['IFEQ', old]), ...change.expiry];
-}
-
-/** Returns the bytes of a bulk reply, or `undefined` for a null. */
-export function bytesIn(reply: ScriptValue | undefined): Uint8Array | undefined {
-  if (reply instanceof Uint8Array) return reply;
-  if (reply === null) return undefined;
-  throw new TorcError('protocol', 'a node sent a malformed reply: expected a string');
-}
-
-export function textIn(reply: ScriptValue | undefined): string {
-  return typeof reply === 'string' ? reply : bufferOf(bytesIn(reply) ?? new Uint8Array(0)).toString();
-}
-
-export function listIn(reply: ScriptValue | undefined): readonly ScriptValue[] {
-  if (Array.isArray(reply)) return reply as readonly ScriptValue[];
-  throw new TorcError('protocol', 'a node sent a malformed reply: expected an array');
-}
-
-/** Splits a flat reply, such as that of `HGETALL`, into pairs. */
-export function pairsOf(items: readonly ScriptValue[]): (readonly [name: string, value: ScriptValue])[] {
-  return Array.from({ length: items.length >>> 1 }, (_, at) => [textIn(items[2 * at]), items[2 * at + 1] ?? null]);
-}
-
-export function scoreWord(name: string, score: number): string {
-  if (typeof score !== 'number' || Number.isNaN(score)) throw new TorcError('invalid', `${name} must be a number`);
-  return String(score).replace('Infinity', 'inf');
-}
-
-export function scoreIn(reply: ScriptValue): number {
-  return Number(textIn(reply).replace('inf', 'Infinity'));
 }

@@ -1,9 +1,11 @@
 /** The operations that the views of a hash, a list, a set and a sorted set have in common. */
 import type { CallOptions } from '../call.ts';
 import type { ScriptValue } from '../script-value.ts';
-import { durationWord, type KeyCommand, listIn, nameBytes, textIn, type ViewBackend, type Word } from './backend.ts';
+import type { KeyCommand, ViewBackend, Word } from './backend.ts';
+import { durationWord, nameBytes } from './command-words.ts';
+import { listIn, textIn } from './replies.ts';
 import { whenReady } from './json-codec.ts';
-import { PageSizer } from './store-backend.ts';
+import { PageSizer } from './page-sizer.ts';
 
 /** A collection under one key. As in Redis, a missing key is an empty collection, and an empty one has no key. */
 export abstract class CollectionView {

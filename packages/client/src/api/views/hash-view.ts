@@ -2,7 +2,9 @@
 import type { Transaction } from './atomic/transaction.ts';
 import type { CallOptions } from '../call.ts';
 import type { ScriptValue } from '../script-value.ts';
-import { bytesIn, integerWord, listIn, nameBytes, pairsOf, type ViewBackend, type Word } from './backend.ts';
+import type { ViewBackend, Word } from './backend.ts';
+import { integerWord, nameBytes } from './command-words.ts';
+import { bytesIn, listIn, pairsOf } from './replies.ts';
 import { CollectionView } from './collection-view.ts';
 import { type JsonCodec, whenReady } from './json-codec.ts';
 

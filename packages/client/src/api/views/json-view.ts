@@ -5,17 +5,11 @@ import type { CallOptions } from '../call.ts';
 import { TorcError } from '../errors.ts';
 import { type WatchOptions, watchKey } from '../key-wait.ts';
 import type { ScriptValue } from '../script-value.ts';
-import {
-  bytesIn,
-  type Change,
-  durationWord,
-  type ExpiryOptions,
-  expiryWords,
-  type KeyCommand,
-  type ViewBackend,
-} from './backend.ts';
+import type { Change, ExpiryOptions, KeyCommand, ViewBackend } from './backend.ts';
+import { durationWord, expiryWords } from './command-words.ts';
+import { bytesIn } from './replies.ts';
 import { type JsonCodec, utf8TextOf, whenReady } from './json-codec.ts';
-import { PageSizer } from './store-backend.ts';
+import { PageSizer } from './page-sizer.ts';
 
 /** The options of `JsonView.put`. */
 export interface JsonPutOptions extends CallOptions, ExpiryOptions {

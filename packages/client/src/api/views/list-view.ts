@@ -4,10 +4,12 @@ import type { CallOptions } from '../call.ts';
 import { TorcError } from '../errors.ts';
 import { KeyWait } from '../key-wait.ts';
 import type { ScriptValue } from '../script-value.ts';
-import { bytesIn, integerWord, listIn, nameBytes, type ViewBackend, type Word } from './backend.ts';
+import type { ViewBackend, Word } from './backend.ts';
+import { integerWord, nameBytes } from './command-words.ts';
+import { bytesIn, listIn } from './replies.ts';
 import { CollectionView } from './collection-view.ts';
 import { type JsonCodec, whenReady } from './json-codec.ts';
-import { PageSizer } from './store-backend.ts';
+import { PageSizer } from './page-sizer.ts';
 
 /** The options of `ListView.shift` and `ListView.pop`. */
 export interface PopOptions extends CallOptions {

@@ -1,7 +1,9 @@
 /** Typed access to a set of strings. */
 import type { Transaction } from './atomic/transaction.ts';
 import type { CallOptions } from '../call.ts';
-import { listIn, nameBytes, textIn, type ViewBackend } from './backend.ts';
+import type { ViewBackend } from './backend.ts';
+import { nameBytes } from './command-words.ts';
+import { listIn, textIn } from './replies.ts';
 import { CollectionView } from './collection-view.ts';
 
 /** A set of strings under one key, created by `Store.set`. Members are stored as plain text. */

@@ -2,7 +2,9 @@
 import type { Transaction } from './atomic/transaction.ts';
 import type { CallOptions } from '../call.ts';
 import { TorcError } from '../errors.ts';
-import { listIn, nameBytes, pairsOf, scoreIn, scoreWord, type ViewBackend, type Word } from './backend.ts';
+import type { ViewBackend, Word } from './backend.ts';
+import { nameBytes, scoreWord } from './command-words.ts';
+import { listIn, pairsOf, scoreIn } from './replies.ts';
 import { CollectionView } from './collection-view.ts';
 
 /** The options of `SortedSetView.rank`. */

@@ -1,14 +1,12 @@
 /** Runs the commands of typed views on a store, each as one call with its own timeout. */
 import { bytesToMapKey } from '../bytes.ts';
 import type { CallOptions } from '../call.ts';
-import { TorcError } from '../errors.ts';
 import { Retries } from '../retries.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreCalls } from '../store-calls.ts';
-import { bytesIn, type Change, conditionalSet, type KeyCommand, listIn, type ViewBackend } from './backend.ts';
-
-/** The number of values that an iteration requests at once. Published in `docs/reference/limits.md`. */
-const PAGE_VALUES = 256;
+import type { Change, KeyCommand, ViewBackend } from './backend.ts';
+import { conditionalSet } from './command-words.ts';
+import { bytesIn, listIn } from './replies.ts';
 
 export class StoreBackend implements ViewBackend {
   readonly calls: StoreCalls;
@@ -42,30 +40,12 @@ export class StoreBackend implements ViewBackend {
   update<R>(prepare: () => Change<R>, options: CallOptions): Promise<R> {
     const change = prepare();
     const { key } = change;
-    return this.calls.inTurn([bytesToMapKey(key)], options, () => {
-      const retries = new Retries(this.calls, options);
-      return retries.untilCommitted(async () => {
-        const old = bytesIn(await this.calls.send('current-read', key, ['GET', key], retries.stepOptions()));
-        const { bytes, result } = await retries.beforeDeadline(() => change.apply(old));
-        if (bytes === undefined) return { result };
-        const reply = await this.calls.send('write', key, conditionalSet(change, old, bytes), options);
-        return reply === null ? undefined : { result };
-      });
+    return new Retries(this.calls, options).untilCommitted([bytesToMapKey(key)], async (deadline) => {
+      const old = bytesIn(await this.calls.send('current-read', key, ['GET', key], deadline.callOptions()));
+      const { bytes, result } = await deadline.waitFor(() => change.apply(old));
+      if (bytes === undefined) return { result };
+      const reply = await this.calls.send('write', key, conditionalSet(change, old, bytes), deadline.callOptions());
+      return reply === null ? undefined : { result };
     });
-  }
-}
-
-/** Chooses the size of an iteration's pages. It is halved whenever a page exceeds the server's limit for a reply. */
-export class PageSizer {
-  #count = PAGE_VALUES;
-
-  async fetch<T>(page: (count: number) => Promise<T>): Promise<T> {
-    for (; ; this.#count >>>= 1) {
-      try {
-        return await page(this.#count);
-      } catch (error) {
-        if (this.#count === 1 || !(error instanceof TorcError && error.code === 'invalid')) throw error;
-      }
-    }
   }
 }

@@ -1,18 +1,19 @@
 /**
  * One run of a transaction's function, and its commit.
  *
- * 1. Operations take effect in the order of their calls, whether or not they are awaited, except that an update takes
- *    effect when its function has returned. Reads run concurrently.
- * 2. The commit waits for all operations. If a write or a command has failed, nothing is committed, even if the
- *    function has caught the error.
+ * 1. Operations take effect in the order of their calls, except that an update takes effect when its function has
+ *    returned. Reads run concurrently.
+ * 2. If a write or a command has failed, nothing is committed, even if the function has caught the error. The same
+ *    holds if the function returns while an operation is pending: a forgotten `await` could commit half of a change.
  * 3. The function may have seen values that never existed together. Its result or its error is therefore reported only
  *    after its reads have been validated.
  */
-import type { CallOptions } from '../../call.ts';
+import type { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
-import type { Retries } from '../../retries.ts';
 import type { ScriptValue } from '../../script-value.ts';
-import { bytesIn, type Change, conditionalSet, type KeyCommand, type ViewBackend } from '../backend.ts';
+import type { Change, KeyCommand, ViewBackend } from '../backend.ts';
+import { conditionalSet } from '../command-words.ts';
+import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
 import { Draft } from './draft.ts';
 import { commitWords, isCommitted } from './scripts.ts';
@@ -20,43 +21,49 @@ import { commitWords, isCommitted } from './scripts.ts';
 /** The number of concurrent reads of `readMany`, which is far below a connection's limit of pending requests. */
 const READ_WINDOW = 256;
 
+const NOT_AWAITED =
+  "the transaction's function returned before its operations had ended, so nothing was written: await each of them";
+
 type Outcome<T> = { readonly result: T } | { readonly error: unknown };
 
 export class Attempt implements ViewBackend {
   readonly owner: StoreBackend;
   readonly draft: Draft;
-  readonly #retries: Retries;
+  readonly #deadline: Deadline;
   /** Resolves when the writes that were called so far are in the draft, or have failed. */
   #lastWrite: Promise<unknown> = Promise.resolve();
-  readonly #pending = new Set<Promise<unknown>>();
+  #pendingCount = 0;
   #failure: { readonly error: unknown } | undefined;
   #hasEnded = false;
 
-  constructor(owner: StoreBackend, retries: Retries) {
+  constructor(owner: StoreBackend, deadline: Deadline) {
     this.owner = owner;
-    this.#retries = retries;
-    this.draft = new Draft((command) => owner.calls.send('current-read', command[1], command, retries.stepOptions()));
+    this.#deadline = deadline;
+    this.draft = new Draft((command) => owner.calls.send('current-read', command[1], command, deadline.callOptions()));
   }
 
-  /** Runs the function, and waits for its operations. Throws only at the deadline, after an abort or a close. */
+  /** Runs the function. Throws only at the deadline, after an abort or a close. */
   async run<T>(work: () => T | Promise<T>): Promise<Outcome<T>> {
     try {
-      return await this.#retries.beforeDeadline(async () => {
+      return await this.#deadline.waitFor(async () => {
         try {
           const result = await work();
-          while (this.#pending.size > 0) await Promise.all(this.#pending);
+          if (this.#pendingCount > 0) throw new TorcError('invalid', NOT_AWAITED);
           return this.#failure ?? { result };
         } catch (error) {
           return { error };
+        } finally {
+          this.#hasEnded = true;
         }
       });
-    } finally {
+    } catch (error) {
       this.#hasEnded = true;
+      throw error;
     }
   }
 
   /** Returns the function's result, or throws its error. Returns `undefined` if a read is no longer valid. */
-  async commit<T>(outcome: Outcome<T>, options: CallOptions): Promise<{ readonly result: T } | undefined> {
+  async commit<T>(outcome: Outcome<T>): Promise<{ readonly result: T } | undefined> {
     const { reads } = this.draft;
     // Stale reads cannot explain an error such as `unavailable`. After `unknown`, the function must not run again.
     if ('error' in outcome && outcome.error instanceof TorcError && outcome.error.code !== 'invalid')
@@ -65,7 +72,8 @@ export class Attempt implements ViewBackend {
     const key = (reads[0] ?? writes[0])?.command[1];
     if (key !== undefined) {
       const access = writes.length === 0 ? 'current-read' : 'write';
-      if (!isCommitted(await this.owner.calls.send(access, key, commitWords(reads, writes), options))) return undefined;
+      const reply = await this.owner.calls.send(access, key, commitWords(reads, writes), this.#deadline.callOptions());
+      if (!isCommitted(reply)) return undefined;
     }
     if ('error' in outcome) throw outcome.error;
     return outcome;
@@ -102,7 +110,7 @@ export class Attempt implements ViewBackend {
     return this.#track(async () => {
       const change = prepare();
       for (;;) {
-        this.#retries.stepOptions();
+        this.#deadline.callOptions();
         const old = bytesIn(await this.#read(['GET', change.key]));
         const { bytes, result } = await change.apply(old);
         if (bytes === undefined || (await this.#write(conditionalSet(change, old, bytes))) !== null) return result;
@@ -126,15 +134,16 @@ export class Attempt implements ViewBackend {
     return done;
   }
 
-  #track<T>(operation: () => Promise<T>): Promise<T> {
-    const running = (async (): Promise<T> => {
-      if (this.#hasEnded) throw new TorcError('invalid', 'the transaction has ended: await its operations inside it');
-      return operation();
-    })();
-    const settled: Promise<unknown> = running
-      .catch((error: unknown) => (this.#failure ??= { error }))
-      .finally(() => this.#pending.delete(settled));
-    this.#pending.add(settled);
-    return running;
+  async #track<T>(operation: () => Promise<T>): Promise<T> {
+    if (this.#hasEnded) throw new TorcError('invalid', 'the transaction has ended: await its operations inside it');
+    this.#pendingCount += 1;
+    try {
+      return await operation();
+    } catch (error) {
+      this.#failure ??= { error };
+      throw error;
+    } finally {
+      this.#pendingCount -= 1;
+    }
   }
 }

@@ -11,7 +11,9 @@ import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { bufferOf, bytesToMapKey } from '../../bytes.ts';
 import { TorcError } from '../../errors.ts';
 import type { ScriptValue } from '../../script-value.ts';
-import { bytesIn, type KeyCommand, scoreIn, scoreWord, textIn, type Word } from '../backend.ts';
+import type { KeyCommand, Word } from '../backend.ts';
+import { scoreWord } from '../command-words.ts';
+import { bytesIn, scoreIn, textIn } from '../replies.ts';
 import type { DeferredWrite, KeyType, RecordedRead } from './scripts.ts';
 
 /** Limit on the reads and writes of one transaction. Published in `docs/reference/limits.md`. */

@@ -5,7 +5,8 @@
 import { TorcError } from '../../errors.ts';
 import type { ScriptValue } from '../../script-value.ts';
 import { bytesToMapKey } from '../../bytes.ts';
-import { type KeyCommand, textIn, type Word } from '../backend.ts';
+import type { KeyCommand, Word } from '../backend.ts';
+import { textIn } from '../replies.ts';
 
 /**
  * Repeats the reads, and runs the writes if every reply is the same as before. The transaction is then equivalent to

@@ -4,17 +4,12 @@
  */
 import { type Bytes, bytesOf, type NodeBuffer } from '../../bytes.ts';
 import type { CallOptions } from '../../call.ts';
+import { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
 import { Retries } from '../../retries.ts';
-import {
-  bytesIn,
-  durationWord,
-  type ExpiryOptions,
-  expiryWords,
-  integerWord,
-  type KeyCommand,
-  type ViewBackend,
-} from '../backend.ts';
+import type { ExpiryOptions, KeyCommand, ViewBackend } from '../backend.ts';
+import { durationWord, expiryWords, integerWord } from '../command-words.ts';
+import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
 import { Attempt } from './attempt.ts';
 
@@ -78,18 +73,16 @@ export async function runTransaction<T>(
   options: CallOptions,
 ): Promise<T> {
   const { calls } = store;
-  const first = new Attempt(store, new Retries(calls, options));
+  const retries = new Retries(calls, options);
+  const first = new Attempt(store, new Deadline(calls, options));
   const outcome = await first.run(() => work(new Transaction(first)));
   const { read, rewritten } = first.draft.keyNames();
   if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
-    const committed = await first.commit(outcome, options);
+    const committed = await first.commit(outcome);
     if (committed !== undefined) return committed.result;
   }
-  return calls.inTurn(read, options, () => {
-    const retries = new Retries(calls, options);
-    return retries.untilCommitted(async () => {
-      const attempt = new Attempt(store, retries);
-      return attempt.commit(await attempt.run(() => work(new Transaction(attempt))), options);
-    });
+  return retries.untilCommitted(read, async (deadline) => {
+    const attempt = new Attempt(store, deadline);
+    return attempt.commit(await attempt.run(() => work(new Transaction(attempt))));
   });
 }

@@ -1,0 +1,28 @@
+/** A time limit that several calls share. It starts when it is created, and lasts for the timeout in `options`. */
+import { type CallOptions, checkTimeoutMs, type PendingCall } from './call.ts';
+import { TorcError } from './errors.ts';
+import type { StoreCalls } from './store-calls.ts';
+
+export class Deadline {
+  readonly #calls: StoreCalls;
+  readonly #options: CallOptions;
+  readonly #endMs: number;
+
+  constructor(calls: StoreCalls, options: CallOptions) {
+    this.#calls = calls;
+    this.#options = options;
+    this.#endMs = calls.clock.monotonicMs() + checkTimeoutMs(options.timeoutMs ?? calls.timeoutMs);
+  }
+
+  /** Returns the options for a call that must end by the deadline. Throws `timed-out` if that has passed. */
+  callOptions(): CallOptions {
+    const timeoutMs = this.#endMs - this.#calls.clock.monotonicMs();
+    if (timeoutMs <= 0) throw new TorcError('timed-out', 'the call timed out: nothing was written');
+    return { ...this.#options, timeoutMs };
+  }
+
+  /** Waits for `work`, which must not write, but not beyond the deadline or an abort. */
+  waitFor<T>(work: (call: PendingCall) => Promise<T>): Promise<T> {
+    return this.#calls.run(this.callOptions(), true, work);
+  }
+}

@@ -1,0 +1,42 @@
+/** Validates the arguments of the views' methods, and converts them to the words of commands. */
+import { bytesOf } from '../bytes.ts';
+import { TorcError } from '../errors.ts';
+import type { Change, ExpiryOptions, KeyCommand } from './backend.ts';
+
+/** Far enough below the server's limit that no expiry fails in the middle of a commit. */
+const MAX_EXPIRY_MS = 2 ** 52;
+
+export function durationWord(name: string, ms: number): string {
+  if (Number.isInteger(ms) && ms > 0 && ms <= MAX_EXPIRY_MS) return String(ms);
+  throw new TorcError('invalid', `${name} must be a positive integer of at most 2^52`);
+}
+
+/** Returns the options of `SET` for an expiry, if there is one. */
+export function expiryWords({ expiresInMs, expiresAtMs }: ExpiryOptions): readonly string[] | undefined {
+  if (expiresInMs !== undefined && expiresAtMs !== undefined) {
+    throw new TorcError('invalid', 'expiresInMs and expiresAtMs cannot be used together');
+  }
+  if (expiresInMs !== undefined) return ['PX', durationWord('expiresInMs', expiresInMs)];
+  return expiresAtMs === undefined ? undefined : ['PXAT', durationWord('expiresAtMs', expiresAtMs)];
+}
+
+export function integerWord(name: string, value: number): string {
+  if (Number.isSafeInteger(value)) return String(value);
+  throw new TorcError('invalid', `${name} must be a safe integer`);
+}
+
+export function scoreWord(name: string, score: number): string {
+  if (typeof score !== 'number' || Number.isNaN(score)) throw new TorcError('invalid', `${name} must be a number`);
+  return String(score).replace('Infinity', 'inf');
+}
+
+/** Encodes a name. Views take only strings, because they return names as strings. */
+export function nameBytes(what: 'key' | 'prefix' | 'field' | 'member', name: string): Uint8Array {
+  if (typeof name !== 'string') throw new TorcError('invalid', `the ${what} must be a string`);
+  return bytesOf(what, name);
+}
+
+/** Returns the command that writes `bytes` only if the key still has the value `old`. Otherwise its reply is `null`. */
+export function conditionalSet(change: Change<unknown>, old: Uint8Array | undefined, bytes: Uint8Array): KeyCommand {
+  return ['SET', change.key, bytes, ...(old === undefined ? ['NX'] : ['IFEQ', old]), ...change.expiry];
+}
