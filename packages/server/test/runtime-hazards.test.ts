@@ -11,6 +11,7 @@ import { DiskError } from '@torc/base/errors';
 import { SystemClock } from '../src/ports/clock-system.ts';
 import { FsDisk } from '../src/ports/disk-fs.ts';
 import { systemErrorToDiskError, hardLinkErrorToDiskError } from '../src/ports/disk-fs-file.ts';
+import { REAL_TIMERS } from '../src/ports/real-timers.ts';
 
 function rootFor(context: TestContext): string {
   const root = mkdtempSync(join(tmpdir(), 'torc-hazard-'));
@@ -96,6 +97,8 @@ test('a timer above 2^31 ms fires when it is due', (context) => {
   const real = performance.now.bind(performance);
   let passedMs = 0;
   context.mock.timers.enable({ apis: ['setTimeout'] });
+  context.mock.method(REAL_TIMERS, 'setTimeout', setTimeout);
+  context.mock.method(REAL_TIMERS, 'clearTimeout', clearTimeout);
   context.mock.method(performance, 'now', () => real() + passedMs);
   const clock = clockFor(context);
   let fired = 0;

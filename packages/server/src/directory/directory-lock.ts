@@ -43,6 +43,7 @@ import {
 } from './lock-watch.ts';
 import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 import { DirectoryLockGuard } from './directory-lock-guard.ts';
+import { REAL_TIMERS } from '../ports/real-timers.ts';
 
 const [readFrom, writeTo, closeLater] = [promisify(read), promisify(write), promisify(close)];
 
@@ -67,7 +68,7 @@ export class DirectoryLock {
     this.#path = join(directory, LOCK_FILE_NAME);
     this.#holder = holder;
     this.lockGuard = new DirectoryLockGuard(directory, holder.nonce);
-    this.#timer = setInterval(() => void this.renew(), HEARTBEAT_INTERVAL_MS).unref();
+    this.#timer = REAL_TIMERS.setInterval(() => void this.renew(), HEARTBEAT_INTERVAL_MS).unref();
   }
 
   /**
@@ -126,7 +127,7 @@ export class DirectoryLock {
   }
 
   release(): void {
-    clearInterval(this.#timer);
+    REAL_TIMERS.clearInterval(this.#timer);
     this.lockGuard.end();
     if (parseLockFile(readTextIfExists(this.#path) ?? '')?.nonce === this.#holder.nonce) removeIfExists(this.#path);
   }

@@ -17,6 +17,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import { NO_TASK_TIMER, TASK, type TaskTimer } from '@torc/base/ports/task-timer';
 import { SchedulerTimesReader } from '../process/scheduler-times.ts';
 import type { StallRecorder } from '../stalls/stall-recorder.ts';
+import { REAL_TIMERS } from './real-timers.ts';
 
 /** Node.js stores a timer delay in a signed 32-bit integer. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
@@ -95,7 +96,7 @@ export class SystemClock implements Clock {
     this.#scheduler?.close();
     this.stallRecorder?.close();
     this.stallRecorder = undefined;
-    clearTimeout(this.#sampler);
+    REAL_TIMERS.clearTimeout(this.#sampler);
     for (const timer of this.#timers) timer.cancel();
     this.#head = 0;
     this.#tail = 0;
@@ -114,9 +115,9 @@ export class SystemClock implements Clock {
   };
 
   #sampleIn(delayMs: number): void {
-    clearTimeout(this.#sampler);
+    REAL_TIMERS.clearTimeout(this.#sampler);
     this.#nextSampleMs = performance.now() + delayMs;
-    this.#sampler = setTimeout(() => this.#run(this.#nextSampleMs, this.#sample), delayMs).unref();
+    this.#sampler = REAL_TIMERS.setTimeout(() => this.#run(this.#nextSampleMs, this.#sample), delayMs).unref();
   }
 
   readonly #sample = (): void => {
@@ -131,7 +132,7 @@ export class SystemClock implements Clock {
     this.#turnEndIsSet = true;
     if (this.#activity === 'idle') this.#sampleIn(SAMPLE_MS.busy);
     this.#activity = 'busy';
-    setImmediate(this.#endTurn);
+    REAL_TIMERS.setImmediate(this.#endTurn);
   }
 
   readonly #endTurn = (): void => {
@@ -176,11 +177,11 @@ class SystemTimer implements Timer {
   set(): void {
     this.#pending.add(this);
     const leftMs = Math.max(0, Math.ceil(this.#dueMs - performance.now()));
-    this.#handle = setTimeout(this.#fire, Math.min(leftMs, LONGEST_DELAY_MS));
+    this.#handle = REAL_TIMERS.setTimeout(this.#fire, Math.min(leftMs, LONGEST_DELAY_MS));
   }
 
   cancel(): void {
-    clearTimeout(this.#handle);
+    REAL_TIMERS.clearTimeout(this.#handle);
     this.#pending.delete(this);
   }
 

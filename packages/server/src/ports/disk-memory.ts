@@ -11,6 +11,7 @@ import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { MemoryFile } from './disk-memory/memory-file.ts';
 import { Inode, DiskCapacity } from './disk-memory/inode.ts';
 import { pathComponentsOf, parentOf } from '@torc/base/ports/disk-path';
+import { REAL_TIMERS } from './real-timers.ts';
 
 export interface MemoryDiskOptions {
   /** The total capacity, rounded down to whole pages. Writes beyond it fail with `full`. */
@@ -112,7 +113,7 @@ export class MemoryDisk implements Disk {
   syncDirectoryLater(path: string): Promise<void> {
     pathComponentsOf(path);
     return new Promise((resolve, reject) => {
-      setImmediate(() => {
+      REAL_TIMERS.setImmediate(() => {
         try {
           this.#directory(path);
           resolve();

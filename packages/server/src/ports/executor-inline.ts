@@ -5,6 +5,7 @@
  */
 import { ExecutorError } from '@torc/base/errors';
 import { serializeJobFailure, deserializeJobFailure, type Executor, type Job } from '@torc/base/ports/executor';
+import { REAL_TIMERS } from './real-timers.ts';
 
 export class InlineExecutor implements Executor {
   readonly #jobs: Readonly<Record<string, Job>>;
@@ -41,7 +42,7 @@ async function runJob(
   shared: readonly SharedArrayBuffer[] | undefined,
 ): Promise<Uint8Array> {
   await new Promise<void>((resolve) => {
-    setImmediate(resolve);
+    REAL_TIMERS.setImmediate(resolve);
   });
   try {
     // Copy the result, so that it shares no memory with the job.

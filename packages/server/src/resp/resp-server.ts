@@ -27,6 +27,7 @@ import { createServerInfo } from './create-server-info.ts';
 import { SubscriberInboxes } from './pubsub/inboxes.ts';
 import type { RespServerOptions } from './resp-server-options.ts';
 import { notifyClientsWhenDrained } from './ring/drain-redirector.ts';
+import { REAL_TIMERS } from '../ports/real-timers.ts';
 
 /** How long shutdown waits for commands in progress. */
 const IDLE_MS = 5000;
@@ -113,7 +114,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   async listen(): Promise<number> {
     const bound = await this.admission.ports.listen();
     Object.assign(this.info, bound);
-    this.#sampler = setInterval(() => sampleInfo(this.info), SAMPLE_MS).unref();
+    this.#sampler = REAL_TIMERS.setInterval(() => sampleInfo(this.info), SAMPLE_MS).unref();
     return bound.port;
   }
 
@@ -191,16 +192,16 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
 
   /** Closes the connections, and destroys those that are still open after `CLOSE_MS`. */
   async close(): Promise<void> {
-    clearInterval(this.#sampler);
+    REAL_TIMERS.clearInterval(this.#sampler);
     this.info.idleTimeout.seconds = 0;
     this.info.tracker.close();
     const closed = this.admission.close();
-    const cut = setTimeout(() => {
+    const cut = REAL_TIMERS.setTimeout(() => {
       for (const connection of this.#connections.values()) connection.socket.destroy();
     }, CLOSE_MS);
     for (const connection of this.#connections.values()) connection.socket.end();
     await closed;
-    clearTimeout(cut);
+    REAL_TIMERS.clearTimeout(cut);
     this.info.backups.snapshots.stop();
     this.info.backups.builds.stop();
   }

@@ -5,6 +5,7 @@
 import { InvariantError } from '@torc/base/assert';
 import type { DiskFile } from '@torc/base/ports/disk';
 import type { Inode } from './inode.ts';
+import { REAL_TIMERS } from '../real-timers.ts';
 
 export class MemoryFile implements DiskFile {
   readonly path: string;
@@ -73,7 +74,7 @@ export class MemoryFile implements DiskFile {
   #later<T>(work: () => T): Promise<T> {
     this.#pendingCalls += 1;
     return new Promise((resolve, reject) => {
-      setImmediate(() => {
+      REAL_TIMERS.setImmediate(() => {
         try {
           resolve(work());
         } catch (error) {
