@@ -10,6 +10,7 @@ import { root } from '../../../tools/root.ts';
 const run = promisify(execFile);
 
 const PRINTED: Readonly<Record<string, readonly string[]>> = {
+  game: ['leaderboard: ada 30, bob 25', 'of five concurrent payments, 3 succeeded', 'coins: 10 and 190'],
   'session-store': [
     'seen through node 1: /books /checkout',
     'with node 2 killed: /books /checkout /thanks',
