@@ -16,6 +16,7 @@ import type {
   WorkerScriptExecution,
 } from '@torc/commands/scripting/lua/bridge';
 import { siblingModuleUrl, workerEntryUrl } from '../ports/executor-worker.ts';
+import { REAL_TIMERS } from '../ports/real-timers.ts';
 import { MainMailbox, newMailboxBuffer } from './script-mailbox.ts';
 
 const IDLE_MS = 30_000;
@@ -74,13 +75,13 @@ export class ScriptThreads implements ScriptWorkers {
 
   #keep(thread: Thread): void {
     this.close();
-    this.#idle = { thread, timer: setTimeout(() => this.close(), IDLE_MS).unref() };
+    this.#idle = { thread, timer: REAL_TIMERS.setTimeout(() => this.close(), IDLE_MS).unref() };
   }
 
   #takeIdle(): Thread | undefined {
     const idle = this.#idle;
     this.#idle = undefined;
-    clearTimeout(idle?.timer);
+    REAL_TIMERS.clearTimeout(idle?.timer);
     return idle?.thread;
   }
 }
