@@ -3,6 +3,10 @@ import { type CallOptions, checkTimeoutMs, type PendingCall } from './call.ts';
 import { TorcError } from './errors.ts';
 import type { StoreCalls } from './store-calls.ts';
 
+const STUCK_FUNCTION =
+  'the call timed out before its function returned: nothing was written. ' +
+  'The function must not wait for another update or transaction of the same key';
+
 export class Deadline {
   readonly #calls: StoreCalls;
   readonly #options: CallOptions;
@@ -24,5 +28,20 @@ export class Deadline {
   /** Waits for `work`, which must not write, but not beyond the deadline or an abort. */
   waitFor<T>(work: (call: PendingCall) => Promise<T>): Promise<T> {
     return this.#calls.run(this.callOptions(), true, work);
+  }
+
+  /** Like `waitFor`, for the application's function. It is not blamed for a timeout while `isReading` from a node. */
+  async waitForFunction<T>(work: () => Promise<T>, isReading?: () => boolean): Promise<T> {
+    let running: PendingCall | undefined;
+    try {
+      return await this.waitFor((call) => {
+        running = call;
+        return work();
+      });
+    } catch (error) {
+      const isTimeout = running?.isOver === true && error instanceof TorcError && error.code === 'timed-out';
+      if (!isTimeout || isReading?.() === true) throw error;
+      throw new TorcError('timed-out', STUCK_FUNCTION, { cause: error });
+    }
   }
 }

@@ -15,6 +15,8 @@ import type { StoreCalls } from './store-calls.ts';
 const FIRST_BACKOFF_MS = 2;
 const MAX_BACKOFF_MS = 100;
 
+const OWN_WRITES = "The function's own writes also conflict, unless they are part of its transaction: use view.in(tx)";
+
 /** Runs one attempt by its deadline. Returns `undefined` after a conflict. */
 type RunAttempt<T> = (deadline: Deadline) => Promise<{ readonly result: T } | undefined>;
 
@@ -51,7 +53,7 @@ export class Retries {
     } catch (error) {
       if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
       const text = `the call timed out after ${conflictCount} conflicts with other writes: nothing was written`;
-      throw new TorcError('timed-out', text, { cause: error });
+      throw new TorcError('timed-out', `${text}. ${OWN_WRITES}`, { cause: error });
     }
   }
 }

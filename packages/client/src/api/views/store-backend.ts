@@ -42,7 +42,7 @@ export class StoreBackend implements ViewBackend {
     const { key } = change;
     return new Retries(this.calls, options).untilCommitted([bytesToMapKey(key)], async (deadline) => {
       const old = bytesIn(await this.calls.send('current-read', key, ['GET', key], deadline.callOptions()));
-      const { bytes, result } = await deadline.waitFor(() => change.apply(old));
+      const { bytes, result } = await deadline.waitForFunction(() => change.apply(old));
       if (bytes === undefined) return { result };
       const reply = await this.calls.send('write', key, conditionalSet(change, old, bytes), deadline.callOptions());
       return reply === null ? undefined : { result };

@@ -44,18 +44,19 @@ export class Attempt implements ViewBackend {
 
   /** Runs the function. Throws only at the deadline, after an abort or a close. */
   async run<T>(work: () => T | Promise<T>): Promise<Outcome<T>> {
+    const runOnce = async (): Promise<Outcome<T>> => {
+      try {
+        const result = await work();
+        if (this.#pendingCount > 0) throw new TorcError('invalid', NOT_AWAITED);
+        return this.#failure ?? { result };
+      } catch (error) {
+        return { error };
+      } finally {
+        this.#hasEnded = true;
+      }
+    };
     try {
-      return await this.#deadline.waitFor(async () => {
-        try {
-          const result = await work();
-          if (this.#pendingCount > 0) throw new TorcError('invalid', NOT_AWAITED);
-          return this.#failure ?? { result };
-        } catch (error) {
-          return { error };
-        } finally {
-          this.#hasEnded = true;
-        }
-      });
+      return await this.#deadline.waitForFunction(runOnce, () => this.#pendingCount > 0);
     } catch (error) {
       this.#hasEnded = true;
       throw error;
