@@ -1,6 +1,6 @@
 /**
- * Pipelines requests on one connection. The requests of one event-loop turn are sent in a single write, and replies are
- * matched to them in order.
+ * Pipelines requests on one connection. The requests of one event-loop turn are sent in one write, or in a few if there
+ * are many. Replies are matched to them in order.
  *
  * 1. A request never receives another request's reply. When the connection ends, each pending request is rejected with
  *    an error that says whether it had been sent.
@@ -11,7 +11,13 @@
  */
 import { copyBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { ClientConnection, type ClientConnectionEvents, type ClientSocket, type ClientSocketEvents, type ConnectionEnd } from '@torc/wire/resp/client-connection';
+import {
+  ClientConnection,
+  type ClientConnectionEvents,
+  type ClientSocket,
+  type ClientSocketEvents,
+  type ConnectionEnd,
+} from '@torc/wire/resp/client-connection';
 import { ErrorReply, type PushReply, type Reply } from '@torc/wire/resp/reply';
 import type { ClientPlatform } from './platform.ts';
 import type { ConnectionSetup } from './setup.ts';
@@ -25,6 +31,12 @@ export interface PipelineLimits {
 
 /** The default limits on one connection's pending requests. Published in `docs/reference/limits.md`. */
 export const DEFAULT_PIPELINE_LIMITS: PipelineLimits = { requests: 4096, bytes: 64 * 1024 * 1024 };
+
+/**
+ * A batch of this many requests is sent without waiting for further ones, unless more than that are in flight. The node
+ * then works while the client prepares the next batch. With one write for each turn, they would take turns being idle.
+ */
+const EARLY_BATCH_REQUESTS = 16;
 
 /** The connection ended before the reply arrived. */
 export class ConnectionLost extends Error {
@@ -104,7 +116,9 @@ export class Pipeline {
       ended: (end) => this.#end(end),
     };
     const dial = (socketEvents: ClientSocketEvents): ClientSocket => platform.dial(address, socketEvents, tls);
-    this.#connection = new ClientConnection(dial, requests, events, (bytes, start, end) => this.#copy(bytes, start, end));
+    this.#connection = new ClientConnection(dial, requests, events, (bytes, start, end) =>
+      this.#copy(bytes, start, end),
+    );
   }
 
   /** Whether any request has been answered. */
@@ -153,7 +167,10 @@ export class Pipeline {
   }
 
   #flushSoon(): void {
-    if (this.#isFlushing || !this.#connection.wasReady) return;
+    if (!this.#connection.wasReady) return;
+    const unsentCount = this.#waiting.length - this.#sentCount;
+    if (unsentCount >= Math.max(EARLY_BATCH_REQUESTS, this.#sentCount)) return this.#flush();
+    if (this.#isFlushing) return;
     this.#isFlushing = true;
     queueMicrotask(() => {
       this.#isFlushing = false;

@@ -142,7 +142,7 @@ export class Endpoint {
    * validation.
    */
   #setLevel(pipeline: Pipeline, level: Uint8Array): void {
-    const requester = { isOver: false, isBarrier: true, onSend: (): void => {} };
+    const requester = { isOver: false, isInternal: true, onSend: (): void => {} };
     pipeline.ask(level, requester).then(
       (reply) => {
         if (reply instanceof ErrorReply) pipeline.close();

@@ -68,3 +68,17 @@ it('an unsolicited or malformed reply closes the connection', async () => {
     assert.equal(pipeline.hasEnded, true, reply);
   }
 });
+
+it('many requests of one turn are sent in growing batches, the first of them at once', async () => {
+  const { platform, pipeline } = open(([, n]) => `:${n}\r\n`);
+  await platform.drive(pipeline.ask(encodeRespCommand(['N', '0']), requester()));
+  const requesters = Array.from({ length: 100 }, () => requester());
+  const sentCounts = new Set<number>();
+  const asked = requesters.map((one, n) => {
+    const reply = pipeline.ask(encodeRespCommand(['N', String(n)]), one);
+    sentCounts.add(requesters.filter(({ isSent }) => isSent).length);
+    return reply;
+  });
+  assert.deepEqual([...sentCounts], [0, 16, 32, 64]);
+  assert.deepEqual(await platform.drive(Promise.all(asked)), [...requesters.keys()]);
+});
