@@ -202,7 +202,7 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions)
   readonly engine: NonNullable<NodeRuntimeOptions['engine']>;
 } {
   if (salvage && (salvage as unknown) !== true) throw invalidOption('salvage', 'true or false');
-  for (const [name, bytes] of Object.entries({ memoryBytes, memtableBytes }))
+  for (const [name, bytes] of Object.entries<unknown>({ memoryBytes, memtableBytes }))
     if (Number.isNaN(Number(bytes ?? 0))) throw invalidOption(name, 'a number of bytes');
   const lowered = memoryBytes === undefined ? loweredMemoryBudget(memoryLimitBytes(), memtableBytes) : undefined;
   const engine = {

@@ -85,7 +85,10 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
       await assert.rejects(accounts.getMany(['ada']), expected);
       await assert.rejects(collect(accounts.entries()), expected);
       await assert.rejects(accounts.watch('ada').next(), expected);
-      await assert.rejects(accounts.update('ada', () => ({ balance: 1 })), expected);
+      await assert.rejects(
+        accounts.update('ada', () => ({ balance: 1 })),
+        expected,
+      );
     }
     await assert.rejects(accounts.put('bob', { balance: 0.5 }), InvalidValue);
     await assert.rejects(store.json().put('account:bob', new Map()), InvalidValue);
@@ -124,11 +127,21 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
   it('update writes nothing if its function throws, returns undefined, or conflicts until the deadline', async () => {
     const view = store.json<{ n: number }>();
     await view.put('k', { n: 1 });
-    await assert.rejects(view.update('k', () => assert.fail('mine')), /mine/);
+    await assert.rejects(
+      view.update('k', () => assert.fail('mine')),
+      /mine/,
+    );
     assert.deepEqual(await view.update('k', (value) => void (value && (value.n = 2))), { n: 1 });
-    await assert.rejects(view.update('k', () => new Promise<never>(() => {}), { timeoutMs: 50 }), { code: 'timed-out' });
+    await assert.rejects(
+      view.update('k', () => new Promise<never>(() => {}), { timeoutMs: 50 }),
+      { code: 'timed-out' },
+    );
     let n = 1;
-    const alwaysLate = (): Promise<{ n: number }> => other.json().put('k', { n: (n += 1) }).then(() => ({ n: -1 }));
+    const alwaysLate = (): Promise<{ n: number }> =>
+      other
+        .json()
+        .put('k', { n: (n += 1) })
+        .then(() => ({ n: -1 }));
     await assert.rejects(view.update('k', alwaysLate, { timeoutMs: 1000 }), { code: 'timed-out' });
     assert.ok(((await view.get('k'))?.n ?? 0) > 0);
   });
@@ -172,7 +185,10 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
       return at % 6 === 0 ? totalOn(other) : 400;
     });
     assert.deepEqual(new Set(totals), new Set([400]));
-    assert.deepEqual(await store.json('account:').getMany(ids), [80, 80, 80, 160].map((balance) => ({ balance })));
+    assert.deepEqual(
+      await store.json('account:').getMany(ids),
+      [80, 80, 80, 160].map((balance) => ({ balance })),
+    );
     assert.equal(await store.list('ledger').size(), 60);
   });
 
@@ -223,18 +239,30 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
       void json.put('k', 1);
       assert.deepEqual(await times(2, () => json.update('k', (n = 0) => n + 1)), [2, 3]);
       assert.deepEqual([await tx.increment('k', 1, { expiresInMs: 100_000 }), await tx.increment('ttl')], [4, 2]);
-      assert.deepEqual([await json.getMany(['k', 'none']), await json.put('k', 0, { ifAbsent: true })], [[4, undefined], false]);
+      assert.deepEqual(
+        [await json.getMany(['k', 'none']), await json.put('k', 0, { ifAbsent: true })],
+        [[4, undefined], false],
+      );
       await tx.put('gone', 'x');
-      assert.deepEqual([await json.delete('gone'), await json.has('gone'), await tx.get('gone')], [true, false, undefined]);
+      assert.deepEqual(
+        [await json.delete('gone'), await json.has('gone'), await tx.get('gone')],
+        [true, false, undefined],
+      );
       await hash.put('new', 5);
       assert.deepEqual([await hash.increment('new'), await hash.get('new'), await hash.get('old')], [6, 6, 1]);
-      assert.deepEqual([await hash.delete('old'), await hash.has('old'), await hash.delete('old')], [true, false, false]);
+      assert.deepEqual(
+        [await hash.delete('old'), await hash.has('old'), await hash.delete('old')],
+        [true, false, false],
+      );
       await set.clear();
       assert.deepEqual([await set.has('old'), await set.add('new'), await set.add('new')], [false, true, false]);
       await set.expire(100_000);
       assert.deepEqual([await scores.increment('m', 0.1), await scores.increment('m', 0.2)], [0.1, 0.1 + 0.2]);
       await scores.put('n', 0);
-      assert.deepEqual([await scores.score('n'), await scores.delete('n'), await scores.score('n')], [0, true, undefined]);
+      assert.deepEqual(
+        [await scores.score('n'), await scores.delete('n'), await scores.score('n')],
+        [0, true, undefined],
+      );
       assert.equal(await list.shift(), 'first');
       await list.push('second');
       assert.equal(await other.get('k'), undefined);
@@ -255,15 +283,32 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
       (tx) => tx.increment('text'),
       (tx) => tx.put('k'.repeat(65 * 1024), 'v'),
       (tx) => tx.put('k', 'v', { expiresInMs: Number.MAX_SAFE_INTEGER }),
-      (tx) => store.json().in(tx).put('k', Number.NaN).catch(() => {}),
-      (tx) => store.list('l').in(tx).push(1).then(() => store.list('l').in(tx).size()),
+      (tx) =>
+        store
+          .json()
+          .in(tx)
+          .put('k', Number.NaN)
+          .catch(() => {}),
+      (tx) =>
+        store
+          .list('l')
+          .in(tx)
+          .push(1)
+          .then(() => store.list('l').in(tx).size()),
       (tx) => store.list('l').in(tx).shift({ waitMs: 1 }),
       (tx) => other.json().in(tx).put('k', 1),
     ];
     for (const fail of failures) {
-      await assert.rejects(store.transaction((tx) => tx.put('first', '1').then(() => fail(tx))), INVALID, String(fail));
+      await assert.rejects(
+        store.transaction((tx) => tx.put('first', '1').then(() => fail(tx))),
+        INVALID,
+        String(fail),
+      );
     }
-    await assert.rejects(store.transaction((tx) => tx.put('first', '1').then(() => assert.fail('mine'))), /mine/);
+    await assert.rejects(
+      store.transaction((tx) => tx.put('first', '1').then(() => assert.fail('mine'))),
+      /mine/,
+    );
     const controller = new AbortController();
     const abort = (tx: Transaction): Promise<void> => tx.put('first', '1').then(() => controller.abort());
     await assert.rejects(store.transaction(abort, { signal: controller.signal }), { code: 'aborted' });
@@ -275,7 +320,13 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     const hash = store.hash<number>('h');
     await hash.put('__proto__', 1);
     assert.deepEqual([await hash.increment('n', 5), await hash.get('n'), await hash.get('none')], [5, 5, undefined]);
-    assert.deepEqual(Object.entries(await hash.getAll()).sort(([a], [b]) => (a < b ? -1 : 1)), [['__proto__', 1], ['n', 5]]);
+    assert.deepEqual(
+      Object.entries(await hash.getAll()).sort(([a], [b]) => (a < b ? -1 : 1)),
+      [
+        ['__proto__', 1],
+        ['n', 5],
+      ],
+    );
     assert.deepEqual([await hash.delete('n'), await hash.has('n'), await hash.size()], [true, false, 1]);
     await assert.rejects(store.hash('h', { schema: z.string() }).get('__proto__'), { message: /"h" .* at __proto__/ });
     const set = store.set('s');
@@ -286,9 +337,18 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     const members = async (...args: Parameters<typeof scores.range>): Promise<string> =>
       (await scores.range(...args)).map(({ member }) => member).join('');
     assert.deepEqual([await members(), await members({ reverse: true, limit: 2 })], ['abcd', 'dc']);
-    assert.deepEqual([await members({ min: 1.5, max: 2 }), await members({ reverse: true, max: 2, offset: 1 })], ['bc', 'ba']);
-    assert.deepEqual([await scores.score('a'), await scores.score('none'), await members({ limit: 0 })], [-Infinity, undefined, '']);
-    assert.deepEqual([await scores.rank('a'), await scores.rank('a', { reverse: true }), await scores.rank('none')], [0, 3, undefined]);
+    assert.deepEqual(
+      [await members({ min: 1.5, max: 2 }), await members({ reverse: true, max: 2, offset: 1 })],
+      ['bc', 'ba'],
+    );
+    assert.deepEqual(
+      [await scores.score('a'), await scores.score('none'), await members({ limit: 0 })],
+      [-Infinity, undefined, ''],
+    );
+    assert.deepEqual(
+      [await scores.rank('a'), await scores.rank('a', { reverse: true }), await scores.rank('none')],
+      [0, 3, undefined],
+    );
     await assert.rejects(scores.put('a', Number.NaN), INVALID);
     await assert.rejects(store.set('z').add('a'), INVALID);
     await scores.clear();
