@@ -13,7 +13,7 @@ test('the server imports the HTTP framework lazily', () => {
       else packages.add(name);
     }
   }
-  assert.ok(packages.has('pino'), 'the imports were followed');
+  assert.ok(packages.has('node:net'), 'the imports were followed');
   assert.deepEqual(
     [...packages].filter((name) => /hono|zod|@torc\/dashboard/.test(name)),
     [],

@@ -27,9 +27,10 @@ test('a retained payload is framed exactly like a copied one, between small mess
   copying.push(FRAME_KIND_MESSAGE, payload, 5, MIB - 5, true);
   for (const queue of [retaining, copying]) queue.pushWithoutCopy(FRAME_KIND_MESSAGE, SMALL, 1, 3);
   largeBuffers.give(payload);
-  assert.deepEqual([largeBuffers.spareBytes, retaining.countedBytes], [0, 3 * HEADER_BYTES + MIB - 5]);
+  assert.deepEqual([payload.length, retaining.countedBytes], [MIB, 3 * HEADER_BYTES + MIB - 5]);
 
   const stream = drain(retaining);
-  assert.deepEqual([largeBuffers.spareBytes, retaining.countedBytes], [MIB, 0]);
+  // The pool detaches the arrays that it takes back.
+  assert.deepEqual([payload.length, retaining.countedBytes], [0, 0]);
   assert.ok(stream.equals(drain(copying)));
 });
