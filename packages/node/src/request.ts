@@ -331,3 +331,6 @@ export interface RouterApi {
   /** The numeric node id of the partition's last known leader. */
   leaderOf(partition: number): number | undefined;
 }
+
+/** A request with this deadline has used up its time while it waited for memory. It is rejected without being sent. */
+export const OVERDUE_DEADLINE_MS = -1;

@@ -69,6 +69,8 @@ interface Waiter extends Pick<LargeWork, 'stage' | 'mayWrite'> {
 }
 
 export class WorkMemory {
+  /** The last time at which a command failed after it had held memory in `forwarding` for long. */
+  slowFailureMs: number = Number.NEGATIVE_INFINITY;
   readonly largeBytes: number;
   readonly queued: StageMemory;
   readonly receiving: StageMemory;

@@ -28,6 +28,7 @@ import type { RequestId } from '@torc/cluster/replication/messages';
 import type { LeaderlessCommand } from '../hints/leaderless-command.ts';
 import {
   isReplicaCountQuery,
+  OVERDUE_DEADLINE_MS,
   type RoutedRequest,
   type RequestOutcome,
   unknownOutcome,
@@ -57,6 +58,7 @@ import {
   MEMBER_TOO_OLD,
   NO_LEADER,
   NO_MAJORITY,
+  OVERDUE,
   PARTITIONS_SPLIT_ERROR_MESSAGE,
   TIMED_OUT,
   TOO_LARGE,
@@ -177,6 +179,7 @@ export class CommandCoordinator {
 
   run(request: RoutedRequest, partition: number): void {
     if (request.body.length > REPLICATION_LIMITS.changesBytes) return this.#report(request, TOO_LARGE);
+    if (request.deadlineMs === OVERDUE_DEADLINE_MS) return this.#report(request, unavailable(request, OVERDUE));
     const demand = this.#deps.routes.demandOf(partition, request.level);
     if ('impossible' in demand) return this.#report(request, rejectedOutcome('level-impossible', demand.impossible));
     this.#count += 1;

@@ -51,7 +51,8 @@ export class Dispatcher {
   readonly #ring: CrossNodeCommandPipeline;
   readonly #listener: CommandWaitAndRetryListener;
   #local: RouterApi['local'] | undefined;
-  #hasWaitedForMemory = false;
+  /** The time at which the next command began to wait for the memory to forward it. */
+  #queuedMs: number | undefined;
   readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
     return keysOfBufferedCommands(this.#decoder, this.#call.db);
@@ -127,7 +128,10 @@ export class Dispatcher {
       this.#call.origin.localScriptAt = undefined;
       const isAnswered = hasRun && endLocal(this.#call, local);
       broker.endDeferral(isAnswered);
-      if (isAnswered) return true;
+      if (isAnswered) {
+        this.#queuedMs = undefined;
+        return true;
+      }
       if (hasRun) this.#forward(command, sizeBytes);
       else local.cancel();
     } else if (!ring.isRouted(command)) return this.#runLocally(command);
@@ -139,9 +143,9 @@ export class Dispatcher {
   #waitsForMemory(command: Command, sizeBytes: number): boolean {
     const { workMemory } = this.#call.node;
     const { prepared } = this;
-    const work = { stage: workMemory.forwarding, mayWrite: !command.isRead, hasWaited: this.#hasWaitedForMemory };
-    this.#hasWaitedForMemory = mustRunOnPartitionLeaders(this.#call, command) && !workMemory.admits(work);
-    if (!this.#hasWaitedForMemory) return false;
+    const work = { stage: workMemory.forwarding, mayWrite: !command.isRead, hasWaited: this.#queuedMs !== undefined };
+    if (!mustRunOnPartitionLeaders(this.#call, command) || workMemory.admits(work)) return false;
+    this.#queuedMs ??= this.#server.clock.monotonicMs();
     const room = workMemory.waitForRoom(work, sizeBytes);
     this.#waitFor(
       room.then(() => (prepared === MUST_FORWARD_TO_LEADER ? prepared : undefined)),
@@ -186,16 +190,18 @@ export class Dispatcher {
   #forgetWait(): void {
     this.prepared = undefined;
     this.begun = undefined;
+    this.#queuedMs = undefined;
   }
 
   #forward(command: Command, sizeBytes: number): void {
     this.#server.monitors.abandon(this.#call.session);
     if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(command, sizeBytes)) return;
+    const queuedMs = this.#queuedMs;
     this.#forgetWait();
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#waitFor(layoutPause, false);
     this.#feedMonitors(command);
-    this.#ring.start(command, sizeBytes);
+    this.#ring.start(command, sizeBytes, queuedMs);
   }
 
   /**

@@ -273,3 +273,18 @@ for (const [step, expected] of [
     assert.match(await ring.replyOf(script), expected);
   });
 }
+
+test('large commands that wait for memory behind failing ones do not each get a whole timeout', async () => {
+  const ring = await new TransactionRing(1, [], ['scarce-work-memory']).start();
+  const { x, y, z } = ring.keys;
+  const long = 'v'.repeat(100);
+  ring.hold('acquire', y);
+  const commands = [[`MSETNX ${x}a ${long} ${y}a ${long}`], ['MULTI', `APPEND ${x} ${long}`, `INCR ${y}`, 'EXEC']];
+  const pending = Array.from({ length: 8 }, (_, n) => ring.send(ring.bystander, ...(commands[n % 2] as string[])));
+  await ring.world.pass(7000);
+  for (const { text } of pending) assert.match(String(text), /^UNAVAILABLE .* nothing was written/);
+  assert.match(String(pending.at(-1)?.text), /waited for memory/);
+  await ring.release();
+  assert.equal(await ring.ask(ring.bystander, `APPEND ${z} ${long}`), '100');
+  assert.equal(await ring.ask(ring.bystander, `EXISTS ${x} ${y} ${x}a ${y}a`), '0');
+});

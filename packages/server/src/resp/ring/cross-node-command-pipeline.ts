@@ -20,7 +20,7 @@ import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
-import type { RoutedRequest } from '@torc/node/request';
+import { OVERDUE_DEADLINE_MS, type RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-heat-sampler';
@@ -29,6 +29,10 @@ import type { ServerCommandCall } from '../../admin/server-info.ts';
 import { NodeDrainClientRedirector } from './drain-redirector.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
+
+/** A large command that fails after this long has probably waited for a leader. */
+const SLOW_FAILURE_MS = 1000;
+const ERROR_REPLY_BYTE = 0x2d;
 
 /** Maximum size of the arguments of a command that counts as small. */
 const SMALL_BYTES: number = 64 * 1024;
@@ -58,6 +62,8 @@ class PendingSlot extends ReplySlot implements ReplySink {
   request: RoutedRequest | undefined = undefined;
   /** The memory of a large request. */
   requestMemory: MemoryHolding | undefined = undefined;
+  /** The time at which a large request got its memory. */
+  admittedMs = 0;
   readonly #pipeline: CrossNodeCommandPipeline;
 
   constructor(line: CrossNodeCommandPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
@@ -200,8 +206,11 @@ export class CrossNodeCommandPipeline {
     return mustRunOnPartitionLeaders(this.#call, command) && !mayHaveSeveralKeys(command, this.#call.args);
   }
 
-  /** Starts a command that involves other nodes, and reserves its place in the reply order. */
-  start(command: Command, sizeBytes: number): void {
+  /**
+   * Starts a command that involves other nodes, and reserves its place in the reply order. `queuedMs` is the time at
+   * which it began to wait for memory, if it did.
+   */
+  start(command: Command, sizeBytes: number, queuedMs: number | undefined): void {
     const call = this.#call;
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
@@ -222,10 +231,28 @@ export class CrossNodeCommandPipeline {
     this.#listener.underWay(1);
     if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
-    if (sizeBytes > call.node.workMemory.largeBytes)
-      slot.requestMemory = call.node.workMemory.forwarding.hold(sizeBytes);
     slot.endSample = server.stats.countRouted(command, call);
-    forward(call, host, command, slot, this.redirect);
+    if (sizeBytes > call.node.workMemory.largeBytes) this.#forwardLarge(slot, host, sizeBytes, queuedMs);
+    else forward(call, host, command, slot, this.redirect);
+  }
+
+  /**
+   * The wait for memory does not count towards a command's timeout, unless an earlier command has failed slowly in the
+   * meantime. Otherwise, without a leader, each waiting command would delay all later ones by a whole timeout.
+   */
+  #forwardLarge(slot: PendingSlot, host: ServerRingAccess, sizeBytes: number, queuedMs: number | undefined): void {
+    const { node, origin, server } = this.#call;
+    const { forwarding, slowFailureMs } = node.workMemory;
+    const { deadlineMs } = origin;
+    slot.requestMemory = forwarding.hold(sizeBytes);
+    slot.admittedMs = server.clock.monotonicMs();
+    if (queuedMs !== undefined && slowFailureMs > queuedMs && slot.admittedMs - queuedMs >= this.timeoutMs)
+      origin.deadlineMs = OVERDUE_DEADLINE_MS;
+    try {
+      forward(this.#call, host, slot.command, slot, this.redirect);
+    } finally {
+      origin.deadlineMs = deadlineMs;
+    }
   }
 
   /** @internal The reply of a forwarded command has arrived. */
@@ -257,6 +284,9 @@ export class CrossNodeCommandPipeline {
   ): void {
     this.#call.server.stats.forwarded(slot.command, tookUs, bytes, begin, end, caller);
     slot.endSample?.(tookUs, end - begin, 0);
+    if (slot.requestMemory === undefined || bytes[begin] !== ERROR_REPLY_BYTE) return;
+    const nowMs = this.#call.server.clock.monotonicMs();
+    if (nowMs - slot.admittedMs >= SLOW_FAILURE_MS) this.#call.node.workMemory.slowFailureMs = nowMs;
   }
 
   #runOnRing(slot: PendingSlot, host: ServerRingAccess): void {
