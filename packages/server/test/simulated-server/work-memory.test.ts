@@ -304,3 +304,17 @@ test('a client is not disconnected when its socket has finished one write and be
   for (progressBytes = 0; progressBytes < 3 * MIB; progressBytes += 100 * KIB) await world.scheduler.runFor(100);
   assert.equal(output.evictions, 0);
 });
+
+test('large writes do not wait for a flush while the disk is full', async () => {
+  const world = await open({ engine: { memtableBytes: 64 * KIB } });
+  // The log has room for these values, but no table has, because they do not compress.
+  const value = (): string => Array.from({ length: 16 * KIB }, () => world.random.below(36).toString(36)).join('');
+  const pairs = Array.from({ length: 256 }, (_, n) => `key${n} ${value()}`);
+  await world.scheduler.settle(world.node.flush());
+  world.fill(5 * MIB);
+  assert.deepEqual(await ask(world, `MSET ${pairs.join(' ')}`), ['OK']);
+  await world.scheduler.runFor(100);
+  const { engine, workMemory } = world.node;
+  assert.ok(engine.isFull);
+  assert.ok(workMemory.admits({ stage: workMemory.forwarding, mayWrite: true, hasWaited: false }));
+});
