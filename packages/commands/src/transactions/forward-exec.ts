@@ -243,10 +243,12 @@ class ForwardedExec {
       renders.push(withPubSubMessages(render, call.session.outbox, messages));
     }
     const bytes = renders.reduce((sum, { heldBytes = 0 }) => sum + heldBytes, 0);
-    return withReplyMemoryAccounting(bytes, (into) => {
+    const renderAll = withReplyMemoryAccounting(bytes, (into) => {
       into.array(renders.length);
       for (const render of renders) render(into);
     });
+    renderAll.hasFailed = !isCommitted;
+    return renderAll;
   }
 
   /**

@@ -86,7 +86,7 @@ export class Dispatcher {
   find(): Command | undefined {
     const table = this.#call.session.isOnSentinelPort ? this.#server.sentinelPortTable : this.#server.table;
     const command = dispatch(this.#call, table, this.begun);
-    if (command === undefined) this.#forgetWait();
+    if (command === undefined) this.forgetWait();
     return command;
   }
 
@@ -163,7 +163,7 @@ export class Dispatcher {
 
   #runLocally(command: Command): boolean {
     const { prepared } = this;
-    if (prepared !== undefined) this.#forgetWait();
+    if (prepared !== undefined) this.forgetWait();
     else if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
     const waiting =
       this.#call.session.tracking?.options.noLoop === true
@@ -187,7 +187,8 @@ export class Dispatcher {
     }
   }
 
-  #forgetWait(): void {
+  /** Clears the state of the next command's wait. Call it if that command is answered without this class. */
+  forgetWait(): void {
     this.prepared = undefined;
     this.begun = undefined;
     this.#queuedMs = undefined;
@@ -197,7 +198,7 @@ export class Dispatcher {
     this.#server.monitors.abandon(this.#call.session);
     if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(command, sizeBytes)) return;
     const queuedMs = this.#queuedMs;
-    this.#forgetWait();
+    this.forgetWait();
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#waitFor(layoutPause, false);
     this.#feedMonitors(command);

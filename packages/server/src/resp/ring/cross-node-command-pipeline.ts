@@ -32,7 +32,6 @@ import { movedReply } from './redirect.ts';
 
 /** A large command that fails after this long has probably waited for a leader. */
 const SLOW_FAILURE_MS = 1000;
-const ERROR_REPLY_BYTE = 0x2d;
 
 /** Maximum size of the arguments of a command that counts as small. */
 const SMALL_BYTES: number = 64 * 1024;
@@ -257,10 +256,17 @@ export class CrossNodeCommandPipeline {
 
   /** @internal The reply of a forwarded command has arrived. */
   onForwarded(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
-    slot.requestMemory?.release();
+    if (slot.requestMemory !== undefined) this.#onLargeEnded(slot, typeof reply === 'function' && reply.hasFailed);
     if (typeof reply === 'function' || slot.replies === 0) return this.#settleLater(slot, reply, tookUs, caller);
     this.#count(slot, tookUs, caller, reply.bytes, reply.start, reply.end);
     this.#settle(slot, reply);
+  }
+
+  #onLargeEnded({ admittedMs, requestMemory }: PendingSlot, hasFailed: boolean | undefined): void {
+    const { node, server } = this.#call;
+    const nowMs = server.clock.monotonicMs();
+    if (hasFailed === true && nowMs - admittedMs >= SLOW_FAILURE_MS) node.workMemory.slowFailureMs = nowMs;
+    requestMemory?.release();
   }
 
   /**
@@ -284,9 +290,6 @@ export class CrossNodeCommandPipeline {
   ): void {
     this.#call.server.stats.forwarded(slot.command, tookUs, bytes, begin, end, caller);
     slot.endSample?.(tookUs, end - begin, 0);
-    if (slot.requestMemory === undefined || bytes[begin] !== ERROR_REPLY_BYTE) return;
-    const nowMs = this.#call.server.clock.monotonicMs();
-    if (nowMs - slot.admittedMs >= SLOW_FAILURE_MS) this.#call.node.workMemory.slowFailureMs = nowMs;
   }
 
   #runOnRing(slot: PendingSlot, host: ServerRingAccess): void {
