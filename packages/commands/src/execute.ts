@@ -195,7 +195,7 @@ function runLong(
   const { workMemory } = call.node;
   const hasWaited = prepared !== undefined;
   const work = { stage: workMemory.execution, mayWrite: !command.isRead, hasWaited };
-  // An admitted run skips the check. Otherwise the commands that were woken with it could starve it.
+  // A run that has already waited for memory is not checked again, or others that were woken with it could starve it.
   if (prepared !== START_AS_LONG_RUNNING && !workMemory.admits(work))
     return workMemory.waitForRoom(work, 0).then(() => START_AS_LONG_RUNNING);
   const run = startLongRunningCommand(call, command, hasWaited);

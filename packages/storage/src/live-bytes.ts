@@ -11,7 +11,7 @@ import type { RecordView } from './read/record-view.ts';
 /** `deltaBytes` is wrong on a follower, which does not read the old record. A listener must not use the engine. */
 type ResizeListener = (bucket: number, position: number, deltaBytes: number, hasExpiry: boolean) => void;
 
-/** Returns the bytes that the record at offset `at` counts against a budget in addition to its stored size. */
+/** Returns the extra size that is charged to a database's budget for the record at `at`, beyond its stored size. */
 type ExtraBytesOf = (bytes: Uint8Array, at: number) => number;
 
 /** A write may change the old record in place, so it calls the reporter both before and after the change. */

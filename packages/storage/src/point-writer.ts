@@ -96,7 +96,10 @@ export class PointWriter {
     this.liveBytes?.published(memtable, ref, key, change, oldBytes ?? view.end - view.start);
   }
 
-  /** Returns the write's effect on the count of stored values. It differs from `change` if a hidden one is replaced. */
+  /**
+   * Returns the change in the number of stored values. It differs from `change` if the write replaces a value that a
+   * flush mark hides, because that value is still counted.
+   */
   #noteForFlush(ref: number, key: EngineKey, view: RecordView, change: number): number {
     if (view.from === RECORD_NOT_FOUND && view.hiddenBytes > 0) {
       this.#parts.compactor.replaced.records += 1;

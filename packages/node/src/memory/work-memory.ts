@@ -69,7 +69,7 @@ interface Waiter extends Pick<LargeWork, 'stage' | 'mayWrite'> {
 }
 
 export class WorkMemory {
-  /** The last time at which a command failed after it had held memory in `forwarding` for long. */
+  /** The last time at which a large forwarded command failed after holding its memory for a second or more. */
   slowFailureMs: number = Number.NEGATIVE_INFINITY;
   readonly largeBytes: number;
   readonly queued: StageMemory;

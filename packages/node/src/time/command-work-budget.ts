@@ -24,7 +24,7 @@ const TURN_UNITS = 16_384;
 const SMALL_MS = 1;
 const SMALL_UNITS = 128;
 
-/** Replaces `SMALL_MS` in a turn that is used up, where each postponed run wastes this much time. */
+/** Used instead of `SMALL_MS` once the turn's budget is spent. A run's work is discarded when it is postponed. */
 const SMALL_MS_IN_FULL_TURN = 0.25;
 
 const WAKES_PER_TURN = 32;

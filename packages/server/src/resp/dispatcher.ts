@@ -187,7 +187,7 @@ export class Dispatcher {
     }
   }
 
-  /** Clears the state of the next command's wait. Call it if that command is answered without this class. */
+  /** Resets the state kept for a waiting command. The connection calls this when it rejects that command itself. */
   forgetWait(): void {
     this.prepared = undefined;
     this.begun = undefined;

@@ -30,7 +30,7 @@ export class InvalidValue extends TorcError {
   override readonly name: string = 'InvalidValue';
   /** The whole key, including the prefix of its view. */
   readonly key: string;
-  /** In a hash, each path starts with the field. */
+  /** The reasons why the value is invalid. For a value in a hash, each issue's `path` starts with the field name. */
   readonly issues: readonly SchemaIssue[];
   /** The stored text, if the value was read. After a pop, this is the only copy of the element. */
   readonly text: string | undefined;

@@ -30,7 +30,7 @@ import { NodeDrainClientRedirector } from './drain-redirector.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
 
-/** A large command that fails after this long has probably waited for a leader. */
+/** A large command that takes this long to fail is a *slow failure*, usually because there was no leader. */
 const SLOW_FAILURE_MS = 1000;
 
 /** Maximum size of the arguments of a command that counts as small. */

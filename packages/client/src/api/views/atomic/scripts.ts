@@ -106,7 +106,7 @@ export function isCommitted(reply: ScriptValue): boolean {
   throw new TorcError('script', `a write failed after the transaction's earlier writes were applied: ${textIn(reply)}`);
 }
 
-/** Returns the call of a script that increments a counter, and sets its time to live if it has none. */
+/** Returns an `EVAL` command that increments a counter, and sets the counter's TTL if it has none. */
 export function expiringIncrementWords(key: Uint8Array, by: string, expiresInMs: string): Word[] {
   return ['EVAL', INCREMENT, '1', key, by, expiresInMs];
 }
