@@ -10,10 +10,11 @@ interface Transferable {
 }
 
 /**
- * Minimum size of an `ArrayBuffer` that is detached in order to free its memory early. Once any buffer has been
- * detached, V8 adds a check to every typed-array access. Only freeing a large buffer is worth that cost.
+ * Minimum size of an `ArrayBuffer` that is detached in order to free its memory early. At the first detach, V8 discards
+ * all compiled code that uses typed arrays, and adds a check to every access from then on. Only freeing a large buffer
+ * is worth that cost. The message that replicates a flush, of 1.2 MiB, is not.
  */
-const MIN_DETACHED_BYTES = 1024 * 1024;
+const MIN_DETACHED_BYTES = 1536 * 1024;
 
 /**
  * Frees a large array immediately instead of waiting for the garbage collector. Neither the array nor any other view of

@@ -8,8 +8,8 @@
  *    once.
  * 2. `take` returns an array of exactly the requested length, although its underlying buffer may be larger.
  * 3. Spare buffers take at most `MAX_SPARE_BYTES`, and are freed after `IDLE_MS` without use.
- * 4. A returned buffer of 1 MiB or more is detached from its views. Code that wrongly keeps a view then fails, instead
- *    of reading or overwriting another client's bytes. This does not protect a buffer that the kernel is still using.
+ * 4. A returned buffer of 1.5 MiB or more is detached from its views. Code that wrongly keeps a view then fails, and
+ *    cannot read or overwrite another client's bytes. This does not protect a buffer that the kernel is still using.
  * 5. Until `enable` is called, the pool only allocates and keeps nothing. The simulator and the main thread of an
  *    embedded node never call it.
  */

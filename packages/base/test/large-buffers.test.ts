@@ -31,9 +31,9 @@ test('a buffer is reused for a similar length, and not for one of less than half
 
 test('a stale view of a returned buffer can neither read nor release the bytes of the next user', () => {
   const { pool } = enabledPool();
-  const stale = pool.take(MIB);
+  const stale = pool.take(1.5 * MIB);
   pool.give(stale);
-  pool.take(MIB).fill(7);
+  pool.take(1.5 * MIB).fill(7);
   assert.throws(() => stale.slice(), TypeError);
   pool.give(stale);
   assert.equal(pool.spareBytes, 0);

@@ -5,7 +5,7 @@ import { largeBuffers } from '@torc/base/large-buffers';
 import { FRAME_KIND_MESSAGE, HEADER_BYTES } from '@torc/wire/frame/frame';
 import { SendQueue } from '../../src/transport/send-queue.ts';
 
-const MIB = 1024 * 1024;
+const PAYLOAD_BYTES = 2 * 1024 * 1024;
 const SMALL = Uint8Array.of(1, 2, 3);
 
 largeBuffers.enable({ setTimer() {}, collectGarbage() {}, externalBytes: () => 0 });
@@ -21,13 +21,13 @@ function drain(queue: SendQueue): Buffer {
 
 test('a retained payload is framed exactly like a copied one, between small messages', () => {
   const [retaining, copying] = [new SendQueue(), new SendQueue()];
-  const payload = largeBuffers.take(MIB).fill(9).fill(4, 1000);
+  const payload = largeBuffers.take(PAYLOAD_BYTES).fill(9).fill(4, 1000);
   for (const queue of [retaining, copying]) queue.push(FRAME_KIND_MESSAGE, SMALL, 0, 3, true);
-  retaining.pushWithoutCopy(FRAME_KIND_MESSAGE, payload, 5, MIB - 5);
-  copying.push(FRAME_KIND_MESSAGE, payload, 5, MIB - 5, true);
+  retaining.pushWithoutCopy(FRAME_KIND_MESSAGE, payload, 5, PAYLOAD_BYTES - 5);
+  copying.push(FRAME_KIND_MESSAGE, payload, 5, PAYLOAD_BYTES - 5, true);
   for (const queue of [retaining, copying]) queue.pushWithoutCopy(FRAME_KIND_MESSAGE, SMALL, 1, 3);
   largeBuffers.give(payload);
-  assert.deepEqual([payload.length, retaining.countedBytes], [MIB, 3 * HEADER_BYTES + MIB - 5]);
+  assert.deepEqual([payload.length, retaining.countedBytes], [PAYLOAD_BYTES, 3 * HEADER_BYTES + PAYLOAD_BYTES - 5]);
 
   const stream = drain(retaining);
   // The pool detaches the arrays that it takes back.

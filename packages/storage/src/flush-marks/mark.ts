@@ -2,7 +2,7 @@
  * The record that FLUSHDB writes for each slot of a database, and the rule that says which records it deletes
  * (`docs/internals/flushes.md`, `docs/internals/formats/flush-mark.md`).
  */
-import { dataViewOf } from '@torc/base/bytes';
+import { dataViewOf, readF64 } from '@torc/base/bytes';
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
@@ -30,6 +30,7 @@ export const FLUSH_MARKS_RANGE: KeyRange = {
   to: Uint8Array.of(FIRST_RESERVED_BUCKET_NUMBER >>> 8, 0),
 };
 
+const SLOT_BYTES = 2;
 const COUNT_BYTES = 8;
 const NO_VALUE = new Uint8Array(0);
 
@@ -46,26 +47,24 @@ export function slotsOfPart(db: number, bits: number, index: number): SlotRange 
   return { db, first: index * width, last: (index + 1) * width - 1 };
 }
 
-export class FlushMarkKey extends EngineKey {
-  constructor() {
-    super();
-    this.bytes = new Uint8Array(2);
-    this.end = 2;
-  }
-
-  aim(db: number, slot: number): this {
-    this.bucket = flushMarkBucketOf(db);
-    this.position = slot * POSITIONS_PER_SLOT;
-    this.bytes[0] = slot >>> 8;
-    this.bytes[1] = slot;
-    this.hash = -1;
-    return this;
-  }
+/**
+ * Returns the key of a slot's mark. `into` may be an earlier result, which is then reused. A subclass of `EngineKey`
+ * would make V8 discard the compiled code of the write path.
+ */
+export function flushMarkKeyAt(db: number, slot: number, into: EngineKey = new EngineKey()): EngineKey {
+  if (into.end === 0) into.bytes = new Uint8Array(SLOT_BYTES);
+  into.end = SLOT_BYTES;
+  into.bucket = flushMarkBucketOf(db);
+  into.position = slot * POSITIONS_PER_SLOT;
+  into.bytes[0] = slot >>> 8;
+  into.bytes[1] = slot;
+  into.hash = -1;
+  return into;
 }
 
 /** Returns the key of the mark that applies to a client's key. */
 export function flushMarkKeyOf({ bucket, position }: EngineKey): EngineKey {
-  return new FlushMarkKey().aim(bucket, slotOf(position));
+  return flushMarkKeyAt(bucket, slotOf(position));
 }
 
 /** With a `keyCount` the mark is pending, and without one it is finished. */
@@ -82,14 +81,9 @@ export function pendingStampOfMark(bytes: Uint8Array, start: number): number {
   return winningSiblingIsTombstone(bytes, start) ? 0 : winningSiblingStamp(bytes, start);
 }
 
-const COUNT = new Uint8Array(COUNT_BYTES);
-const COUNT_WORDS: DataView = dataViewOf(COUNT);
-
 export function keyCountOfMark(bytes: Uint8Array, start: number): number {
   if (winningSiblingValueLength(bytes, start) < COUNT_BYTES) return 0;
-  const at = winningSiblingValueOffset(bytes, start);
-  for (let i = 0; i < COUNT_BYTES; i += 1) COUNT[i] = bytes[at + i] as number;
-  return COUNT_WORDS.getFloat64(0, true);
+  return readF64(bytes, winningSiblingValueOffset(bytes, start));
 }
 
 /** Whether a mark with this stamp hides a stored record. A plain tombstone has no value to hide. */

@@ -10,7 +10,7 @@
  * 3. `Engine.valueCount` counts stored values, hidden or not. The counts in a partition's pending marks add up to its
  *    visible keys, and change in the same log entry as these.
  */
-import { copyBytes, readU32BigEndian } from '@torc/base/bytes';
+import { copyBetweenDataViews, dataViewOf, readU32BigEndian } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
 import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
@@ -36,7 +36,7 @@ import {
   encodeFlushMark,
   encodeTombstoneOfHidden,
   FLUSH_MARKS_RANGE,
-  FlushMarkKey,
+  flushMarkKeyAt,
   isHiddenByMark,
   keyCountOfMark,
   pendingStampOfMark,
@@ -57,8 +57,11 @@ export class FlushMarks {
   readonly #engine: Engine;
   readonly #ignoresCommit: boolean;
   readonly #pending = new PendingMarks();
-  readonly #key = new FlushMarkKey();
+  readonly #key = flushMarkKeyAt(0, 0);
   readonly #view = new RecordView();
+  /** The record that was stored last, cached because the same one is usually stored under many keys. */
+  #record = ABSENT_RECORD;
+  #recordWords = dataViewOf(ABSENT_RECORD);
   /**
    * For each database, the number of keys that were added (or removed, if negative) since `saveKeyCounts` last ran.
    * `slot` is the slot of one of these keys, and its mark will store the change.
@@ -78,6 +81,11 @@ export class FlushMarks {
   /** The databases that have a pending mark. */
   get databases(): number[] {
     return [...this.#pending.databases.keys()];
+  }
+
+  /** The log batch that last changed the stamp of a mark in these databases, or 0 if none has since the start. */
+  get lastBatch(): number {
+    return Math.max(0, ...Array.from(this.#pending.databases.values(), ({ batch }) => batch));
   }
 
   has(db: number): boolean {
@@ -289,7 +297,7 @@ export class FlushMarks {
   }
 
   #put(db: number, slot: number, mark: Uint8Array): void {
-    const key = this.#key.aim(db, slot);
+    const key = flushMarkKeyAt(db, slot, this.#key);
     const wasPending = this.#pendingStampAt(db, slot) !== 0;
     const isPending = !winningSiblingIsTombstone(mark, 0);
     const change = isPending ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
@@ -301,12 +309,14 @@ export class FlushMarks {
   #store(key: EngineKey, record: Uint8Array, change: number): void {
     const engine = this.#engine;
     const ref = engine.stage(key, this.#view, record.length, false);
-    copyBytes(record, 0, record.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
+    if (record !== this.#record) [this.#record, this.#recordWords] = [record, dataViewOf(record)];
+    const { memtable } = engine;
+    copyBetweenDataViews(this.#recordWords, 0, record.length, memtable.wordsOf(ref), memtable.recordAt(ref));
     engine.publish(ref, key, this.#view, change);
   }
 
   #read(db: number, slot: number): boolean {
-    return this.#engine.withLoaded(() => this.#engine.read(this.#key.aim(db, slot), this.#view));
+    return this.#engine.withLoaded(() => this.#engine.read(flushMarkKeyAt(db, slot, this.#key), this.#view));
   }
 
   #load(db: number, slot: number): void {
