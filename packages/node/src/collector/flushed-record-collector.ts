@@ -9,6 +9,7 @@
  *    rollback. A pass that another flush overtakes still runs to its end, so repeated flushes cannot starve it.
  * 3. The work shares the time slices of background expiry, but takes a step in every turn while the node writes
  *    records faster than it reads them.
+ * 4. A round lets the marks commit first, because its work would delay the flush's reply on a busy node.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -26,6 +27,9 @@ import type { PageCollectorStepDeps } from './page-collector-step.ts';
 
 /** The interval between rounds while any mark is pending. A follower polls too, because it may become the leader. */
 const ROUND_INTERVAL_MS = 100;
+
+/** A round waits at most this many more intervals for the commit of the marks, which another partition may hold up. */
+const MAX_COMMIT_WAITS = 10;
 
 /** The delay before a pass that has met a damaged block is repeated. */
 const DAMAGE_RETRY_MS = 3_600_000;
@@ -84,13 +88,11 @@ export class FlushedRecordCollector {
 
   /** Call when a mark may have become pending. */
   wake(): void {
-    const { engine, ports } = this.#deps;
+    const { flushMarks } = this.#deps.engine;
     if (this.#state !== 'idle') return;
-    if (!engine.flushMarks.any) return this.#passes.clear();
+    if (!flushMarks.any) return this.#passes.clear();
     this.#state = 'busy';
-    this.#timer = ports.clock.setTimer(ROUND_INTERVAL_MS, () => {
-      this.#round = runInBackground(ports.clock, this.#runRound());
-    });
+    this.#scheduleRound(flushMarks.lastBatch, MAX_COMMIT_WAITS);
   }
 
   /** Stops all further writes. Resolves when the current round has stopped reading tables. */
@@ -98,6 +100,15 @@ export class FlushedRecordCollector {
     this.#state = 'closed';
     this.#timer?.cancel();
     return this.#round;
+  }
+
+  #scheduleRound(marksBatch: number, waitsLeft: number): void {
+    const { engine, ports } = this.#deps;
+    this.#timer = ports.clock.setTimer(ROUND_INTERVAL_MS, () => {
+      const isCommitted = marksBatch === 0 || engine.pending.of(marksBatch >>> 0) === 0;
+      if (isCommitted || waitsLeft === 0) this.#round = runInBackground(ports.clock, this.#runRound());
+      else this.#scheduleRound(marksBatch, waitsLeft - 1);
+    });
   }
 
   async #runRound(): Promise<void> {

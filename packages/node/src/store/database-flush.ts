@@ -53,11 +53,16 @@ export class DatabaseFlush {
   readonly #deps: Deps;
   readonly #host: DatabaseFlushHost;
   readonly #databases: readonly number[];
+  /** It also ends the flush if the node stops, or loses the leadership. */
   readonly #barrier: KeyLock;
+  /** The databases whose commands the barrier stops. */
+  readonly #blocked: number[] = [];
+  /** The ring's attempt to allow flush marks, if commands continue during it. */
+  readonly #upgrade: Promise<void> | undefined;
   /** The log batch of each recent batch of deletes, oldest first. */
   readonly #uncommitted: number[] = [];
 
-  /** Commands wait from now on, until `run` has ended. */
+  /** Commands wait until `run` has ended: from now on, or from the end of a format upgrade that the flush needs. */
   constructor(deps: Deps, host: DatabaseFlushHost, databases: readonly number[]) {
     this.#deps = deps;
     this.#host = host;
@@ -65,7 +70,9 @@ export class DatabaseFlush {
     this.#databases = databases.filter(
       (db) => deps.engine.valueCount(db) > 0 || deps.recordStore.keepsSiblings(db) || this.#isLocked(db),
     );
-    this.#barrier = deps.keyLocks.openBarrier(host.partition, this.#databases);
+    this.#upgrade = this.#beginUpgrade();
+    if (this.#upgrade === undefined) this.#blocked.push(...this.#databases);
+    this.#barrier = deps.keyLocks.openBarrier(host.partition, this.#blocked);
   }
 
   /**
@@ -76,11 +83,25 @@ export class DatabaseFlush {
     try {
       // Let the command that asked for the flush return first, because the batches are not part of its log entry.
       await Promise.resolve();
+      if (this.#upgrade !== undefined) {
+        await this.#upgrade;
+        if (this.#barrier.end !== undefined) return false;
+        this.#blocked.push(...this.#databases);
+      }
       for (const db of this.#databases) if (!(await this.#flush(db))) return false;
       return this.#barrier.end === undefined;
     } finally {
       this.#barrier.close('released');
     }
+  }
+
+  /** Only one flush lets commands continue. Otherwise any number of flushes could write their marks in one turn. */
+  #beginUpgrade(): Promise<void> | undefined {
+    const { engine, keyLocks, limits, recordStore } = this.#deps;
+    const { partition } = this.#host;
+    if (partition === undefined || keyLocks.barrierIn(partition) !== undefined) return undefined;
+    const isLarge = this.#databases.some((db) => engine.valueCount(db) > limits.flushKeys);
+    return isLarge ? recordStore.formatGate.opening() : undefined;
   }
 
   #isLocked(db: number): boolean {

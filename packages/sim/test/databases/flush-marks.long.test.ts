@@ -7,6 +7,7 @@ import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { FlushedRecordCollector } from '@torc/node/collector/flushed-record-collector';
 import { DatabaseApi } from '@torc/node/layout/database-api';
+import { DataFormatUpgrade } from '@torc/node/membership/data-format-upgrade';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
@@ -17,7 +18,7 @@ import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { generateListElements } from '../../src/workloads/list-client.ts';
-import { BOTH_LAYOUTS, runPipeline, SHARDED, UNSHARDED } from './two-layouts.ts';
+import { BOTH_LAYOUTS, runPipeline, send, SHARDED, textOf, UNSHARDED } from './two-layouts.ts';
 
 const KEYS: readonly string[] = Array.from({ length: 100 }, (_, n) => `k${n}`);
 const OPTIONS: SimRingOptions = {
@@ -187,6 +188,76 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
     assert.deepEqual(hasMarks(), [true, true, true]);
   });
 }
+
+/** Starts a ring whose unsharded database is large. `leader` leads that database. */
+async function startFilled(options: SimRingOptions = {}): Promise<{ ring: SimRing; leader: SimMember }> {
+  const ring = await SimRing.start({ ...OPTIONS, ...options });
+  await fill(ring.world, UNSHARDED);
+  return { ring, leader: ring.sim(ring.leader('k1', UNSHARDED) ?? '') };
+}
+
+/** Delays all format upgrades until the returned function is called. */
+function delayUpgrades(t: TestContext): () => void {
+  let resume = (): void => {};
+  const resumed = new Promise<void>((resolve) => (resume = resolve));
+  const attempt = t.mock.method(DataFormatUpgrade.prototype, 'attempt', async function (this: DataFormatUpgrade) {
+    await resumed;
+    attempt.mock.restore();
+    await this.attempt();
+  });
+  return resume;
+}
+
+test('commands continue while the first flush waits for the format upgrade, but not during a second one', async (t) => {
+  const { ring, leader } = await startFilled();
+  const { world } = ring;
+  const resume = delayUpgrades(t);
+  const first = send(leader, UNSHARDED, ['FLUSHDB']);
+  await world.pass(20);
+  assert.deepEqual(await runPipeline(world, leader, UNSHARDED, 'GET k1', 'SET k2 new', 'DBSIZE'), ['old', 'OK', '101']);
+  const second = send(leader, UNSHARDED, ['FLUSHDB']);
+  await world.pass(20);
+  const writer = send(leader, UNSHARDED, ['SET k1 new']);
+  await world.pass(20);
+  const replies = (): string[] => [first, second, writer].flatMap(({ received }) => received.slice(1).map(textOf));
+  assert.deepEqual(replies(), []);
+  resume();
+  await world.until(() => replies().length === 3);
+  assert.deepEqual(replies(), ['OK', 'OK', 'OK']);
+  assert.ok(ring.probe.counts.has('flush: marks written'));
+  await expectOneKey(world, UNSHARDED);
+});
+
+test('a flush deletes nothing if its node stops leading during the format upgrade, even if it leads again', async (t) => {
+  const { ring, leader } = await startFilled();
+  const { world } = ring;
+  const { node, router } = leader.running;
+  const resume = delayUpgrades(t);
+  const flush = node.flushDatabases([UNSHARDED], router.partitionAt(UNSHARDED, 0));
+  const cut = ring.cutOff(leader.id);
+  const other = world.members.find((member) => member !== leader) as SimMember;
+  await world.pass(5000);
+  assert.deepEqual(await runPipeline(world, other, UNSHARDED, 'INCR counter'), ['1']);
+  cut.heal();
+  await world.pass(5000);
+  await world.until(() => ring.leader('k1', UNSHARDED) === leader.id, { stepMs: 200 });
+  resume();
+  assert.equal(await world.settle(flush), false);
+  assert.deepEqual(await runPipeline(world, leader, UNSHARDED, 'DBSIZE'), ['102']);
+});
+
+test('no record is freed while the reply waits for the commit of the marks', async () => {
+  const { ring, leader } = await startFilled({ allowsTransactions: true });
+  const { world } = ring;
+  const { engine } = leader.running.node;
+  const cut = ring.cutOff(leader.id);
+  const client = send(leader, UNSHARDED, ['FLUSHDB']);
+  await world.pass(240);
+  assert.deepEqual([client.received.length, engine.keyCount(UNSHARDED), engine.valueCount(UNSHARDED)], [1, 0, 101]);
+  cut.heal();
+  await world.until(() => storedValues(world, UNSHARDED) === 0, { stepMs: 100 });
+  assert.deepEqual(client.received.map(textOf), ['OK', 'OK']);
+});
 
 test('flushes of few keys write no marks on a sharded ring with the default partitions', async () => {
   const ring = await SimRing.start({ nodes: 5, unsharded: [], buckets: DEFAULT_BUCKETS.slice(0, 2) });
