@@ -45,8 +45,8 @@ test('each partial change of 12 MB logs under 4 kB on every member, even as the 
     ['PERSIST k', 1],
   ] as const) {
     for (const id of MEMBERS) await ring.world.settle(ring.node(id).node.flush());
-    // After a flush, the next write of any kind is followed by a bookmark of about 1.6 kB (`bookmarks.ts`).
-    await logged('RPUSH other 1');
+    // The next tick after a flush logs a bookmark of about 1.6 kB, with or without commands (`bookmarks.ts`).
+    await ring.world.pass(200);
     const [answer, bytes] = await logged(command);
     assert.deepEqual(answer, reply);
     assert.ok(bytes < 4000, `${command} logged ${bytes} bytes`);
