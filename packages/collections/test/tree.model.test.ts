@@ -39,6 +39,12 @@ function entriesOf(tree: Tree): Entry[] {
   const backwards: Entry[] = [];
   while (cursor.previous()) backwards.push([text(cursor.key()), text(cursor.value())]);
   assert.deepEqual(backwards.reverse(), forwards);
+  // Jumps of every distance, so that any number of levels is shared with the previous position.
+  for (let step = 1, rank = 0; step < 4 * forwards.length; step *= 2) {
+    rank = (rank + step) % forwards.length;
+    cursor.moveToRank(rank);
+    assert.deepEqual([cursor.rank(), text(cursor.key()), text(cursor.value())], [rank, ...(forwards[rank] as Entry)]);
+  }
   return forwards;
 }
 

@@ -82,6 +82,24 @@ export class Cursor {
     return rest < node.slotCount;
   }
 
+  /** Like `seekRank`, for a cursor that has a position. The pages that both paths share are not read again. */
+  moveToRank(rank: number): boolean {
+    assert(rank >= 0 && rank <= this.#root.count, 'a rank must lie within its tree');
+    this.#current();
+    this.#depth = 0;
+    this.#bodyAt = -1;
+    let node = this.#path[0] as Node;
+    let rest = rank;
+    for (let isShared = true; node.level > 0; ) {
+      const { index } = node;
+      rest = findChildByRank(node, rest);
+      isShared &&= node.index === index;
+      node = isShared ? (this.#path[(this.#depth += 1)] as Node) : this.#descend();
+    }
+    node.index = rest;
+    return rest < node.slotCount;
+  }
+
   /** Moves to the next entry. After the last one, moves to the end and returns false. */
   next(): boolean {
     const leaf = this.#current();

@@ -159,6 +159,12 @@ export class SortedSet {
     return this.current();
   }
 
+  /** Like `at`, directly after `at` or itself. It reads fewer pages the closer the two ranks are. */
+  moveTo(rank: number): ScoredMember {
+    this.cursor.moveToRank(rank);
+    return this.current();
+  }
+
   removeCurrent(): void {
     this.#unindex(this.cursor.key());
     this.cursor.remove();

@@ -3,7 +3,8 @@ import type { Collection } from '@torc/collections/collection';
 import { LEAF_SLOT_BYTES } from '@torc/collections/tree/node';
 import { PagedString } from '@torc/collections/types/paged-string';
 
-const SAMPLES = 8;
+/** The samples of each tree. Each reads a path of pages. Redis takes as many by default. */
+const SAMPLES = 5;
 
 /** Detached pages, which the collector will free, are not counted. */
 export function estimateCollectionPageBytes(collection: Collection): number {

@@ -87,20 +87,27 @@ function limited(first: number, end: number, { isReverse, offset, limit }: Range
 function lexRanks(set: SortedSet, { min, max }: LexRange, window: RangeOrderAndLimit): RankRange {
   const { score } = set.at(0);
   const hasOneScore = set.at(set.count - 1).score === score;
+  const visited = new Map<number, ByteSpan>();
   const rankOf = (bound: LexBound, isMax: boolean): number => {
     if (typeof bound === 'string') return bound === '-' ? 0 : set.count;
     const includesEqual = bound.isExclusive !== isMax;
-    return hasOneScore ? set.countBefore(score, bound.member, includesEqual) : bisect(set, bound.member, includesEqual);
+    if (hasOneScore) return set.countBefore(score, bound.member, includesEqual);
+    return bisect(set, bound.member, includesEqual, visited);
   };
   return limited(rankOf(min, false), rankOf(max, true), window);
 }
 
-/** Counts the members before a name, whatever their scores, in O(log² n). */
-function bisect(set: SortedSet, name: ByteSpan, includesEqual: boolean): number {
+/**
+ * Counts the members before a name, whatever their scores. The set's cursor must have a position. `visited` keeps the
+ * members by rank, because the searches for both ends of a range begin with the same steps.
+ */
+function bisect(set: SortedSet, name: ByteSpan, includesEqual: boolean, visited: Map<number, ByteSpan>): number {
   let low = 0;
   for (let high = set.count; low < high; ) {
     const middle = (low + high) >>> 1;
-    const order = set.at(middle).member.compare(name);
+    const member = visited.get(middle) ?? set.moveTo(middle).member;
+    visited.set(middle, member);
+    const order = member.compare(name);
     if (order < 0 || (order === 0 && includesEqual)) low = middle + 1;
     else high = middle;
   }
