@@ -56,21 +56,14 @@ export function halfSipHash13(bytes: Uint8Array, start: number, end: number, key
   let v2 = 0x6c796765 ^ key0;
   let v3 = 0x74656462 ^ key1;
   const whole = end - ((end - start) & 3);
-  // The loop mixes in each whole 4-byte word, then one word holding the trailing bytes and the length, and ends with
-  // three finalization rounds.
-  for (let i = start, finish = 0; finish < 4; i += 4) {
-    let word = 0;
-    if (i < whole) {
-      word =
-        (bytes[i] as number) |
-        ((bytes[i + 1] as number) << 8) |
-        ((bytes[i + 2] as number) << 16) |
-        ((bytes[i + 3] as number) << 24);
-    } else {
-      if (finish === 0) word = lastWord(bytes, whole, end, end - start);
-      else if (finish === 1) v2 ^= 0xff;
-      finish += 1;
-    }
+  // Every command hashes its key, so the round is written out twice to keep branches out of both loops. `| 0` removes
+  // V8's overflow checks.
+  for (let i = start | 0; i < whole; i = (i + 4) | 0) {
+    const word =
+      (bytes[i] as number) |
+      ((bytes[(i + 1) | 0] as number) << 8) |
+      ((bytes[(i + 2) | 0] as number) << 16) |
+      ((bytes[(i + 3) | 0] as number) << 24);
     v3 ^= word;
     v0 = (v0 + v1) | 0;
     v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
@@ -83,6 +76,24 @@ export function halfSipHash13(bytes: Uint8Array, start: number, end: number, key
     v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2;
     v2 = (v2 << 16) | (v2 >>> 16);
     v0 ^= word;
+  }
+  // One round mixes in the trailing bytes and the length. Three finalization rounds follow.
+  for (let round = 0, word = lastWord(bytes, whole, end, end - start), mark = 0xff; round < 4; round += 1) {
+    v3 ^= word;
+    v0 = (v0 + v1) | 0;
+    v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
+    v0 = (v0 << 16) | (v0 >>> 16);
+    v2 = (v2 + v3) | 0;
+    v3 = ((v3 << 8) | (v3 >>> 24)) ^ v2;
+    v0 = (v0 + v3) | 0;
+    v3 = ((v3 << 7) | (v3 >>> 25)) ^ v0;
+    v2 = (v2 + v1) | 0;
+    v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2;
+    v2 = (v2 << 16) | (v2 >>> 16);
+    v0 ^= word;
+    v2 ^= mark;
+    word = 0;
+    mark = 0;
   }
   return (v1 ^ v3) >>> 0;
 }

@@ -72,23 +72,23 @@ function positionOfTag(bytes: Uint8Array, start: number, end: number): number {
 
 /**
  * Fast path for a key without a hash tag. Returns -1 if the key contains `{`. Every command needs a position, and
- * computing the slot and the hash in one pass saves a third of the time.
+ * computing the slot and the hash in one pass saves a third of the time. `| 0` removes V8's overflow checks.
  */
 function positionInOnePass(bytes: Uint8Array, start: number, end: number): number {
   let crc = 0;
   let hash = 0;
-  let i = start;
-  for (const last = end - 3; i < last; i += 4) {
+  let i = start | 0;
+  for (const last = end - 3; i < last; i = (i + 4) | 0) {
     const a = bytes[i] as number;
-    const b = bytes[i + 1] as number;
-    const c = bytes[i + 2] as number;
-    const d = bytes[i + 3] as number;
+    const b = bytes[(i + 1) | 0] as number;
+    const c = bytes[(i + 2) | 0] as number;
+    const d = bytes[(i + 3) | 0] as number;
     const word = a | (b << 8) | (c << 16) | (d << 24);
     if (hasOpenBrace(word)) return -1;
     crc =
-      (CRC16[768 + ((crc >>> 8) ^ a)] as number) ^
-      (CRC16[512 + ((crc & 0xff) ^ b)] as number) ^
-      (CRC16[256 + c] as number) ^
+      (CRC16[768 | ((crc >>> 8) ^ a)] as number) ^
+      (CRC16[512 | ((crc & 0xff) ^ b)] as number) ^
+      (CRC16[256 | c] as number) ^
       (CRC16[d] as number);
     hash = murmurMixWord(hash, word);
   }

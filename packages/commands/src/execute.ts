@@ -48,7 +48,7 @@ const MAX_PAGE_LOADS = 8;
  * Runs a command, and returns `undefined` once the reply is written. If the command first needs asynchronous work such
  * as a disk read, returns a promise instead. The caller must then call `execute` again, passing the promise's value as
  * `prepared`; that call may return another promise. `keysAhead` lists further keys to load from disk along with the
- * command's own.
+ * command's own. A caller that keeps `call` must call `forgetLargeValues` before it waits or becomes idle.
  */
 export function execute(
   call: Call,
@@ -70,7 +70,6 @@ export function execute(
     waiting = attempt(call, command, prepared, keysAhead);
   } finally {
     runSize.end(waiting === undefined);
-    call.forgetLargeValues();
   }
   if (waiting === undefined) return undefined;
   // The next attempt counts its lookups again.

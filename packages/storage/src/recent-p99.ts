@@ -25,9 +25,11 @@ export class RecentP99Latency {
    * a microsecond to each disk sync.
    */
   isBelow(quantile: number, limitMs: number): boolean {
+    const snapshotMs = this.#snapshotMs;
     let below = 0;
-    for (const ms of this.#snapshotMs) if (ms < limitMs) below += 1;
-    return below > Math.floor(this.#snapshotMs.length * quantile);
+    // An iterator would allocate a number for each element until V8 has fully optimized this rarely called method.
+    for (let i = 0; i < snapshotMs.length; i += 1) if ((snapshotMs[i] as number) < limitMs) below += 1;
+    return below > Math.floor(snapshotMs.length * quantile);
   }
 
   reset(): void {

@@ -35,6 +35,7 @@ export function tryBlockingCommandLocally(
   reply.end = 0;
   call.begin();
   const waiting = execute(call, command, prepared);
+  call.forgetLargeValues();
   if (waiting !== undefined) {
     const resumed = waiting.then((outcome) => resumeLocally(call, command, onResult, outcome));
     return void runInBackground(server.clock, resumed);

@@ -103,6 +103,7 @@ export class EmbeddedCommands {
   ): Reply | Promise<Reply> {
     call.failure = undefined;
     const waiting = execute(call, command, prepared);
+    call.forgetLargeValues();
     if (waiting !== undefined) {
       this.#reusableCall = undefined;
       return waiting.then((outcome) => {

@@ -146,6 +146,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     if (prepared === MUST_RUN_ACROSS_SLOTS) return 'cross-slot';
     if (prepared === KEY_IS_IN_DOUBT) return 'in-doubt';
     const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
+    call.forgetLargeValues();
     if (waiting !== undefined) return this.#remember(body, waiting);
     if (isAdmitted && this.#kind === REQUEST_KIND_BLOCKING_FIRST_TRY) appendBlockingRetryArgs(call, command);
     const { outbox } = call.session;
