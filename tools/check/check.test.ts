@@ -213,7 +213,9 @@ describe('process isolation', () => {
   it('a test file gets its own process if it spawns processes or changes runtime settings', () => {
     const needs = (file: string): boolean => needsOwnProcess(`packages/server/test/${file}.test.ts`);
     assert.deepEqual(
-      ['e2e/info', 'directory-lock', 'heap-flags', 'command-table/command-table', 'simulated-server/turns'].map(needs),
+      ['e2e/info', 'directory-lock', 'heap-flags.long', 'command-table/command-table', 'simulated-server/turns'].map(
+        needs,
+      ),
       [true, true, true, false, false],
     );
   });

@@ -29,7 +29,7 @@ const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
   [/^npm install --global/, 'packages/torc/test/pack.long.test.ts packs and installs in every way'],
   [/^(cp|systemctl|journalctl) /, 'needs systemd: packages/torc/test/packaging.long.test.ts checks the unit'],
   [/^docker /, 'needs Docker: packages/torc/test/packaging.long.test.ts runs what the Dockerfile runs'],
-  [/^torc (inspect|fsck) \/var/, 'needs the directory of a stopped node: packages/cli/test/offline.test.ts'],
+  [/^torc (inspect|fsck) \/var/, 'needs the directory of a stopped node: packages/cli/test/offline.long.test.ts'],
 ];
 
 /** Scripts that take minutes, with their subcommands. They are run with `--help`, which only checks their options. */

@@ -1,4 +1,4 @@
-/** The limits on replies at their real sizes. `limits.test.ts` covers all limits, with tiny values. */
+/** The limits on replies at their real sizes. `limits.long.test.ts` covers all limits, with tiny values. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_LIMITS } from '@torc/node/limits';

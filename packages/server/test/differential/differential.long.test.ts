@@ -45,10 +45,10 @@ const ONLY_ERRORS: ReadonlySet<string> = new Set([
   'debug',
   'shutdown',
   'config|rewrite',
-  // Neither server has an ACL file. `rights.test.ts` compares these two commands.
+  // Neither server has an ACL file. `rights.long.test.ts` compares these two commands.
   'acl|load',
   'acl|save',
-  // No script runs long here. `scripts/standalone.test.ts` kills scripts.
+  // No script runs long here. `scripts/standalone.long.test.ts` kills scripts.
   'script|kill',
   'function|kill',
 ]);

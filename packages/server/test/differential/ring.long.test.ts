@@ -24,7 +24,7 @@ const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 
 /**
  * The commands that are sent between nodes, each of which must be compared. CLUSTER commands are left to a separate
- * scenario. ACL commands are omitted: they run on the receiving node, as in `rights.test.ts`, and reach its peers
+ * scenario. ACL commands are omitted: they run on the receiving node, as in `rights.long.test.ts`, and reach its peers
  * as a users document.
  */
 const CARRIED = COMMANDS.rows
@@ -32,7 +32,7 @@ const CARRIED = COMMANDS.rows
   .filter(({ keys, name, onRing }) => (keys[0] > 0 || onRing !== undefined) && !/^(cluster|acl)\|/.test(name))
   .filter(({ name }) => !isTorcOnly(name));
 
-/** ROLE depends on which node is the Sentinel master; `sentinel/ring.test.ts` checks it. */
+/** ROLE depends on which node is the Sentinel master; `sentinel/ring.long.test.ts` checks it. */
 const RANDOM_COMMANDS = RANDOM_RUN_COMMANDS.filter(({ name }) => name !== 'role');
 
 const SCENARIOS = [
