@@ -171,8 +171,6 @@ export class TorcServer {
     this.#http = http;
     runtime.log.emit('ready', { host, port, metricsPort: metrics?.port, httpPort: http?.port, tookMs: runtime.ageMs });
     this.#serveAs(ring);
-    // Start the worker now, so that the first flush does not wait for a thread to start.
-    runtime.ports.executor.warm();
     runtime.recordStalls(resp.info.stats.latency, () => resp.node.wallMs());
   }
 

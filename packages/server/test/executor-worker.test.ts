@@ -25,17 +25,11 @@ test('a worker has a small young generation, and an old generation of at least 1
   await executor.close();
 });
 
-test('an executor whose threads were started in advance starts no more for its jobs', async () => {
-  const executor = new WorkerExecutor({ module, threads: 2 });
-  executor.warm();
-  executor.warm();
-  const [first, second] = await Promise.all([executor.run('where', NOTHING), executor.run('where', NOTHING)]);
-  assert.notEqual(first?.[1], second?.[1]);
-  const other = new WorkerExecutor({ module, threads: 1 });
-  const next = (await other.run('where', NOTHING))[1];
-  assert.equal(next, Math.max(first?.[1] as number, second?.[1] as number) + 1, 'two were started, no more');
-  await Promise.all([executor.close(), other.close()]);
-  executor.warm();
+test('a worker starts only with its first job', async () => {
+  const [early, late] = [new WorkerExecutor({ module, threads: 1 }), new WorkerExecutor({ module, threads: 1 })];
+  const firstThreadId = (await late.run('where', NOTHING))[1] as number;
+  assert.equal((await early.run('where', NOTHING))[1], firstThreadId + 1);
+  await Promise.all([early.close(), late.close()]);
 });
 
 test('dedicated threads run only their kind of job, and a further one starts only when the others are busy', async () => {
@@ -123,4 +117,13 @@ test('an executor keeps its process alive only while it has a job', () => {
     assert.equal(status, 0, stderr);
     assert.equal(stdout, wanted);
   }
+});
+
+test('a job with its own copy of the error classes, as in a bundled application, still reports a full disk', async () => {
+  const copy = `${import.meta.resolve('@torc/base/errors')}?copy`;
+  const code = `import { DiskError } from ${JSON.stringify(copy)};
+    export const createJobs = () => ({ write() { throw new DiskError('full', 'table-1', 'no space'); } });`;
+  const executor = new WorkerExecutor({ module: `data:text/javascript,${encodeURIComponent(code)}`, threads: 1 });
+  await assert.rejects(executor.run('write', NOTHING), new DiskError('full', 'table-1', 'no space'));
+  await executor.close();
 });

@@ -32,16 +32,21 @@ export type JobFailure =
 export function serializeJobFailure(kind: string, error: unknown): JobFailure {
   // Recover the `detail` argument from the error's message by removing the prefix that the constructor added. The
   // prefix's length is measured by constructing the same error with an empty detail.
-  if (error instanceof DiskError) {
+  if (hasName<DiskError>(error, 'DiskError')) {
     const { name, code, path, message } = error;
     return { name, code, path, detail: message.slice(new DiskError(code, path, '').message.length) };
   }
-  if (error instanceof DamageError) {
+  if (hasName<DamageError>(error, 'DamageError')) {
     const { name, path, offset, message } = error;
     return { name, path, offset, detail: message.slice(new DamageError(path, offset, '').message.length) };
   }
   const message = error instanceof Error ? error.message : String(error);
   return { name: 'ExecutorError', detail: `job ${kind}: ${message}` };
+}
+
+/** Replaces `instanceof`, because in an application's bundle a worker's jobs have their own copies of the classes. */
+function hasName<T extends Error>(error: unknown, name: T['name']): error is T {
+  return error instanceof Error && error.name === name;
 }
 
 /** The inverse of `serializeJobFailure`. Called by executor implementations in the calling thread. */

@@ -2,11 +2,12 @@
  * Reads the file of `torc start --config`: TOML with one line per setting, named like the flag. Unknown names and
  * values of the wrong type are reported with their line numbers; nothing is silently ignored.
  */
-import { parse, TomlError, type TomlValue } from 'smol-toml';
+import type { TomlValue } from 'smol-toml';
 import { suggestLineFix, guessSettingName } from './config-suggestions.ts';
 import { readConfigText, REPLACEMENT_CHARACTER } from './config-text.ts';
 import { SettingsError } from './settings-error.ts';
 import { type Setting, trimAndUnquote } from './setting.ts';
+import { tomlLibrary } from './toml-library.ts';
 
 /** One setting from a file, converted to the text form that its flag accepts. */
 export interface ConfigEntry {
@@ -60,6 +61,7 @@ export function parseConfigEntries(
 }
 
 function parsed(text: string, path: string, settings: readonly Setting[]): Readonly<Record<string, TomlValue>> {
+  const { parse, TomlError } = tomlLibrary();
   try {
     return parse(text);
   } catch (error) {

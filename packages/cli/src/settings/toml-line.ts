@@ -1,6 +1,6 @@
 /** Formats a setting as a line of a `--config` file. */
-import { stringify } from 'smol-toml';
 import type { Setting } from './setting.ts';
+import { tomlLibrary } from './toml-library.ts';
 
 /** Returns the TOML line for a setting. `text` is the value as it would be written on the command line. */
 export function tomlLine({ name, tomlType }: Setting, text: string): string {
@@ -11,5 +11,5 @@ export function tomlLine({ name, tomlType }: Setting, text: string): string {
 }
 
 function quoted(text: string): string {
-  return stringify({ v: text }).trim().slice('v = '.length);
+  return tomlLibrary().stringify({ v: text }).trim().slice('v = '.length);
 }

@@ -36,22 +36,23 @@ export interface NativeCompressorOptions {
 
 export class NativeCompressor implements Compressor {
   readonly codecs: readonly CompressionCodec[] = [0, 1, 2];
-  /** Whether the native LZ4 library is loaded. */
-  readonly isNative: boolean;
-  readonly #lz4: NativeLz4 | undefined;
+  /** The library takes up to 8 MiB, so it is loaded for the first large block. */
+  #needsLoading: boolean;
+  #lz4: NativeLz4 | undefined;
 
   constructor(options: NativeCompressorOptions = {}) {
-    this.#lz4 = options.plain === true ? undefined : loadNative();
-    this.isNative = this.#lz4 !== undefined;
+    this.#needsLoading = options.plain !== true;
   }
 
   compress(codec: CompressionCodec, input: Uint8Array, room?: Uint8Array): Uint8Array {
     switch (codec) {
       case 0:
         return new Uint8Array(input);
-      case 1:
-        if (this.#lz4 === undefined || input.length <= PLAIN_BYTES) return compressLz4Block(input, room);
-        return new Uint8Array(this.#lz4.compressSync(asBuffer(input)).subarray(PREFIX_BYTES));
+      case 1: {
+        const lz4 = this.#nativeFor(input.length);
+        if (lz4 === undefined) return compressLz4Block(input, room);
+        return new Uint8Array(lz4.compressSync(asBuffer(input)).subarray(PREFIX_BYTES));
+      }
       case 2:
         return new Uint8Array(deflateRawSync(input));
       default:
@@ -63,14 +64,22 @@ export class NativeCompressor implements Compressor {
     switch (codec) {
       case 0:
         return checked(new Uint8Array(input), sizeBytes);
-      case 1:
-        if (this.#lz4 === undefined || sizeBytes <= PLAIN_BYTES) return decompressLz4Block(input, sizeBytes, room);
-        return nativeLz4(this.#lz4, input, sizeBytes);
+      case 1: {
+        const lz4 = this.#nativeFor(sizeBytes);
+        return lz4 === undefined ? decompressLz4Block(input, sizeBytes, room) : nativeLz4(lz4, input, sizeBytes);
+      }
       case 2:
         return inflate(input, sizeBytes);
       default:
         throw new CompressorError(`unsupported codec ${String(codec)}`);
     }
+  }
+
+  #nativeFor(blockBytes: number): NativeLz4 | undefined {
+    if (blockBytes <= PLAIN_BYTES) return undefined;
+    if (this.#needsLoading) this.#lz4 = loadNative();
+    this.#needsLoading = false;
+    return this.#lz4;
   }
 }
 

@@ -2,7 +2,8 @@
  * Implements the `Executor` interface with worker threads, each of which runs the jobs of one module.
  *
  * 1. Every request settles: with the job's result or error, or with an `ExecutorError` if its worker exits.
- * 2. A worker that has exited is replaced when the next job arrives. Only the jobs that it was running fail.
+ * 2. A worker starts with its first job, because an idle one takes 10 MiB. One that has exited is replaced when the
+ *    next job arrives. Only the jobs that it was running fail.
  * 3. The executor keeps the process alive only while it has jobs.
  * 4. The young generation of a worker's V8 heap is kept small. Jobs retain few objects, but allocate typed arrays whose
  *    bytes the garbage collector does not count. With V8's default limit, the young generation grows beyond 48 MiB
@@ -19,6 +20,7 @@ import { assert } from '@torc/base/assert';
 import { ExecutorError } from '@torc/base/errors';
 import { type Executor, deserializeJobFailure } from '@torc/base/ports/executor';
 import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
+import { PinnedModules } from './pinned-modules.ts';
 
 /** The URLs of the modules that a node's worker threads load, for a program in which they are not separate files. */
 export interface WorkerModuleUrls {
@@ -66,6 +68,7 @@ export type JobCompletionListener = (kind: string, tookMs: number, error: Error 
 export class WorkerExecutor implements Executor {
   readonly #entry: string;
   readonly #settings: WorkerSettings;
+  readonly #code: PinnedModules;
   readonly #threads: (JobThread | undefined)[];
   readonly #dedicatedKind: string | undefined;
   readonly #dedicated: (JobThread | undefined)[];
@@ -76,6 +79,7 @@ export class WorkerExecutor implements Executor {
     assert(Number.isInteger(options.threads) && options.threads >= 1, 'an executor needs at least one thread');
     this.#entry = options.entry ?? siblingModuleUrl(import.meta.url, 'executor-worker-entry');
     this.#settings = { module: options.module, settings: options.settings };
+    this.#code = new PinnedModules([this.#entry, options.module]);
     this.#ended = options.ended ?? (() => {});
     this.#threads = new Array<JobThread | undefined>(options.threads).fill(undefined);
     this.#dedicated = new Array<JobThread | undefined>(options.dedicated?.threads ?? 0).fill(undefined);
@@ -97,13 +101,6 @@ export class WorkerExecutor implements Executor {
     return output;
   }
 
-  /** Starts the workers in advance, so that the first job does not wait for a thread to load its modules. */
-  warm(): void {
-    if (this.#closing !== undefined) return;
-    for (const [i, thread] of this.#threads.entries())
-      this.#threads[i] = thread ?? new JobThread(this.#entry, this.#settings);
-  }
-
   close(): Promise<void> {
     const threads = [...this.#threads, ...this.#dedicated];
     this.#closing ??= Promise.all(threads.map(async (thread) => thread?.close())).then(() => undefined);
@@ -115,7 +112,8 @@ export class WorkerExecutor implements Executor {
     const best = jobs.indexOf(Math.min(...jobs));
     let thread = threads[best];
     if (thread === undefined || thread.ended) {
-      thread = new JobThread(this.#entry, this.#settings);
+      const [entry, module] = this.#code.resolve([this.#entry, this.#settings.module]) as [string, string];
+      thread = new JobThread(entry, { ...this.#settings, module });
       threads[best] = thread;
     }
     return thread;

@@ -11,10 +11,10 @@ import {
 } from '@torc/server/autoscale/autoscale-settings';
 import { MAX_MEMBERS } from '@torc/server/settings/peer-list';
 import { InvalidArgumentError } from 'commander';
-import { parse, TomlError } from 'smol-toml';
 import { parseDuration, integerParser } from '../../flags/flag-values.ts';
 import { readConfigText } from '../config-text.ts';
 import { SettingsError } from '../settings-error.ts';
+import { tomlLibrary } from '../toml-library.ts';
 import { PolicyTableReader } from './policy-table.ts';
 import { parseProviderSettings } from './provider-table.ts';
 
@@ -51,6 +51,7 @@ export function readPolicyFile(path: string, advises = false): AutoscaleSettings
 }
 
 function parsed(path: string): Readonly<Record<string, unknown>> {
+  const { parse, TomlError } = tomlLibrary();
   try {
     return parse(readConfigText(path));
   } catch (error) {
