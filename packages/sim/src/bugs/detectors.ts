@@ -27,6 +27,7 @@ import {
 } from '../runs/workload-script.ts';
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
 import { type ClientCacheFault, runClientCacheWorkload } from '../workloads/client-caches.ts';
+import { runDeposedPipelineScenario } from '../workloads/deposed-pipeline.ts';
 import { runEmptyDbShardingWorkload } from '../workloads/empty-database-sharding.ts';
 import { runCacheWorkload, runLateHintEviction } from '../workloads/eviction.ts';
 import { runListPageGarbageCollectionWorkload } from '../workloads/page-collector.ts';
@@ -491,7 +492,11 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'accusation-undeniable': gossipRun,
   'tombstone-purged-by-age': resurrectionRun,
   'hint-below-horizon-merged': resurrectionRun,
-  'ring-replies-not-counted': clusterRun,
+  'ring-replies-not-counted': {
+    name: 'a deposed leader answers every command',
+    cost: 20,
+    run: runDeposedPipelineScenario,
+  },
   'message-leaves-before-commit': publishingRun,
   'event-leaves-before-commit': publishingRun,
   'invalidation-lost': cachingRun('none'),
