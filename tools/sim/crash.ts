@@ -55,6 +55,7 @@ const BRANCHES = [
   'read-in-a-later-turn',
   'tables-read-from',
   'batch-delayed',
+  'batch-written-in-parts',
   'manifest-rolled',
   'manifest-tail-cut',
   'segment-rolled',

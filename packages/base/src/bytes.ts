@@ -44,6 +44,22 @@ export function copyBytes(from: Uint8Array, start: number, end: number, into: Ui
   for (let i = 0; i < length; i += 1) into[at + i] = from[start + i] as number;
 }
 
+export function totalBytesOf(parts: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const part of parts) bytes += part.length;
+  return bytes;
+}
+
+export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(totalBytesOf(parts));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}
+
 /** Returns a DataView of the array, for reading and writing words at any alignment. */
 export function dataViewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -65,8 +65,20 @@ export class LargeBufferPool {
 
   /** Returns an array of `length` bytes with arbitrary contents. Calling `give` for it is optional. */
   take(length: number): Uint8Array {
+    return this.#take(length, 0);
+  }
+
+  /**
+   * Like `take`, for an array that is filled over many event-loop turns, which spreads the page faults of new memory.
+   * The last suitable spare buffer is left to work that must fill it within one turn.
+   */
+  takeForInput(length: number): Uint8Array {
+    return this.#take(length, 1);
+  }
+
+  #take(length: number, reservedCount: number): Uint8Array {
     if (length <= LARGE_BUFFER_BYTES || this.#host === undefined) return new Uint8Array(length);
-    const buffer = this.#spare.take(length) ?? new ArrayBuffer(largeBufferCapacity(length));
+    const buffer = this.#spare.take(length, reservedCount) ?? new ArrayBuffer(largeBufferCapacity(length));
     this.#lent.set(buffer, 1);
     this.#wasUsed = true;
     return new Uint8Array(buffer, 0, length);
@@ -83,6 +95,21 @@ export class LargeBufferPool {
   }
 
   /**
+   * Leaves a buffer that is in use to the garbage collector, so that views of it stay valid after its holders have
+   * called `give`. Returns false for an array that is not from the pool.
+   */
+  removeFromPool(bytes: Uint8Array): boolean {
+    if (this.#holdersOf(bytes) === 0) return false;
+    this.#watchGarbage(bytes.length);
+    return this.#lent.delete(bytes.buffer);
+  }
+
+  /** Whether the array has more than one holder. It must not be overwritten meanwhile. */
+  isShared(bytes: Uint8Array): boolean {
+    return this.#holdersOf(bytes) > 1;
+  }
+
+  /**
    * Takes an array back. Neither it nor any view of its buffer may be used afterwards. An array that did not come from
    * the pool is ignored.
    */
@@ -96,16 +123,9 @@ export class LargeBufferPool {
     this.#scheduleReview();
   }
 
-  /**
-   * Returns a zeroed array that is left to the garbage collector. V8 collects these concurrently, and on a busy machine
-   * too late to keep the node within its memory bound.
-   */
+  /** Returns a zeroed array that is left to the garbage collector. */
   allocateUnpooled(length: number): Uint8Array {
-    if (length >= MIN_WATCHED_BYTES && this.#host !== undefined) {
-      const externalBytes = this.#host.externalBytes();
-      this.#baseExternalBytes = Math.min(this.#baseExternalBytes, externalBytes);
-      if (externalBytes - this.#baseExternalBytes >= MAX_EXTERNAL_GROWTH_BYTES) this.#collectSoon();
-    }
+    this.#watchGarbage(length);
     return new Uint8Array(length);
   }
 
@@ -120,6 +140,14 @@ export class LargeBufferPool {
 
   #holdersOf(bytes: Uint8Array): number {
     return bytes.length <= LARGE_BUFFER_BYTES ? 0 : (this.#lent.get(bytes.buffer) ?? 0);
+  }
+
+  /** V8 frees large arrays concurrently, and on a busy machine too late to keep the node within its memory bound. */
+  #watchGarbage(length: number): void {
+    if (length < MIN_WATCHED_BYTES || this.#host === undefined) return;
+    const externalBytes = this.#host.externalBytes();
+    this.#baseExternalBytes = Math.min(this.#baseExternalBytes, externalBytes);
+    if (externalBytes - this.#baseExternalBytes >= MAX_EXTERNAL_GROWTH_BYTES) this.#collectSoon();
   }
 
   /** Collects in a later turn, because the caller may still hold a reference to the memory. */
@@ -163,15 +191,18 @@ export class SpareBuffers<T extends ArrayBufferLike> {
 
   /**
    * Removes and returns the smallest buffer of at least `length` bytes. A buffer of more than twice that size is not
-   * used, because memory limits count only the requested length.
+   * used, because memory limits count only the requested length. `reservedCount` suitable buffers must remain.
    */
-  take(length: number): T | undefined {
+  take(length: number, reservedCount = 0): T | undefined {
     let best = -1;
     let bestBytes = 2 * length;
+    let suitableCount = 0;
     for (const [at, { byteLength }] of this.#buffers.entries()) {
-      if (byteLength >= length && byteLength <= bestBytes) [best, bestBytes] = [at, byteLength];
+      if (byteLength < length || byteLength > 2 * length) continue;
+      suitableCount += 1;
+      if (byteLength <= bestBytes) [best, bestBytes] = [at, byteLength];
     }
-    return best < 0 ? undefined : this.#remove(best);
+    return suitableCount > reservedCount ? this.#remove(best) : undefined;
   }
 
   takeOldest(): T | undefined {

@@ -31,8 +31,37 @@ export function xxh32(bytes: Uint8Array, start: number, end: number, seed = 0): 
 /** Like `xxh32`, for callers that hash many ranges of one array. */
 export function xxh32OfDataView(words: DataView, start: number, end: number, seed: number): number {
   const stripes = start + ((end - start) & -STRIPE_BYTES);
-  let hash = (stripes > start ? hashStripes(words, start, stripes, seed) : seed + PRIME_5) + (end - start);
-  let at = stripes;
+  if (stripes === start) return finish(seed + PRIME_5 + (end - start), words, start, end);
+  resetAccumulators(seed);
+  addStripesInCalls(words, start, stripes);
+  return finish(mergeAccumulators() + (end - start), words, stripes, end);
+}
+
+/** Equals `xxh32` of the concatenated parts. */
+export function xxh32OfParts(parts: readonly Uint8Array[], seed: number): number {
+  // The beginning of a stripe that continues in the next part.
+  const pending = new Uint8Array(STRIPE_BYTES);
+  const pendingWords = new DataView(pending.buffer);
+  let totalBytes = 0;
+  resetAccumulators(seed);
+  for (const part of parts) {
+    const pendingBytes = totalBytes % STRIPE_BYTES;
+    const start = Math.min(part.length, (STRIPE_BYTES - pendingBytes) % STRIPE_BYTES);
+    const stripes = start + ((part.length - start) & -STRIPE_BYTES);
+    pending.set(part.subarray(0, start), pendingBytes);
+    if (pendingBytes + start === STRIPE_BYTES) addStripes(pendingWords, 0, STRIPE_BYTES);
+    addStripesInCalls(new DataView(part.buffer, part.byteOffset, part.length), start, stripes);
+    pending.set(part.subarray(stripes));
+    totalBytes += part.length;
+  }
+  const hash = totalBytes < STRIPE_BYTES ? seed + PRIME_5 : mergeAccumulators();
+  return finish(hash + totalBytes, pendingWords, 0, totalBytes % STRIPE_BYTES);
+}
+
+/** Adds the bytes after the last whole stripe, and mixes the result. */
+function finish(stripesHash: number, words: DataView, start: number, end: number): number {
+  let hash = stripesHash;
+  let at = start;
   for (; at + 4 <= end; at += 4) {
     hash = Math.imul(rotate(hash + Math.imul(words.getInt32(at, true), PRIME_3), 17), PRIME_4);
   }
@@ -42,14 +71,22 @@ export function xxh32OfDataView(words: DataView, start: number, end: number, see
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-function hashStripes(words: DataView, start: number, end: number, seed: number): number {
+function resetAccumulators(seed: number): void {
   const sums = ACCUMULATORS;
   sums[0] = seed + PRIME_1 + PRIME_2;
   sums[1] = seed + PRIME_2;
   sums[2] = seed;
   sums[3] = seed - PRIME_1;
+}
+
+function mergeAccumulators(): number {
+  const sums = ACCUMULATORS;
+  const low = rotate(sums[0] as number, 1) + rotate(sums[1] as number, 7);
+  return low + rotate(sums[2] as number, 12) + rotate(sums[3] as number, 18);
+}
+
+function addStripesInCalls(words: DataView, start: number, end: number): void {
   for (let at = start; at < end; at += CALL_BYTES) addStripes(words, at, Math.min(at + CALL_BYTES, end));
-  return rotate(sums[0], 1) + rotate(sums[1], 7) + rotate(sums[2], 12) + rotate(sums[3], 18);
 }
 
 /** The main loop of XXH32. It consumes 16 bytes per iteration, one word for each of four independent accumulators. */

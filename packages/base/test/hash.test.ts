@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { crc32c } from '@torc/base/crc32c';
 import { halfSipHash13, hash32 } from '@torc/base/hash';
 import { xxh3 } from '@torc/base/xxh3';
-import { xxh32 } from '@torc/base/xxh32';
+import { xxh32, xxh32OfParts } from '@torc/base/xxh32';
 
 const ascii = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
 
@@ -177,6 +177,19 @@ test('halfSipHash13 agrees with the reference at every length, offset and key', 
       const key1 = Math.imul(start + 3, 0x85ebca6b) | 0;
       const input = bytes.subarray(start, start + length);
       assert.equal(halfSipHash13(bytes, start, start + length, key0, key1), halfSipHash([1, 3], input, key0, key1));
+    }
+  }
+});
+
+test('XXH32 of three parts equals that of the whole input, wherever it is split', () => {
+  const bytes = Uint8Array.from({ length: 70 }, (_, at) => at * 37 + 11);
+  for (const length of [0, 5, 15, 16, 17, 48, 70]) {
+    const expected = xxh32(bytes, 0, length, 0x9e3779b1);
+    for (let first = 0; first <= length; first += 1) {
+      for (let second = first; second <= length; second += 1) {
+        const parts = [bytes.subarray(0, first), bytes.subarray(first, second), bytes.subarray(second, length)];
+        assert.equal(xxh32OfParts(parts, 0x9e3779b1), expected, `${length} bytes split at ${first} and ${second}`);
+      }
     }
   }
 });

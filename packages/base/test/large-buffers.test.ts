@@ -91,3 +91,18 @@ test('arrays outside the pool cause a collection only if V8 has not freed them',
   });
   assert.deepEqual(counts, [0, 0, 0, 0, 1, 1]);
 });
+
+test('a buffer that is removed from the pool stays valid, however often it is returned', () => {
+  const { pool } = enabledPool();
+  const lent = pool.take(2 * MIB).fill(7);
+  assert.deepEqual([pool.removeFromPool(lent), pool.removeFromPool(new Uint8Array(MIB))], [true, false]);
+  pool.give(lent);
+  pool.give(lent);
+  assert.deepEqual([pool.spareBytes, lent[0]], [0, 7]);
+});
+
+test('input never takes the last suitable spare buffer', () => {
+  const { pool } = enabledPool();
+  for (const lent of [pool.take(2 * MIB), pool.take(2 * MIB), pool.take(16 * MIB)]) pool.give(lent.fill(7, 0, 1));
+  assert.deepEqual([pool.takeForInput(2 * MIB)[0], pool.takeForInput(2 * MIB)[0], pool.take(2 * MIB)[0]], [7, 0, 7]);
+});

@@ -7,6 +7,8 @@ export interface EngineOptions {
   readonly segmentBytes: number;
   /** Log space to preallocate with zeros ahead of small frames, which makes syncs cheaper. 0 disables it. */
   readonly aheadBytes: number;
+  /** A log batch of this size is written in parts, over several event-loop turns. Default: 8 MiB. */
+  readonly largeBatchBytes?: number;
   /**
    * If 0, every batch is synced before it is acknowledged. Otherwise it is acknowledged once written, and synced at
    * most this many ms later, so a power failure can lose acknowledged writes.

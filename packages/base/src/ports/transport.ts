@@ -67,10 +67,10 @@ export interface Connection {
    */
   send(bytes: Uint8Array, start: number, end: number, isHeld?: boolean): SendResult;
   /**
-   * Like `send`, but may retain an array from `largeBuffers` instead of copying it. Unless the message is refused, the
-   * caller must not modify the array afterwards. It still gives the array back to the pool.
+   * Like `send`, for a message that consists of several parts. A part from `largeBuffers` may be retained instead of
+   * copied, so the caller must not modify it while `largeBuffers.isShared` is true. It still gives the array back.
    */
-  sendWithoutCopy?(bytes: Uint8Array, start: number, end: number, isHeld?: boolean): SendResult;
+  sendParts?(parts: readonly Uint8Array[], isHeld?: boolean): SendResult;
   /**
    * Sends all queued messages as soon as possible, including those that `send` was allowed to delay (its `isHeld`
    * argument). This method is optional, but an implementation without it must never delay messages.

@@ -2,7 +2,7 @@
  * Changes a part of the string in argument 1 in its pages, and decides when a string moves into pages
  * (`docs/internals/paged-strings.md`). The caller must just have read the key into `call.view`.
  */
-import { freeBufferNow } from '@torc/base/bytes';
+import { largeBuffers } from '@torc/base/large-buffers';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { PagedString, pagedStringTemplate } from '@torc/collections/types/paged-string';
 import type { Call } from '../call.ts';
@@ -90,7 +90,8 @@ export function* moveIntoPages(call: Call, length: number, expiresAtMs: number):
   admit(call, length);
   // An inline attempt would copy the string, and then be abandoned.
   if (stringLengthOf(view) > MAX_INLINE_BYTES && mayRestartCommand(call)) throw RESTART_AS_LONG_RUNNING_SIGNAL;
-  const old = new Uint8Array(view.live ? view.bytes.subarray(view.valueStart, view.valueEnd) : []);
+  const old = largeBuffers.take(view.live ? view.valueEnd - view.valueStart : 0);
+  if (view.live) old.set(view.bytes.subarray(view.valueStart, view.valueEnd));
   if (!view.live) notifyKeyspaceEvent(call, 'new', 1);
   const template = pagedStringTemplate(node.treeSizes.stringPageBytes, expiresAtMs);
   const value = new PagedString(newCollection(call, 1, template));
@@ -98,7 +99,7 @@ export function* moveIntoPages(call: Call, length: number, expiresAtMs: number):
   call.keyspace.setCopyBytes(old.length);
   yield* writeInSteps(value, 0, ByteSpan.of(old));
   call.keyspace.setCopyBytes(0);
-  freeBufferNow(old);
+  largeBuffers.give(old);
   node.probe.reached('string: moved into pages');
   return value;
 }

@@ -13,7 +13,8 @@
  * 1. Large work enters a stage only while the stage has room, in the order of arrival. Small work never waits.
  * 2. Work never waits for memory of an earlier stage, on this node or on another, so the waits cannot form a cycle.
  * 3. Work of any size may enter, and the oldest work may always grow. Everything within the limits can thus finish.
- * 4. The large commands of one event-loop turn move about `turnBytes`. Further ones wait for a later turn.
+ * 4. The large commands of one event-loop turn move about `turnBytes`. Further ones wait, and the next turn is left to
+ *    small commands and to the follow-up work, such as replication.
  * 5. Large writes also wait while the memtables are filling faster than they are flushed.
  */
 import type { Clock } from '@torc/base/ports/clock';
@@ -86,6 +87,8 @@ export class WorkMemory {
   readonly #uncommitted: { readonly batch: number; readonly holding: MemoryHolding }[] = [];
   #lastTicket = 0;
   #turnBytes = 0;
+  /** Whether the current turn follows one that has used up its budget. */
+  #isPausing = false;
   #isWakeSet = false;
   #isFlushCheckSet = false;
   #lastWriteMs = 0;
@@ -201,8 +204,9 @@ export class WorkMemory {
 
   readonly #wakeWaiters = (): void => {
     this.#isWakeSet = false;
-    this.#turnBytes = 0;
-    let grantedBytes = 0;
+    this.#isPausing = !this.#isPausing && this.#turnBytes >= this.#maxTurnBytes;
+    if (!this.#isPausing) this.#turnBytes = 0;
+    let grantedBytes = this.#turnBytes;
     const woken = new Set<Waiter>();
     // A woken waiter may add another, so the loop runs over a copy.
     for (const waiter of this.#waiters.slice()) {

@@ -1,8 +1,14 @@
 /** Encodes messages onto a peer connection, and decodes received ones. A large message first causes a stall warning. */
-import type { Connection } from '@torc/base/ports/transport';
+import { concatBytes } from '@torc/base/bytes';
+import type { Connection, SendResult } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import { largeBuffers } from '@torc/base/large-buffers';
-import { encodeMessageInto, REPLICATION_BODY_OFFSET, encodedMessageBytes } from '@torc/wire/peer/codec';
+import {
+  encodeMessageInParts,
+  encodeMessageInto,
+  REPLICATION_BODY_OFFSET,
+  encodedMessageBytes,
+} from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import { receiveMessage } from './receive-message.ts';
@@ -33,28 +39,20 @@ export class MessageIo {
   }
 
   /**
-   * Returns false if the message was not sent. With `isHeld`, it may stay queued until the next one. The memory of a
-   * large message with `hasHeadroom` must not be modified once it has been sent.
+   * Returns false if the message was not sent. With `isHeld`, it may stay queued until the next one. The connection may
+   * retain a body from `largeBuffers` (`Connection.sendParts`).
    */
   send(connection: Connection, message: PeerMessage, isHeld = false): boolean {
     const length = encodedMessageBytes(message);
     // Nothing else from this node arrives on the connection until a large message has been transmitted.
     this.#stallWarnings.announce(length);
-    const inPlace = length <= OUT.length ? OUT : withHeadroom(message, length);
-    const bytes = inPlace ?? largeBuffers.take(length);
     try {
-      encodeMessageInto(message, bytes, 0);
+      return encodeAndSend(connection, message, length, isHeld) !== 'refused';
     } catch (error) {
       // A `CodecError` means that the message exceeds a limit of the wire format. Report the message as not sent.
       if (!(error instanceof CodecError)) throw error;
       return false;
     }
-    const result =
-      bytes === OUT || connection.sendWithoutCopy === undefined
-        ? connection.send(bytes, 0, length, isHeld)
-        : connection.sendWithoutCopy(bytes, 0, length, isHeld);
-    if (inPlace === undefined) largeBuffers.give(bytes);
-    return result !== 'refused';
   }
 
   /** Like `send`, but writes to the socket at once. */
@@ -84,9 +82,20 @@ export class MessageIo {
   }
 }
 
-/** Returns the memory in which a message can be encoded around its body, if its sender has left room for that. */
-function withHeadroom(message: PeerMessage, length: number): Uint8Array | undefined {
-  if ((message.kind !== 'lead' && message.kind !== 'run') || message.hasHeadroom !== true) return undefined;
-  const { buffer, byteOffset } = message.body;
-  return new Uint8Array(buffer, byteOffset - REPLICATION_BODY_OFFSET, length);
+function encodeAndSend(connection: Connection, message: PeerMessage, length: number, isHeld: boolean): SendResult {
+  if (length <= OUT.length && (message.kind !== 'lead' || message.moreParts === undefined))
+    return connection.send(OUT, 0, encodeMessageInto(message, OUT, 0), isHeld);
+  if (message.kind === 'lead' || message.kind === 'run')
+    return sendParts(connection, encodeMessageInParts(message), isHeld);
+  const bytes = largeBuffers.take(length);
+  encodeMessageInto(message, bytes, 0);
+  const result = sendParts(connection, [bytes], isHeld);
+  largeBuffers.give(bytes);
+  return result;
+}
+
+function sendParts(connection: Connection, parts: readonly Uint8Array[], isHeld: boolean): SendResult {
+  if (connection.sendParts !== undefined) return connection.sendParts(parts, isHeld);
+  const whole = concatBytes(parts);
+  return connection.send(whole, 0, whole.length, isHeld);
 }

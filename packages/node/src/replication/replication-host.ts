@@ -11,11 +11,9 @@
  *    node whose disk was replaced by an empty one could vote.
  */
 import { assert } from '@torc/base/assert';
-import { LARGE_BUFFER_BYTES, LARGE_BUFFER_SLACK_BYTES, largeBuffers } from '@torc/base/large-buffers';
 import type { ReplicationProtocolDeps } from '@torc/cluster/replication/protocol-context';
 import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
-import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
-import { recordBytesOfMessage } from '@torc/cluster/replication/codec/message-size';
+import { decodeReplicationMessage, encodeReplicationMessageInParts } from '@torc/cluster/replication/codec/codec';
 import {
   LEADER_OPTIONS,
   type LeaderOptions,
@@ -25,7 +23,6 @@ import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluste
 import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
-import { REPLICATION_BODY_OFFSET } from '@torc/wire/peer/codec';
 import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/message-io.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
@@ -534,16 +531,9 @@ export class ReplicationHost {
   /** Encodes a message into its connection's send queue. Returns false if it was not accepted. */
   #enqueue({ to, message, isDeferred }: OutgoingMessage): boolean {
     const { node, peers } = this.#deps;
-    const recordBytes = recordBytesOfMessage(message);
-    const isLarge = recordBytes >= LARGE_BUFFER_BYTES;
-    const room = isLarge ? largeBuffers.take(recordBytes + LARGE_BUFFER_SLACK_BYTES) : REPLICATION_SEND_BUFFER;
-    const body = encodeReplicationMessage(message, isLarge ? room.subarray(REPLICATION_BODY_OFFSET) : room);
-    const hasHeadroom = isLarge && body.buffer === room.buffer;
-    const lead = { kind: 'lead', stamp: node.stamps.last, body, hasHeadroom } as const;
-    let isQueued: boolean;
-    if (message.type === 'ack') isQueued = peers.sendBack(to, lead);
-    else isQueued = isDeferred === true ? peers.sendDeferred(to, lead) : peers.send(to, lead);
-    largeBuffers.give(room);
-    return isQueued;
+    const { body, moreParts } = encodeReplicationMessageInParts(message, REPLICATION_SEND_BUFFER);
+    const lead = { kind: 'lead', stamp: node.stamps.last, body, moreParts } as const;
+    if (message.type === 'ack') return peers.sendBack(to, lead);
+    return isDeferred === true ? peers.sendDeferred(to, lead) : peers.send(to, lead);
   }
 }

@@ -7,7 +7,6 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
 import { largeBuffers } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
-import { REPLICATION_BODY_OFFSET } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -61,7 +60,7 @@ class MessageBatch {
     const { bytes, end } = this.writer;
     const start = MAX_COMMAND_MESSAGE_HEADER_BYTES - head.end;
     copyBytes(head.bytes, 0, head.end, bytes, start);
-    return { kind: 'run', stamp, body: bytes.subarray(start, end), hasHeadroom: start >= REPLICATION_BODY_OFFSET };
+    return { kind: 'run', stamp, body: bytes.subarray(start, end) };
   }
 }
 

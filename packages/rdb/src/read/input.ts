@@ -6,7 +6,7 @@
  * 2. Only decompression allocates by a declared length, and at most `maxStringBytes`. Longer strings are skipped as
  *    they arrive.
  */
-import { readF64, readU16, readU32, readU32BigEndian } from '@torc/base/bytes';
+import { concatBytes, readF64, readU16, readU32, readU32BigEndian } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { Crc64 } from '../encodings/crc64.ts';
 import { decompressLzf } from '../encodings/lzf.ts';
@@ -208,7 +208,8 @@ export class RdbInput {
     if (this.#at + sizeBytes <= this.#bytes.length) return true;
     if (this.unreadBytes < sizeBytes) return false;
     this.#dropConsumed();
-    this.#bytes = joined(this.#bytes.length === 0 ? this.#queue : [this.#bytes, ...this.#queue], this.unreadBytes);
+    const chunks = this.#bytes.length === 0 ? this.#queue : [this.#bytes, ...this.#queue];
+    this.#bytes = chunks.length === 1 ? (chunks[0] as Uint8Array) : concatBytes(chunks);
     this.#queue = [];
     this.#queuedBytes = 0;
     return true;
@@ -224,15 +225,4 @@ export class RdbInput {
 
 export function readU64BigEndian(bytes: Uint8Array, at: number): bigint {
   return (BigInt(readU32BigEndian(bytes, at)) << 32n) | BigInt(readU32BigEndian(bytes, at + 4));
-}
-
-function joined(chunks: readonly Uint8Array[], sizeBytes: number): Uint8Array {
-  if (chunks.length === 1) return chunks[0] as Uint8Array;
-  const bytes = new Uint8Array(sizeBytes);
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
 }

@@ -9,6 +9,7 @@
  *    runs after `#end`.
  */
 import { assert } from '@torc/base/assert';
+import { totalBytesOf } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import {
@@ -126,29 +127,33 @@ export class PeerConnection implements Connection, LinkEvents {
   }
 
   send(bytes: Uint8Array, start: number, end: number, isHeld = false): SendResult {
-    return this.#send(bytes, start, end, isHeld, false);
-  }
-
-  sendWithoutCopy(bytes: Uint8Array, start: number, end: number, isHeld = false): SendResult {
-    return this.#send(bytes, start, end, isHeld, true);
-  }
-
-  #send(bytes: Uint8Array, start: number, end: number, isHeld: boolean, mayRetain: boolean): SendResult {
     assert(
       Number.isInteger(start) && Number.isInteger(end) && start >= 0 && start <= end && end <= bytes.length,
       'connection.send: the range must lie inside the buffer',
     );
-    const { messageBytes, queueBytes, highWaterBytes } = this.#owner.limits;
-    if (this.#state === 'closing' || this.#state === 'ended' || end - start > messageBytes) return 'refused';
-    if (this.#queue.countedBytes + HEADER_BYTES + end - start > queueBytes) {
-      this.#owesDrained = true;
-      return 'refused';
-    }
-    if (mayRetain) this.#queue.pushWithoutCopy(FRAME_KIND_MESSAGE, bytes, start, end);
-    else this.#queue.push(FRAME_KIND_MESSAGE, bytes, start, end, true);
+    if (!this.#admits(end - start)) return 'refused';
+    this.#queue.push(FRAME_KIND_MESSAGE, bytes, start, end, true);
+    return this.#onQueued(isHeld);
+  }
+
+  sendParts(parts: readonly Uint8Array[], isHeld = false): SendResult {
+    if (!this.#admits(totalBytesOf(parts))) return 'refused';
+    this.#queue.pushParts(FRAME_KIND_MESSAGE, parts);
+    return this.#onQueued(isHeld);
+  }
+
+  #admits(length: number): boolean {
+    const { messageBytes, queueBytes } = this.#owner.limits;
+    if (this.#state === 'closing' || this.#state === 'ended' || length > messageBytes) return false;
+    if (this.#queue.countedBytes + HEADER_BYTES + length <= queueBytes) return true;
+    this.#owesDrained = true;
+    return false;
+  }
+
+  #onQueued(isHeld: boolean): SendResult {
     this.#owner.traffic.sentMessages += 1;
     if (!isHeld) this.#flushSoon();
-    if (this.#queue.countedBytes < highWaterBytes) return 'sent';
+    if (this.#queue.countedBytes < this.#owner.limits.highWaterBytes) return 'sent';
     this.#owesDrained = true;
     return 'slow';
   }

@@ -3,7 +3,7 @@
  * system call, and a small message needs no buffer of its own.
  */
 import { largeBuffers } from '@torc/base/large-buffers';
-import { HEADER_BYTES, writeFrame, writeFrameHeader, type FrameKind } from '@torc/wire/frame/frame';
+import { frameHeaderOfParts, HEADER_BYTES, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
 import type { ByteLink } from './link.ts';
 
 /** The normal chunk size. A larger frame gets a chunk of `LONG_CHUNK_BYTES`, or of its own size if that is larger. */
@@ -53,16 +53,27 @@ export class SendQueue {
     this.#countedBytes += frameBytes;
   }
 
-  /** Like `push`, but retains a payload from `largeBuffers` as a chunk of its own. It always counts. */
-  pushWithoutCopy(kind: FrameKind, bytes: Uint8Array, start: number, end: number): void {
-    const payload = bytes.subarray(start, end);
-    if (!largeBuffers.retain(payload)) return this.push(kind, bytes, start, end, true);
-    const header = this.#chunkFor(HEADER_BYTES);
-    header.end = writeFrameHeader(header.bytes, header.end, kind, this.#number, bytes, start, end);
+  /**
+   * Like `push`, for a payload in several parts. A part from `largeBuffers` is not copied, but retained as a chunk of
+   * its own. The frame always counts against the queue limit.
+   */
+  pushParts(kind: FrameKind, parts: readonly Uint8Array[]): void {
+    this.#pushPart(frameHeaderOfParts(kind, this.#number, parts));
     this.#number = (this.#number + 1) >>> 0;
-    const frameBytes = HEADER_BYTES + payload.length;
-    this.#waiting.push({ bytes: payload, start: 0, end: payload.length, countedBytes: frameBytes });
-    this.#countedBytes += frameBytes;
+    for (const part of parts) if (part.length > 0) this.#pushPart(part);
+  }
+
+  #pushPart(part: Uint8Array): void {
+    const { length } = part;
+    this.#countedBytes += length;
+    if (largeBuffers.retain(part)) {
+      this.#waiting.push({ bytes: part, start: 0, end: length, countedBytes: length });
+      return;
+    }
+    const chunk = this.#chunkFor(length);
+    chunk.bytes.set(part, chunk.end);
+    chunk.end += length;
+    chunk.countedBytes += length;
   }
 
   /**

@@ -173,7 +173,7 @@ test('clients that have stopped in the middle of a large command are disconnecte
   assert.deepEqual([writer.replies, new Set(world.cuts.map(({ why }) => why))], [['OK'], new Set(['half-sent'])]);
 });
 
-test('large commands of one event-loop turn move a bounded number of bytes', async () => {
+test('large commands of two consecutive event-loop turns move a bounded number of bytes', async () => {
   const world = await open({ workMemory: { turnBytes: 2 * MIB } });
   const readers = Array.from({ length: 12 }, () => new PlainClient(world, 16 * MIB));
   for (const reader of readers) reader.send('GET large');
@@ -186,7 +186,7 @@ test('large commands of one event-loop turn move a bounded number of bytes', asy
   await world.scheduler.runFor(100);
   assert.equal(counts.at(-1), readers.length);
   assert.ok(
-    counts.every((total, turn) => total - (counts[turn - 1] ?? 0) <= 4),
+    counts.every((total, turn) => total - (counts[turn - 2] ?? 0) <= 2),
     counts.join(),
   );
 });

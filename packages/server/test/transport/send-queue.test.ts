@@ -19,13 +19,15 @@ function drain(queue: SendQueue): Buffer {
   return Buffer.concat(written);
 }
 
-test('a retained payload is framed exactly like a copied one, between small messages', () => {
+test('a payload in parts is framed exactly like a whole one, between small messages', () => {
   const [retaining, copying] = [new SendQueue(), new SendQueue()];
   const payload = largeBuffers.take(PAYLOAD_BYTES).fill(9).fill(4, 1000);
   for (const queue of [retaining, copying]) queue.push(FRAME_KIND_MESSAGE, SMALL, 0, 3, true);
-  retaining.pushWithoutCopy(FRAME_KIND_MESSAGE, payload, 5, PAYLOAD_BYTES - 5);
-  copying.push(FRAME_KIND_MESSAGE, payload, 5, PAYLOAD_BYTES - 5, true);
-  for (const queue of [retaining, copying]) queue.pushWithoutCopy(FRAME_KIND_MESSAGE, SMALL, 1, 3);
+  const parts = [SMALL, payload.subarray(11, PAYLOAD_BYTES - 5), new Uint8Array(0), SMALL];
+  retaining.pushParts(FRAME_KIND_MESSAGE, parts);
+  copying.push(FRAME_KIND_MESSAGE, Buffer.concat(parts), 0, PAYLOAD_BYTES - 10, true);
+  retaining.pushParts(FRAME_KIND_MESSAGE, [SMALL.subarray(1, 2), SMALL.subarray(2)]);
+  copying.push(FRAME_KIND_MESSAGE, SMALL, 1, 3, true);
   largeBuffers.give(payload);
   assert.deepEqual([payload.length, retaining.countedBytes], [PAYLOAD_BYTES, 3 * HEADER_BYTES + PAYLOAD_BYTES - 5]);
 

@@ -25,6 +25,7 @@ export function randomEngineOptions(random: SimRandom): EngineOptions {
   return {
     segmentBytes: 4 * KIB,
     aheadBytes: 1 * KIB,
+    largeBatchBytes: random.fork('large batches').pick([KIB / 2, 8192 * KIB]),
     syncEveryMs: 0,
     reserveBytes: 2 * KIB,
     memoryBytes: random.pick([8, 32, 256]) * KIB,

@@ -52,6 +52,8 @@ export class LogFile {
   /** The allocated length of the file. Zeros or stale contents may follow the frames. */
   #allocatedBytes = 0;
   readonly #olderBytes: number;
+  /** The number of bytes of the next frame that `writeFramePart` has written. */
+  #partBytes = 0;
   #isLowOnSpace = false;
   #isRenamed = false;
 
@@ -131,12 +133,34 @@ export class LogFile {
   append(bytes: Uint8Array, start: number, end: number, mode: AppendMode = 'cached'): void {
     const room = this.#olderBytes - (this.#endBytes + end - start);
     const stop = end + Math.max(0, Math.min(END_OF_LOG_MARKER_BYTES, room));
-    let at = start;
-    while (at < stop) {
-      const written = this.#file.writeNow(bytes, at, stop - at, this.#endBytes + at - start, mode);
-      at = this.#continueShortWrites ? at + written : stop;
-    }
+    this.#writeAll(bytes, start + this.#partBytes, stop, this.#endBytes + this.#partBytes, mode);
+    // An append mode would let the disk zero the bytes after the header.
+    if (this.#partBytes > 0) this.#writeAll(bytes, start, start + FRAME_HEADER_BYTES, this.#endBytes, undefined);
+    this.#partBytes = 0;
     this.#endBytes += end - start;
+  }
+
+  get partBytes(): number {
+    return this.#partBytes;
+  }
+
+  /**
+   * Writes the next `length` bytes of `frame`, which has no header yet. Recovery treats them as a torn write. The next
+   * `append` must be for the same frame, and writes only the rest and the header.
+   */
+  writeFramePart(frame: Uint8Array, length: number): void {
+    const start = this.#partBytes;
+    frame.fill(0, 0, FRAME_HEADER_BYTES);
+    this.#writeAll(frame, start, start + length, this.#endBytes + start, 'cached');
+    this.#partBytes += length;
+  }
+
+  #writeAll(bytes: Uint8Array, start: number, end: number, position: number, mode: AppendMode | undefined): void {
+    let at = start;
+    while (at < end) {
+      const written = this.#file.writeNow(bytes, at, end - at, position + at - start, mode);
+      at = this.#continueShortWrites ? at + written : end;
+    }
   }
 
   /**
@@ -165,6 +189,7 @@ export class LogFile {
 
   /** Truncates the file to the end of the last successful `append`. */
   truncatePartial(): void {
+    this.#partBytes = 0;
     try {
       this.#file.truncate(this.#endBytes);
       this.#allocatedBytes = this.#endBytes;

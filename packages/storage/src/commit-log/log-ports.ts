@@ -16,6 +16,7 @@ export interface LogPorts extends LogFilePorts {
 export interface CommitLogOptions {
   readonly segmentBytes: number;
   readonly aheadBytes: number;
+  readonly largeBatchBytes?: number;
   /**
    * Maximum delay in ms between writing a log batch and syncing it. If 0, a batch is reported durable only after its
    * sync. Otherwise it is reported durable as soon as it is written.

@@ -24,6 +24,14 @@ import { frameChecksumCoverageStart } from './log-reader.ts';
 import type { LogPorts, CommitLogOptions } from './log-ports.ts';
 import { LogRollover, releaseDiskReserveIfFull } from './log-rollover.ts';
 
+const DEFAULT_LARGE_BATCH_BYTES: number = 8 * 1024 * 1024;
+
+/** The number of parts in which a batch of `largeBatchBytes` is written. */
+const PARTS_PER_LARGE_BATCH = 4;
+
+/** After this many parts the rest is written at once, because a batch may grow faster than it is written. */
+const MAX_PARTS = 24;
+
 export interface SegmentWriterHooks {
   /** Called during a rollover to a new log segment, once all data in the old segment is durable. */
   oldSynced(): void;
@@ -36,6 +44,8 @@ export interface SegmentWriterHooks {
 }
 
 export class SegmentWriter {
+  /** A batch of this size is written in parts. */
+  readonly largeBatchBytes: number;
   readonly #ports: LogPorts;
   readonly #sizes: CommitLogOptions;
   readonly #hooks: SegmentWriterHooks;
@@ -60,6 +70,7 @@ export class SegmentWriter {
   constructor(ports: LogPorts, sizes: CommitLogOptions, file: LogFile, nextFrame: number, hooks: SegmentWriterHooks) {
     this.#ports = ports;
     this.#sizes = sizes;
+    this.largeBatchBytes = sizes.largeBatchBytes ?? DEFAULT_LARGE_BATCH_BYTES;
     this.#file = file;
     this.#version = file.version;
     this.nextFrame = nextFrame;
@@ -112,6 +123,24 @@ export class SegmentWriter {
 
   get mayWrite(): boolean {
     return this.#roll === undefined && !this.#needsRollover && !this.#abandoned;
+  }
+
+  /** Whether `writePart` has begun to write the open batch. */
+  get hasWrittenPart(): boolean {
+    return this.#file.partBytes > 0;
+  }
+
+  /**
+   * Writes the next part of a large batch, which stays open for further entries. Returns false, and writes nothing, if
+   * the rest is left to `write`.
+   */
+  writePart(batch: BatchBuffer): boolean {
+    if (batch.payloadBytes < this.largeBatchBytes || this.needsRollover) return false;
+    const length = Math.ceil(this.largeBatchBytes / PARTS_PER_LARGE_BATCH);
+    const { partBytes } = this.#file;
+    if (partBytes + length >= batch.end || partBytes >= MAX_PARTS * length) return false;
+    this.#file.writeFramePart(batch.bytes, length);
+    return true;
   }
 
   /**

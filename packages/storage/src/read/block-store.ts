@@ -4,7 +4,8 @@
  *
  * In both modes, the work of reading and decompressing blocks in one event-loop turn is bounded:
  * - Synchronous reads have a budget per turn. Reads beyond the budget are deferred to later turns (`readSoon`), which
- *   is several times cheaper than sending them to the thread pool.
+ *   is several times cheaper than sending them to the thread pool. A large block also uses the next turn's budget,
+ *   because the reads that are resumed at the end of a turn would otherwise follow it directly.
  * - The number of concurrent reads on the thread pool is limited.
  *
  * A loaded block is pinned in memory until its reader has used it (`pin`, `unpin`). The reader can therefore make
@@ -83,8 +84,10 @@ export class BlockStore implements BlockSource {
   readonly #toUnpin: BlockRequest[] = [];
   #loading = new Map<string, Promise<Uint8Array>>();
   readonly #turnEnded = (): void => {
+    const isPausing = this.#hasReadLargeBlock;
+    this.#hasReadLargeBlock = false;
     this.#turnMs = 0;
-    this.#turnBlocks = 0;
+    this.#turnBlocks = isPausing ? TURN_BLOCKS : 0;
     // Unpin the blocks that are no longer needed. This must happen before `#cache.turnEnded()`, which lets the cache
     // reuse memory that a pinned block may still point into.
     for (const want of this.#toUnpin.splice(0)) this.unpin(want);
@@ -95,11 +98,13 @@ export class BlockStore implements BlockSource {
     this.#isWatchingTurn = false;
     // Resume the reads that were deferred for lack of read budget. Do so in a microtask, so that the remaining
     // end-of-turn callbacks run first. Those callbacks could otherwise invalidate the newly loaded blocks.
-    if (this.#readers.length > 0) void Promise.resolve().then(this.#serve);
+    if (isPausing) this.#watchTurn();
+    else if (this.#readers.length > 0) void Promise.resolve().then(this.#serve);
   };
   #isWatchingTurn = false;
   #turnMs = 0;
   #turnBlocks = 0;
+  #hasReadLargeBlock = false;
   /** Readers waiting for an event-loop turn with read budget left. There is at most one per pending load. */
   #readers: DeferredDiskReadCallback[] = [];
   readonly #serve = (): void => this.#serveReaders();
@@ -192,7 +197,7 @@ export class BlockStore implements BlockSource {
     const began = this.#ports.clock.monotonicMs();
     try {
       const block = readBlockInto(this.#buffers, fileOf(owner), owner, handle, this.#ports.compressor);
-      this.#measure(began);
+      this.#measure(began, handle);
       return block;
     } catch (error) {
       if (error instanceof DamageError) this.onDamage?.(error);
@@ -246,7 +251,7 @@ export class BlockStore implements BlockSource {
     const began = this.#ports.clock.monotonicMs();
     try {
       const block = readBlockSync(fileOf(owner), owner, handle, this.#ports.compressor);
-      this.#measure(began);
+      this.#measure(began, handle);
       this.#keep(owner, handle, block);
       return block;
     } catch (error) {
@@ -255,11 +260,12 @@ export class BlockStore implements BlockSource {
     }
   }
 
-  #measure(began: number): void {
+  #measure(began: number, { storedBytes }: BlockHandle): void {
     const elapsedMs = this.#ports.clock.monotonicMs() - began;
     this.pace.observe(elapsedMs);
     this.#turnMs += elapsedMs;
     this.#turnBlocks += 1;
+    if (storedBytes > LARGE_BUFFER_BYTES) this.#hasReadLargeBlock = true;
     this.#watchTurn();
   }
 

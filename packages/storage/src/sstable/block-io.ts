@@ -6,18 +6,22 @@
  * read.
  */
 import { CompressorError, DamageError } from '@torc/base/errors';
+import { crc32c } from '@torc/base/crc32c';
 import { largeBuffers } from '@torc/base/large-buffers';
 import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import type { DiskFile } from '@torc/base/ports/disk';
 import type { BlockHandle, TableIdentity } from './block-source.ts';
 import { MAX_RAW_BLOCK_BYTES } from './limits.ts';
-import { BLOCK_TRAILER_BYTES, decodeTrailer, checksumSeedForOffset } from './table-format.ts';
+import { BLOCK_TRAILER_BYTES, type BlockTrailer, decodeTrailer, checksumSeedForOffset } from './table-format.ts';
 
 /** Blocks up to this size are read into reusable buffers. */
 const ROOM_BYTES = 64 * 1024;
 
 /** Further large blocks of one event-loop turn are left to the garbage collector, which can free them earlier. */
 const MAX_KEPT_BLOCKS = 2;
+
+/** On the thread pool, a large block is read in parts of this size, so that no turn has to checksum all of it. */
+const PART_BYTES: number = 2 * 1024 * 1024;
 
 /** A block handle with the expected block type, which is verified on reading. */
 export interface TypedBlockHandle extends BlockHandle {
@@ -86,8 +90,15 @@ export async function readBlockAsync(
   compressor: Compressor,
 ): Promise<Uint8Array> {
   const bytes = largeBuffers.allocateUnpooled(checkedSize(owner, handle));
-  const read = await file.readLater(bytes, 0, bytes.length, handle.offset);
-  return checkBlock(bytes, 0, read, owner, handle, compressor);
+  let crc = checksumSeedForOffset(owner.seed, handle.offset);
+  for (let at = 0; ; at += PART_BYTES) {
+    const isLast = bytes.length - at <= PART_BYTES + BLOCK_TRAILER_BYTES;
+    const length = isLast ? bytes.length - at : PART_BYTES;
+    const read = await file.readLater(bytes, at, length, handle.offset + at);
+    if (read < length || length < BLOCK_TRAILER_BYTES) throw damage(owner, handle, 'the file ends inside a block');
+    if (isLast) return unpack(bytes, decodeTrailer(bytes, at, bytes.length, crc), owner, handle, compressor);
+    crc = crc32c(bytes, at, at + length, crc);
+  }
 }
 
 /** Verifies and decompresses a block that was already read into `[start, end)`. The result may be a view of `bytes`. */
@@ -104,13 +115,26 @@ export function checkBlock(
     throw damage(owner, handle, 'the file ends inside a block');
   }
   const trailer = decodeTrailer(bytes, start, end, checksumSeedForOffset(owner.seed, handle.offset));
+  return unpack(bytes, trailer, owner, handle, compressor, start, room);
+}
+
+/** Returns the contents of the block at `start`. `trailer` is its decoded trailer, or the description of its damage. */
+function unpack(
+  bytes: Uint8Array,
+  trailer: BlockTrailer | string,
+  owner: TableIdentity,
+  handle: TypedBlockHandle,
+  compressor: Compressor,
+  start = 0,
+  room?: Uint8Array,
+): Uint8Array {
   if (typeof trailer === 'string') throw damage(owner, handle, trailer);
   const { codec, type, rawBytes } = trailer;
   if (handle.type !== undefined && handle.type !== type) {
     throw damage(owner, handle, `expected a block of type ${handle.type}, found type ${type}`);
   }
   if (rawBytes > MAX_RAW_BLOCK_BYTES) throw damage(owner, handle, `invalid uncompressed block size ${rawBytes}`);
-  const payload = bytes.subarray(start, end - BLOCK_TRAILER_BYTES);
+  const payload = bytes.subarray(start, start + handle.storedBytes - BLOCK_TRAILER_BYTES);
   if (codec !== 0) return decompress(owner, handle, compressor, trailer, payload, room);
   if (rawBytes !== payload.length)
     throw damage(owner, handle, 'block size does not match its trailer, which records the expected size');

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { DamageError } from '@torc/base/errors';
 import { largeBuffers } from '@torc/base/large-buffers';
+import { RecordView } from '../../src/read/record-view.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { keyOf, put, readRecord, readValue, recordOf, World } from '../support/world.ts';
 
@@ -28,6 +30,42 @@ test('a small record is read without its large neighbours', async () => {
   engine.parts.memtables.releaseLastFlushed();
   for (let n = 0; n < 12; n += 1) if (n % 3 > 0) assert.equal(readValue(engine, keyOf(`key ${n}`)), 'v');
   assert.ok(engine.parts.blocks.diskBytes < 10_000, `${engine.parts.blocks.diskBytes} bytes were read`);
+});
+
+/** Opens an engine whose records are only in its one table, and too large for its caches. */
+async function withRecordsOnDisk(world: World, values: readonly string[]) {
+  const engine = await world.open({ codec: 0, bottomCodec: 0, memoryBytes: 1 << 16, tableBytes: 1 << 26 });
+  for (const [n, value] of values.entries()) put(engine, keyOf(`key ${n}`), recordOf(n + 1, value));
+  await world.scheduler.settle(engine.flush());
+  engine.parts.memtables.releaseLastFlushed();
+  return engine;
+}
+
+test('an event-loop turn that reads a large block is followed by one without reads', async () => {
+  const world = new World();
+  const engine = await withRecordsOnDisk(world, [LARGE, LARGE]);
+  readValue(engine, keyOf('key 0'));
+  const mayRead: boolean[] = [];
+  const look = () => {
+    if (mayRead.push(engine.parts.blocks.mayBlock) < 2) world.clock.onTurnEnd(look);
+  };
+  world.clock.onTurnEnd(look);
+  await world.turn();
+  assert.deepEqual(mayRead, [false, true]);
+});
+
+test('the thread pool reads a block of several parts, and detects damage in any of them', async () => {
+  const value = LARGE.repeat(7);
+  for (const damagedAt of [undefined, 1000, 3_000_000, value.length - 1000]) {
+    const world = new World({ cruelty: 1 });
+    const engine = await withRecordsOnDisk(world, [value]);
+    const table = world.names().find((name) => name.startsWith('table-')) as string;
+    if (damagedAt !== undefined) world.disk.flipBit(table, damagedAt, 0);
+    const loaded = engine.load([keyOf('key 0')], new RecordView());
+    const read = world.scheduler.settle(loaded.then(() => readValue(engine, keyOf('key 0'))));
+    if (damagedAt === undefined) assert.ok((await read) === value);
+    else await assert.rejects(read, DamageError);
+  }
 });
 
 test('merges of large, compressible and small records keep the newest value of each key', async () => {

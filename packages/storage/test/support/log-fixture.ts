@@ -42,6 +42,7 @@ export interface OpenLog {
 
 export interface LogOptions {
   readonly segmentBytes?: number;
+  readonly largeBatchBytes?: number;
   readonly salvage?: boolean;
   readonly listener?: BatchOutcomeListener;
   readonly ports?: LogPorts;
@@ -50,6 +51,7 @@ export interface LogOptions {
 export function openLog(world: World, options: LogOptions = {}): OpenLog {
   const {
     segmentBytes = 1 << 20,
+    largeBatchBytes = 1 << 23,
     salvage = false,
     listener = new RecordingListener(),
     ports = world.ports(),
@@ -57,7 +59,8 @@ export function openLog(world: World, options: LogOptions = {}): OpenLog {
   const sink = new CollectingSink();
   const policy = new StartupDamagePolicy(salvage);
   const recovered = new LogRecovery(ports, policy, sink).run(0);
-  const log = new CommitLog(ports, { segmentBytes, aheadBytes: 0 }, recovered.file, recovered.nextBatch, listener);
+  const sizes = { segmentBytes, largeBatchBytes, aheadBytes: 0 };
+  const log = new CommitLog(ports, sizes, recovered.file, recovered.nextBatch, listener);
   return { log, recovered, lines: sink.lines, gaps: policy.gaps };
 }
 

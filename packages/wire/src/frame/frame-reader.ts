@@ -149,7 +149,7 @@ export class FrameReader {
     const needed = this.#partialBytes + count;
     if (needed > this.#partial.length) {
       const maxBytes = needed > LARGE_BUFFER_BYTES ? Infinity : Math.min(this.#partial.length * 2, LARGE_BUFFER_BYTES);
-      const larger = largeBuffers.take(Math.max(needed, Math.min(maxBytes, this.#wantedBytes())));
+      const larger = largeBuffers.takeForInput(Math.max(needed, Math.min(maxBytes, this.#wantedBytes())));
       copyBytes(this.#partial, 0, this.#partialBytes, larger, 0);
       this.#partial = larger;
     }

@@ -7,9 +7,9 @@
  *    TCP's 16-bit checksum is not enough: it misses one corrupt segment in 65,536, and the receiver would store the
  *    corrupt record under a new, valid checksum.
  */
-import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
+import { copyBytes, readU32, totalBytesOf, writeU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import { xxh32 } from '@torc/base/xxh32';
+import { xxh32, xxh32OfParts } from '@torc/base/xxh32';
 import { FRAME_LIMITS } from './limits.ts';
 
 export const HEADER_BYTES = 12;
@@ -48,29 +48,33 @@ export function writeFrame(
   start: number,
   end: number,
 ): number {
-  const from = writeFrameHeader(into, at, kind, number, payload, start, end);
-  copyBytes(payload, start, end, into, from);
-  return from + end - start;
+  const seed = beginHeader(into, at, kind, number, end - start);
+  writeU32(into, at + SUM_AT, payloadSum(payload, start, end, seed));
+  copyBytes(payload, start, end, into, at + HEADER_BYTES);
+  return at + HEADER_BYTES + end - start;
 }
 
-/** Like `writeFrame`, but writes only the header. The caller must send the payload directly after it. */
-export function writeFrameHeader(
-  into: Uint8Array,
-  at: number,
-  kind: FrameKind,
-  number: number,
-  payload: Uint8Array,
-  start: number,
-  end: number,
-): number {
-  writeU32(into, at, end - start);
+/** Returns the header of a frame whose payload consists of `parts`. The caller must send them directly after it. */
+export function frameHeaderOfParts(kind: FrameKind, number: number, parts: readonly Uint8Array[]): Uint8Array {
+  const header = new Uint8Array(HEADER_BYTES);
+  const length = totalBytesOf(parts);
+  const seed = beginHeader(header, 0, kind, number, length);
+  const sum = usesXxh32(length)
+    ? xxh32OfParts(parts, seed)
+    : parts.reduce((before, part) => crc32c(part, 0, part.length, before), seed);
+  writeU32(header, SUM_AT, sum);
+  return header;
+}
+
+/** Writes all of a header but the payload's checksum, and returns the seed of that checksum. */
+function beginHeader(into: Uint8Array, at: number, kind: FrameKind, number: number, length: number): number {
+  writeU32(into, at, length);
   into[at + KIND_AT] = kind;
   const seed = headerSum(into, at, number);
   into[at + CHECK_AT] = seed;
   into[at + CHECK_AT + 1] = seed >>> 8;
   into[at + CHECK_AT + 2] = seed >>> 16;
-  writeU32(into, at + SUM_AT, payloadSum(payload, start, end, seed));
-  return at + HEADER_BYTES;
+  return seed;
 }
 
 export function payloadLength(bytes: Uint8Array, at: number): number {
@@ -93,12 +97,13 @@ export function hasValidPayloadChecksum(bytes: Uint8Array, at: number, number: n
   return readU32(bytes, at + SUM_AT) === payloadSum(bytes, from, from + payloadLength(bytes, at), seed);
 }
 
-/**
- * Computes a payload's checksum. Long payloads use XXH32, which is faster. Short ones, including handshakes, use
- * CRC-32C, which every release understands.
- */
 function payloadSum(bytes: Uint8Array, start: number, end: number, seed: number): number {
-  return end - start > FRAME_LIMITS.helloBytes ? xxh32(bytes, start, end, seed) : crc32c(bytes, start, end, seed);
+  return usesXxh32(end - start) ? xxh32(bytes, start, end, seed) : crc32c(bytes, start, end, seed);
+}
+
+/** Long payloads use XXH32, which is faster. Short ones, including handshakes, use CRC-32C, as every release expects. */
+function usesXxh32(payloadBytes: number): boolean {
+  return payloadBytes > FRAME_LIMITS.helloBytes;
 }
 
 function headerSum(bytes: Uint8Array, at: number, number: number): number {

@@ -8,11 +8,12 @@
 import { assert } from '@torc/base/assert';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
+import { totalBytesOf } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { FieldCodec } from './fields.ts';
 import { opaqueMessageBodyCodec, MESSAGE_LAYOUTS } from './layouts.ts';
 import { requireLengthWithinPeerLimit } from './limits.ts';
-import type { PeerMessage } from './messages.ts';
+import type { ForwardedCommandsEnvelope, PeerMessage, ReplicationEnvelope } from './messages.ts';
 
 const VERSION = 1;
 /** Size of the message header: version, kind and timestamp. */
@@ -32,6 +33,8 @@ function bodyOf(kind: PeerMessage['kind']): FieldCodec<object> {
 
 /** The exact size of the encoded message. Limits are not checked. */
 export function encodedMessageBytes(message: PeerMessage): number {
+  if (message.kind === 'lead' && message.moreParts !== undefined)
+    return REPLICATION_BODY_OFFSET + message.body.length + totalBytesOf(message.moreParts);
   if (message.kind === 'lead' || message.kind === 'run') return REPLICATION_BODY_OFFSET + message.body.length;
   return HEAD_BYTES + bodyOf(message.kind).bytes(message);
 }
@@ -41,17 +44,30 @@ export function encodedMessageBytes(message: PeerMessage): number {
  * an `InvariantError` if a value does not fit its field. Some bytes may already have been written by then.
  */
 export function encodeMessageInto(message: PeerMessage, into: Uint8Array, at: number): number {
-  const { kind, stamp } = message;
   const length = requireLengthWithinPeerLimit('messageBytes', encodedMessageBytes(message));
   assert(at >= 0 && length <= into.length - at, 'the buffer is too small for the message');
-  assert(Number.isSafeInteger(stamp) && stamp >= 0, 'the stamp of a message is out of range');
   const writer = new ByteWriter(into, at);
+  writeHead(writer, message);
+  bodyOf(message.kind).write(writer, message);
+  assert(writer.end === at + length, 'the encoded message size differs from the computed size');
+  return writer.end;
+}
+
+/** Like `encodeMessageInto`, but does not copy the body. The encoded message is the concatenation of the results. */
+export function encodeMessageInParts(message: ReplicationEnvelope | ForwardedCommandsEnvelope): Uint8Array[] {
+  const length = requireLengthWithinPeerLimit('messageBytes', encodedMessageBytes(message));
+  const writer = new ByteWriter(REPLICATION_BODY_OFFSET);
+  writeHead(writer, message);
+  writer.u32(length - REPLICATION_BODY_OFFSET);
+  const moreParts = message.kind === 'lead' ? message.moreParts : undefined;
+  return [writer.bytes, message.body, ...(moreParts ?? [])];
+}
+
+function writeHead(writer: ByteWriter, { kind, stamp }: PeerMessage): void {
+  assert(Number.isSafeInteger(stamp) && stamp >= 0, 'the stamp of a message is out of range');
   writer.u8(VERSION);
   writer.u8(MESSAGE_LAYOUTS[kind][0]);
   writer.u53(stamp);
-  bodyOf(kind).write(writer, message);
-  assert(writer.end === at + length, 'the encoded message size differs from the computed size');
-  return writer.end;
 }
 
 /**

@@ -173,9 +173,9 @@ export interface StallWarningMessage extends MessageHeader {
 /** Carries a replication message, which has its own encoding (`docs/internals/protocols/leader-messages.md`). */
 export interface ReplicationEnvelope extends MessageHeader {
   readonly kind: 'lead';
-  /** Not sent. Says that the `REPLICATION_BODY_OFFSET` bytes before `body` in its buffer may be overwritten. */
-  readonly hasHeadroom?: boolean;
   readonly body: Uint8Array;
+  /** Further parts of the body, for `encodeMessageInParts`. A decoded message has its whole body in `body`. */
+  readonly moreParts?: readonly Uint8Array[] | undefined;
 }
 
 /**
@@ -184,8 +184,6 @@ export interface ReplicationEnvelope extends MessageHeader {
  */
 export interface ForwardedCommandsEnvelope extends MessageHeader {
   readonly kind: 'run';
-  /** Not sent. Says that the `REPLICATION_BODY_OFFSET` bytes before `body` in its buffer may be overwritten. */
-  readonly hasHeadroom?: boolean;
   readonly body: Uint8Array;
 }
 

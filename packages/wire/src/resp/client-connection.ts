@@ -6,6 +6,7 @@
  *    command to the wrong database after a failed SELECT.
  * 2. `ended` is the last event. Replies that were already received are dropped.
  */
+import { concatBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { type BulkCopier, DEFAULT_REPLY_LIMITS, ReplyDecoder } from './reply-decoder.ts';
 import { ErrorReply, PushReply, type Reply } from './reply.ts';
@@ -60,7 +61,7 @@ export class ClientConnection {
     this.#events = events;
     this.#pendingSetupCount = setup.length;
     this.#socket = dial({
-      opened: () => (setup.length === 0 ? this.#becomeReady() : this.write(concatenated(setup))),
+      opened: () => (setup.length === 0 ? this.#becomeReady() : this.write(concatBytes(setup))),
       data: (bytes) => this.#receive(bytes),
       closed: (why) => this.#report({ kind: 'closed', why }),
     });
@@ -126,8 +127,4 @@ export class ClientConnection {
     this.#end = end;
     this.#events.ended(end);
   }
-}
-
-function concatenated(parts: readonly Uint8Array[]): Uint8Array {
-  return Uint8Array.from(parts.flatMap((part) => [...part]));
 }

@@ -3,9 +3,10 @@
  * decoded message encodes to the same bytes. Malformed or oversized input throws a `CodecError`. A decoded append's
  * entries are views of the input; all other byte fields are copies.
  */
+import { concatBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { MessageItemReader } from './item-reader.ts';
-import { MessageItemWriter } from './item-writer.ts';
+import { type MessageParts, MessageItemWriter } from './item-writer.ts';
 import * as items from './items.ts';
 import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
 import type { ReplicationStreamId } from '../persisted-state.ts';
@@ -14,15 +15,22 @@ import type { Ack, ElectionMessage, Append, HintMessage, Message, PiggybackedAck
 const VERSION = 1;
 /** A message type is encoded as its index in this list. */
 const TYPES = ['append', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
-/** If the message fits into `scratch`, the result is a view of it, valid until `scratch` is reused. */
-export function encodeReplicationMessage(message: Message, scratch?: Uint8Array): Uint8Array {
+
+export function encodeReplicationMessage(message: Message): Uint8Array {
+  const { body, moreParts } = encodeReplicationMessageInParts(message);
+  return moreParts === undefined ? body : concatBytes([body, ...moreParts]);
+}
+
+/** The parts may be views of `scratch` and of the message's long fields, and are valid until one of these changes. */
+export function encodeReplicationMessageInParts(message: Message, scratch?: Uint8Array): MessageParts {
   const writer = new MessageItemWriter(scratch);
   writer.u8(VERSION);
   writer.u8(TYPES.indexOf(message.type));
   writer.head();
   writeBody(writer, message);
-  if (writer.end > LIMITS.messageBytes) throw new CodecError(`replication message too large: ${writer.end} bytes`);
-  return writer.written;
+  const { sizeBytes } = writer;
+  if (sizeBytes > LIMITS.messageBytes) throw new CodecError(`replication message too large: ${sizeBytes} bytes`);
+  return writer.parts();
 }
 
 export function decodeReplicationMessage(bytes: Uint8Array): Message {

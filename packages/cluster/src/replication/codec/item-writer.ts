@@ -12,11 +12,38 @@ import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
 export type WriteMessageItem<T> = (writer: MessageItemWriter, item: T, before: T | undefined) => void;
 
+/** Fields of at least this size are not copied into the writer's buffer, but become parts of their own. */
+const LONG_FIELD_BYTES: number = 64 * 1024;
+
+/** An encoded message: `body`, followed by any `moreParts`. */
+export interface MessageParts {
+  readonly body: Uint8Array;
+  readonly moreParts: readonly Uint8Array[] | undefined;
+}
+
 export class MessageItemWriter extends ByteWriter {
   /** Offset of the byte that holds the presence bits of the current group of eight fields. */
   #head = 0;
   #bit = 1;
   #items = 0;
+  /** Each long field, with the offset in this writer's buffer at which it belongs. */
+  #longFields: { readonly at: number; readonly bytes: Uint8Array }[] | undefined;
+  #longFieldBytes = 0;
+
+  get sizeBytes(): number {
+    return this.end + this.#longFieldBytes;
+  }
+
+  /** Returns the message. Unlike `written`, it includes the long fields. */
+  parts(): MessageParts {
+    const fields = this.#longFields;
+    if (fields === undefined) return { body: this.written, moreParts: undefined };
+    const moreParts = fields.flatMap(({ at, bytes }, n) => [
+      bytes,
+      this.bytes.subarray(at, fields[n + 1]?.at ?? this.end),
+    ]);
+    return { body: this.bytes.subarray(0, fields[0]?.at), moreParts };
+  }
 
   /** Starts a new item. */
   head(): void {
@@ -45,7 +72,7 @@ export class MessageItemWriter extends ByteWriter {
     if (!this.flag(index.length > 0)) return;
     this.#count(index.length / PACKED_INDEX_BYTES_PER_ENTRY);
     this.raw(index);
-    this.raw(changes);
+    this.#field(changes);
   }
 
   #count(count: number): void {
@@ -99,6 +126,12 @@ export class MessageItemWriter extends ByteWriter {
   blob(bytes: Uint8Array): void {
     if (!this.flag(bytes.length > 0)) return;
     this.varint(bytes.length);
-    this.raw(bytes);
+    this.#field(bytes);
+  }
+
+  #field(bytes: Uint8Array): void {
+    if (bytes.length < LONG_FIELD_BYTES) return this.raw(bytes);
+    (this.#longFields ??= []).push({ at: this.end, bytes });
+    this.#longFieldBytes += bytes.length;
   }
 }

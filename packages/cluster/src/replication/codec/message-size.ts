@@ -3,7 +3,7 @@
  * would exceed the message size limit.
  */
 import type { EncodedRecordChanges, EncodedKeys } from '../changes.ts';
-import type { SavedReply, LoggedRequest, Message } from '../messages.ts';
+import type { SavedReply, LoggedRequest } from '../messages.ts';
 
 /** Estimated size of a decoded item, without its payload. */
 export const MESSAGE_ITEM_OVERHEAD_BYTES = 100;
@@ -20,26 +20,6 @@ export function estimateMessageItemBytes({ changes, requests, inventory, reply }
   if (requests !== undefined)
     for (const request of requests) bytes += MESSAGE_ITEM_OVERHEAD_BYTES + request.reply.length;
   return bytes + (inventory?.tail.length ?? 0);
-}
-
-/** Returns the size of the records in a message. In a large message, they make up nearly all of its size. */
-export function recordBytesOfMessage(message: Message): number {
-  switch (message.type) {
-    case 'append':
-      return message.entries.changes.length + changesBytes(message.pieces) + changesBytes(message.catchUps);
-    case 'hints':
-      return changesBytes(message.keep) + changesBytes(message.give);
-    case 'ack':
-      return changesBytes(message.offers);
-    case 'ballot':
-      return 0;
-  }
-}
-
-function changesBytes(items: readonly Item[]): number {
-  let bytes = 0;
-  for (const { changes } of items) bytes += changes?.length ?? 0;
-  return bytes;
 }
 
 /** Splits the items into batches of at most `maxBytes`. An item larger than that forms a batch of its own. */

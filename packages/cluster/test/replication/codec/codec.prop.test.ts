@@ -1,9 +1,14 @@
 /** Replication messages survive a round trip, and malformed input is rejected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { concatBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
-import { decodeReplicationMessage, encodeReplicationMessage } from '../../../src/replication/codec/codec.ts';
+import {
+  decodeReplicationMessage,
+  encodeReplicationMessage,
+  encodeReplicationMessageInParts,
+} from '../../../src/replication/codec/codec.ts';
 import { NO_LOG_ENTRIES, packEntries } from '../../../src/replication/codec/entries.ts';
 import { REPLICATION_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
 import type { ElectionMessage, VoteRequest, Append, Message } from '../../../src/replication/messages.ts';
@@ -41,6 +46,17 @@ function decoded(bytes: Uint8Array): Message | undefined {
 function ballotOf(voteRequests: readonly VoteRequest[]): ElectionMessage {
   return { type: 'ballot', voteRequests, votes: [], refusals: [] };
 }
+
+test('long fields are not copied, and the parts decode to the same message', () => {
+  const changes = Uint8Array.from({ length: 100_000 }, (_, at) => at % 251);
+  const entries = packEntries([{ partition: 3, changes }]);
+  const term = { placement: 1, count: 2, node: 3 };
+  const pieces = [{ partition: 4, term, changes: changes.subarray(9), isFirst: false, inPlace: false }];
+  const append = { ...APPEND, entries, pieces, horizon: 77 };
+  const { body, moreParts = [] } = encodeReplicationMessageInParts(append, new Uint8Array(1000));
+  assert.equal(moreParts.filter(({ buffer }) => buffer === changes.buffer).length, 2);
+  assert.deepEqual(decodeReplicationMessage(concatBytes([body, ...moreParts])), append);
+});
 
 test('every replication message survives an encoding round trip', () => {
   fc.assert(
