@@ -23,6 +23,7 @@ const MINUTE_MS = 60_000;
 const EXCLUSIVE_FILES: ReadonlySet<string> = new Set([
   'packages/cli/test/autoscale/demo.long.test.ts',
   'packages/cli/test/backup/failures.long.test.ts',
+  'packages/server/test/clients/rails.long.test.ts',
   'packages/server/test/clients/sentinel.long.test.ts',
   'packages/server/test/eviction/overfill.long.test.ts',
   'packages/server/test/large-values/continuous-writes.long.test.ts',

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
-import { empty, FRAMEWORKS, outputOf } from './frameworks.ts';
+import { empty, FRAMEWORKS, outputOf, RAILS } from './frameworks.ts';
 import { type JobQueue, QueueRun, runBullMqFeatures, skip } from './job-queues.ts';
 
 export interface ProgramRun {
@@ -17,8 +17,8 @@ export interface ProgramRun {
   run(ring: TorcRing): Promise<void>;
 }
 
-export function framework(name: keyof typeof FRAMEWORKS, crossesSlots = true): ProgramRun {
-  const [language, ...argv] = FRAMEWORKS[name];
+export function framework(name: keyof typeof FRAMEWORKS | 'Rails', crossesSlots = true): ProgramRun {
+  const [language, ...argv] = name === 'Rails' ? RAILS : FRAMEWORKS[name];
   const run = async (ring: TorcRing): Promise<void> => assert.equal(await outputOf(language, ring, ...argv), 'done');
   return { name, missing: language.missing, crossesSlots, run };
 }

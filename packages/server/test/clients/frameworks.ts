@@ -30,11 +30,13 @@ export const FRAMEWORKS = {
   'Django Channels': [python, 'venv/bin/python', 'django-channels.py'],
   'Flask-Limiter': [python, 'venv/bin/python', 'flask-limiter.py'],
   Laravel: [php, 'php', 'laravel-queue.php'],
-  Rails: [ruby, 'ruby', 'rails_cache.rb'],
   Redisson: [java, 'java', ...JAVA_ARGUMENTS, 'RedissonTransactions'],
   "Redisson's Bloom filter": [java, 'java', ...JAVA_ARGUMENTS, 'RedissonBloomFilter'],
   'Spring Session': [java, 'java', ...JAVA_ARGUMENTS, 'Sessions'],
 } as const satisfies Record<string, readonly [InstalledPrograms, ...string[]]>;
+
+/** Rails allows one second for a write of 10 MB, so it cannot share the machine with other tests. */
+export const RAILS = [ruby, 'ruby', 'rails_cache.rb'] as const;
 
 /** Runs a program with the ports of the ring as its last arguments. */
 export async function outputOf(
@@ -50,4 +52,10 @@ export async function outputOf(
 export async function empty(ring: TorcRing): Promise<void> {
   using client = await RawRespClient.connect(ring.node(1).port);
   await until('the ring is empty', LIMIT_MS, async () => (await client.command('FLUSHALL')) === 'OK');
+}
+
+/** A quiesced node leads nothing, so it forwards every command. */
+export async function forwardEverything(ring: TorcRing, node: number): Promise<void> {
+  using client = await RawRespClient.connect(ring.node(node).port);
+  await client.command('TORC.QUIESCE', `n${node}`, '3600000');
 }

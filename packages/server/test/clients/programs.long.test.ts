@@ -5,10 +5,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { RING_LAYOUTS, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { pollNumberUntil } from '@torc/testkit/until';
-import { empty, FRAMEWORKS, LIMIT_MS, node, outputOf, python } from './frameworks.ts';
+import { empty, forwardEverything, FRAMEWORKS, LIMIT_MS, node, outputOf, python } from './frameworks.ts';
 import { installPrograms } from './installed.ts';
 import { TESTED_PROGRAMS } from './tested-programs.ts';
 
@@ -41,9 +40,7 @@ describe('programs with client libraries on a ring of three', { skip: skipUnless
       describe('through a follower', () => {
         before(async () => {
           await empty(ring);
-          // A quiesced node leads nothing, so it forwards every command.
-          using client = await RawRespClient.connect(ring.node(1).port);
-          await client.command('TORC.QUIESCE', 'n1', '3600000');
+          await forwardEverything(ring, 1);
         });
 
         for (const [name, [language, ...argv]] of Object.entries(FRAMEWORKS)) {

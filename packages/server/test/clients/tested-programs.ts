@@ -152,6 +152,7 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
     library: 'activesupport',
     environment: 'system',
     covers: 'the cache, with values of 2 and 10 MB',
+    test: 'clients/rails.long.test.ts',
   },
   { ...FRAMEWORK, name: 'Laravel', library: 'laravel', environment: 'system', covers: 'the queue: delays, retries' },
   {

@@ -82,6 +82,8 @@ export class BlockStore implements BlockSource {
   #pinned = new Map<string, { readonly block: Uint8Array; holders: number }>();
   /** Blocks to unpin at the end of the event-loop turn. */
   readonly #toUnpin: BlockRequest[] = [];
+  /** The last large block that a lookup has read in this event-loop turn. It is pinned until the turn ends. */
+  #largeBlock: BlockRequest | undefined;
   #loading = new Map<string, Promise<Uint8Array>>();
   readonly #turnEnded = (): void => {
     const isPausing = this.#hasReadLargeBlock;
@@ -91,6 +93,7 @@ export class BlockStore implements BlockSource {
     // Unpin the blocks that are no longer needed. This must happen before `#cache.turnEnded()`, which lets the cache
     // reuse memory that a pinned block may still point into.
     for (const want of this.#toUnpin.splice(0)) this.unpin(want);
+    this.#unpinLargeBlock();
     this.#pinned = renewed(this.#pinned);
     this.#loading = renewed(this.#loading);
     this.#cache.turnEnded();
@@ -207,7 +210,7 @@ export class BlockStore implements BlockSource {
 
   /**
    * Reads a block synchronously for a point lookup. Filters and indexes are always cached, data blocks only if the
-   * cache admits them. The result is valid until the next read.
+   * cache admits them. The result is valid until the next read, or if it is large, until the end of the turn.
    */
   loadForLookup(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array {
     (owner as Table).requireInside(handle);
@@ -215,12 +218,21 @@ export class BlockStore implements BlockSource {
     const isKept = handle.type !== BLOCK_TYPE_DATA || this.#cache.admits(owner.number, handle.offset, block.length);
     if (isKept) this.#keep(owner, handle, block);
     else this.#count(handle);
+    if (block.length > LARGE_BUFFER_BYTES) this.#pinLargeBlock({ owner, handle: { ...handle } }, block);
     return block;
   }
 
-  /** Keeps a large block that `loadForLookup` has just returned valid until the end of the event-loop turn. */
-  keepLargeBlock(): void {
+  /** A command that changes a large record reads it at least twice, and the cache is usually too small for it. */
+  #pinLargeBlock(want: BlockRequest, block: Uint8Array): void {
+    this.#unpinLargeBlock();
     this.#buffers.keepLarge();
+    this.pin(want, block);
+    this.#largeBlock = want;
+  }
+
+  #unpinLargeBlock(): void {
+    if (this.#largeBlock !== undefined) this.unpin(this.#largeBlock);
+    this.#largeBlock = undefined;
   }
 
   /**

@@ -89,11 +89,10 @@ export class PointReader {
   /**
    * If `view` points into the most recently loaded block, copies the record out of that block's buffer. The buffer is
    * reused for the next disk read. Without the copy, passing the record to a write could corrupt it, because a write
-   * may also read from disk. A large record keeps its buffer instead.
+   * may also read from disk. A large block has a buffer of its own.
    */
   #copyOutOfLoaded(view: RecordView): void {
-    if (view.bytes === this.#loaded && view.end - view.start > LARGE_BUFFER_BYTES) this.#parts.blocks.keepLargeBlock();
-    else if (view.bytes === this.#loaded) {
+    if (view.bytes === this.#loaded && view.bytes.length <= LARGE_BUFFER_BYTES) {
       view.bytes = copyToSlab(view.bytes, view.start, view.end);
       view.start = 0;
       view.end = view.bytes.length;

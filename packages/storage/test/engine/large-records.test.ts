@@ -54,6 +54,18 @@ test('an event-loop turn that reads a large block is followed by one without rea
   assert.deepEqual(mayRead, [false, true]);
 });
 
+test('a large record is read from disk once in an event-loop turn, and is not kept beyond it', async () => {
+  const world = new World();
+  const engine = await withRecordsOnDisk(world, [LARGE]);
+  const countReads = () => {
+    for (let n = 0; n < 3; n += 1) assert.ok(readValue(engine, keyOf('key 0')) === LARGE);
+    return Math.floor(engine.parts.blocks.diskBytes / LARGE.length);
+  };
+  assert.equal(countReads(), 1);
+  await world.turn();
+  assert.equal(countReads(), 2);
+});
+
 test('the thread pool reads a block of several parts, and detects damage in any of them', async () => {
   const value = LARGE.repeat(7);
   for (const damagedAt of [undefined, 1000, 3_000_000, value.length - 1000]) {
