@@ -7,6 +7,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
+import { SimRandom } from '@torc/sim/random';
+import { FILE_HEADER_BYTES } from '@torc/storage/commit-log/frame';
+import { LogFile } from '@torc/storage/commit-log/log-file';
 import fc from 'fast-check';
 import { FsDisk } from '../src/ports/disk-fs.ts';
 
@@ -55,4 +59,21 @@ test('a direct append preserves bytes that a buffered write put into the same bl
   file.writeNow(Buffer.from('c'), 0, 1, 3, 'direct');
   file.close();
   assert.equal(readFileSync(join(root, 'log'), 'latin1').slice(0, 5), 'abac\0');
+});
+
+test('a log frame that is written in parts arrives whole, although its header is written last', (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'torc-append-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const ports = { disk: new FsDisk(root), random: new SimRandom(1), probe: NO_OP_PROBE };
+  const file = LogFile.create(ports, 'log', { kind: 'log', number: 1, previousBytes: 0, firstBatch: 1 });
+  file.publish();
+  const frames = (['direct', 'cached', 'direct'] as const).map((mode) => {
+    const frame = randomBytes(30_000);
+    const unsealed = Uint8Array.from(frame);
+    for (let part = 0; part < 3; part += 1) file.writeFramePart(unsealed, 7000);
+    file.append(frame, 0, frame.length, mode);
+    return frame;
+  });
+  file.close();
+  assert.ok(readFileSync(join(root, 'log')).subarray(FILE_HEADER_BYTES, file.endBytes).equals(Buffer.concat(frames)));
 });

@@ -14,6 +14,8 @@ const LONG_CHUNK_BYTES = 512 * 1024;
 const WRITE_BYTES = 256 * 1024;
 /** Maximum number of normal chunks kept for reuse. */
 const SPARE_CHUNKS = 4;
+/** A part that fills less of its buffer is copied, because the queue's limit counts only the part. */
+const MIN_RETAINED_SHARE: number = 1 / 3;
 
 interface Chunk {
   readonly bytes: Uint8Array;
@@ -66,7 +68,7 @@ export class SendQueue {
   #pushPart(part: Uint8Array): void {
     const { length } = part;
     this.#countedBytes += length;
-    if (largeBuffers.retain(part)) {
+    if (length >= part.buffer.byteLength * MIN_RETAINED_SHARE && largeBuffers.retain(part)) {
       this.#waiting.push({ bytes: part, start: 0, end: length, countedBytes: length });
       return;
     }

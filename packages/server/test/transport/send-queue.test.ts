@@ -36,3 +36,9 @@ test('a payload in parts is framed exactly like a whole one, between small messa
   assert.deepEqual([payload.length, retaining.countedBytes], [0, 0]);
   assert.ok(stream.equals(drain(copying)));
 });
+
+test('a small part of a large buffer is copied, so that it does not keep the buffer', () => {
+  const payload = largeBuffers.take(8 * PAYLOAD_BYTES);
+  new SendQueue().pushParts(FRAME_KIND_MESSAGE, [payload.subarray(0, PAYLOAD_BYTES)]);
+  assert.equal(largeBuffers.isShared(payload), false);
+});

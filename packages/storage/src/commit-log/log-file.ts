@@ -128,13 +128,14 @@ export class LogFile {
   /**
    * Appends `bytes` from `start` to `end` to the file. After a `DiskError`, part of the data may be in the file, and
    * the caller must remove it with `truncatePartial`. In the array, `END_OF_LOG_MARKER_BYTES` zeros must follow `end`.
-   * In a reused file these zeros are written too, to separate the new data from the file's old contents.
+   * In a reused file these zeros are written too, to separate the new data from the file's old contents. The parts
+   * that `writeFramePart` has written are skipped.
    */
   append(bytes: Uint8Array, start: number, end: number, mode: AppendMode = 'cached'): void {
     const room = this.#olderBytes - (this.#endBytes + end - start);
     const stop = end + Math.max(0, Math.min(END_OF_LOG_MARKER_BYTES, room));
     this.#writeAll(bytes, start + this.#partBytes, stop, this.#endBytes + this.#partBytes, mode);
-    // An append mode would let the disk zero the bytes after the header.
+    // The header is not written as an append, because an append may zero the bytes after it.
     if (this.#partBytes > 0) this.#writeAll(bytes, start, start + FRAME_HEADER_BYTES, this.#endBytes, undefined);
     this.#partBytes = 0;
     this.#endBytes += end - start;
@@ -170,6 +171,8 @@ export class LogFile {
   preallocate(nextBytes: number, aheadBytes: number, limitBytes: number, mode: AppendMode): void {
     if (this.#isLowOnSpace || nextBytes > SMALL_FRAME_BYTES || this.#endBytes + nextBytes <= this.#allocatedBytes)
       return;
+    // The zeros would overwrite the parts that are already written.
+    if (this.#partBytes > 0) return;
     const end = Math.min(this.#endBytes + aheadBytes, limitBytes);
     let at = this.#endBytes;
     try {

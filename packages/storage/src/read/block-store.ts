@@ -82,14 +82,15 @@ export class BlockStore implements BlockSource {
   #pinned = new Map<string, { readonly block: Uint8Array; holders: number }>();
   /** Blocks to unpin at the end of the event-loop turn. */
   readonly #toUnpin: BlockRequest[] = [];
-  /** The last large block that a lookup has read in this event-loop turn. It is pinned until the turn ends. */
+  /** The last large block that a lookup has read in this event-loop turn. It is pinned. */
   #largeBlock: BlockRequest | undefined;
   #loading = new Map<string, Promise<Uint8Array>>();
   readonly #turnEnded = (): void => {
-    const isPausing = this.#hasReadLargeBlock;
+    // Blocking reads ignore the pause, so consecutive pauses could starve the waiting readers.
+    this.#isPausing = this.#hasReadLargeBlock && !this.#isPausing;
     this.#hasReadLargeBlock = false;
     this.#turnMs = 0;
-    this.#turnBlocks = isPausing ? TURN_BLOCKS : 0;
+    this.#turnBlocks = this.#isPausing ? TURN_BLOCKS : 0;
     // Unpin the blocks that are no longer needed. This must happen before `#cache.turnEnded()`, which lets the cache
     // reuse memory that a pinned block may still point into.
     for (const want of this.#toUnpin.splice(0)) this.unpin(want);
@@ -101,13 +102,15 @@ export class BlockStore implements BlockSource {
     this.#isWatchingTurn = false;
     // Resume the reads that were deferred for lack of read budget. Do so in a microtask, so that the remaining
     // end-of-turn callbacks run first. Those callbacks could otherwise invalidate the newly loaded blocks.
-    if (isPausing) this.#watchTurn();
+    if (this.#isPausing) this.#watchTurn();
     else if (this.#readers.length > 0) void Promise.resolve().then(this.#serve);
   };
   #isWatchingTurn = false;
   #turnMs = 0;
   #turnBlocks = 0;
   #hasReadLargeBlock = false;
+  /** Whether this turn has no read budget, because the previous one has read a large block. */
+  #isPausing = false;
   /** Readers waiting for an event-loop turn with read budget left. There is at most one per pending load. */
   #readers: DeferredDiskReadCallback[] = [];
   readonly #serve = (): void => this.#serveReaders();
@@ -222,7 +225,10 @@ export class BlockStore implements BlockSource {
     return block;
   }
 
-  /** A command that changes a large record reads it at least twice, and the cache is usually too small for it. */
+  /**
+   * Pins a block until the turn ends or the next large block is read. A command that changes a large record reads it at
+   * least twice, and the cache is usually too small for it.
+   */
   #pinLargeBlock(want: BlockRequest, block: Uint8Array): void {
     this.#unpinLargeBlock();
     this.#buffers.keepLarge();

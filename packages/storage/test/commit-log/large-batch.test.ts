@@ -64,6 +64,14 @@ test('a synchronous commit completes a batch that is partly written', async () =
   assert.deepEqual(linesAfterPowerFailure(world), ['a=1', LARGE, 'b=2', 'c=3']);
 });
 
+test('preallocation does not overwrite the parts of a batch', async () => {
+  const world = new World();
+  const { log } = openLog(world, { largeBatchBytes: 4 * PART_BYTES, aheadBytes: 1024 });
+  append(log, LARGE);
+  await world.scheduler.runFor(100);
+  assert.deepEqual(linesAfterPowerFailure(world), [LARGE]);
+});
+
 test('a segment boundary waits for the parts of the batch before it', async () => {
   const { world, log, partCount } = openWithLargeBatch();
   let partsAtBoundary = 0;

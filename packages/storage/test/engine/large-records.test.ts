@@ -54,6 +54,21 @@ test('an event-loop turn that reads a large block is followed by one without rea
   assert.deepEqual(mayRead, [false, true]);
 });
 
+test('a waiting read is served although every event-loop turn has a blocking read of a large block', async () => {
+  const world = new World();
+  const engine = await withRecordsOnDisk(world, [LARGE]);
+  let [turns, servedInTurn] = [0, 0];
+  const readInEachTurn = () => {
+    turns += 1;
+    engine.withLoaded(() => readValue(engine, keyOf('key 0')));
+    if (turns === 2) engine.parts.blocks.readSoon(() => (servedInTurn = turns));
+    if (turns < 20) world.clock.onTurnEnd(readInEachTurn);
+  };
+  readInEachTurn();
+  await world.scheduler.runFor(100);
+  assert.ok(servedInTurn >= 2 && servedInTurn <= 4, `turn ${servedInTurn}`);
+});
+
 test('a large record is read from disk once in an event-loop turn, and is not kept beyond it', async () => {
   const world = new World();
   const engine = await withRecordsOnDisk(world, [LARGE]);

@@ -43,6 +43,7 @@ export interface OpenLog {
 export interface LogOptions {
   readonly segmentBytes?: number;
   readonly largeBatchBytes?: number;
+  readonly aheadBytes?: number;
   readonly salvage?: boolean;
   readonly listener?: BatchOutcomeListener;
   readonly ports?: LogPorts;
@@ -52,6 +53,7 @@ export function openLog(world: World, options: LogOptions = {}): OpenLog {
   const {
     segmentBytes = 1 << 20,
     largeBatchBytes = 1 << 23,
+    aheadBytes = 0,
     salvage = false,
     listener = new RecordingListener(),
     ports = world.ports(),
@@ -59,7 +61,7 @@ export function openLog(world: World, options: LogOptions = {}): OpenLog {
   const sink = new CollectingSink();
   const policy = new StartupDamagePolicy(salvage);
   const recovered = new LogRecovery(ports, policy, sink).run(0);
-  const sizes = { segmentBytes, largeBatchBytes, aheadBytes: 0 };
+  const sizes = { segmentBytes, largeBatchBytes, aheadBytes };
   const log = new CommitLog(ports, sizes, recovered.file, recovered.nextBatch, listener);
   return { log, recovered, lines: sink.lines, gaps: policy.gaps };
 }
