@@ -101,7 +101,9 @@ function payloadSum(bytes: Uint8Array, start: number, end: number, seed: number)
   return usesXxh32(end - start) ? xxh32(bytes, start, end, seed) : crc32c(bytes, start, end, seed);
 }
 
-/** Long payloads use XXH32, which is faster. Short ones, including handshakes, use CRC-32C, as every release expects. */
+/**
+ * Long payloads use XXH32, which is faster. Short ones, including handshakes, use CRC-32C, as every release expects.
+ */
 function usesXxh32(payloadBytes: number): boolean {
   return payloadBytes > FRAME_LIMITS.helloBytes;
 }
