@@ -171,7 +171,7 @@ export async function composeNodeParts(
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
   const pacer = new BackgroundWorkPacer(ports.clock, ports.probe);
   const broker = new Broker(ports.probe, options.eventClasses);
-  const workMemory = newWorkMemory(ports, options, () => engine.isFlushBehind);
+  const workMemory = newWorkMemory(ports, options, () => engine.largeWriteIntervalMs);
   const onCommit = [workMemory, pacer, broker];
   const events: CommitLogBatchListener = {
     durable: (batch) => {
@@ -242,11 +242,11 @@ function withFlushParts(parts: PartsBeforeFlush, role: Role): PartsBeforeFlush &
 }
 
 /** With the simulator's scarce budget, most commands are large, and only one of them fits into a stage. */
-function newWorkMemory({ clock, probe }: NodePorts, options: NodeOptions, isFlushBehind: () => boolean): WorkMemory {
+function newWorkMemory({ clock, probe }: NodePorts, options: NodeOptions, writeIntervalMs: () => number): WorkMemory {
   const scarce = { largeBytes: 32, turnBytes: 64, forwardingBytes: 64, executionBytes: 64 };
   const limits = workMemoryLimitsOf(options.engine.memoryBytes);
   const changes = options.workMemory ?? (probe.cruel('scarce-work-memory') ? scarce : {});
-  return new WorkMemory(clock, { ...limits, ...changes }, isFlushBehind);
+  return new WorkMemory(clock, { ...limits, ...changes }, writeIntervalMs);
 }
 
 function connectPacer(engine: Engine, pacer: BackgroundWorkPacer): void {

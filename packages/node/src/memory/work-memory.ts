@@ -51,9 +51,6 @@ export function workMemoryLimitsOf(memoryBytes: number): WorkMemoryLimits {
 /** Polling interval while large writes wait for memtables to be flushed. */
 const FLUSH_CHECK_MS = 10;
 
-/** If the memtable backlog persists, one large write is admitted per interval, so that none waits indefinitely. */
-const MAX_FLUSH_WAIT_MS = 2000;
-
 /** Large work that wants to enter a stage. */
 export interface LargeWork {
   readonly stage: StageMemory;
@@ -80,7 +77,7 @@ export class WorkMemory {
   readonly output: StageMemory;
   readonly #clock: Clock;
   readonly #maxTurnBytes: number;
-  readonly #isFlushBehind: () => boolean;
+  readonly #writeIntervalMs: () => number;
   /** Ordered by ticket. */
   #waiters: Waiter[] = [];
   /** Memory that is released when the given log batch commits, oldest first. */
@@ -93,13 +90,14 @@ export class WorkMemory {
   #isFlushCheckSet = false;
   #lastWriteMs = 0;
 
-  constructor(clock: Clock, limits: WorkMemoryLimits, isFlushBehind: () => boolean) {
+  /** `writeIntervalMs` returns the current minimum time between two large writes. */
+  constructor(clock: Clock, limits: WorkMemoryLimits, writeIntervalMs: () => number) {
     const { largeBytes } = limits;
     const onFreed = (): void => void (this.#waiters.length > 0 && this.#wakeAtTurnEnd());
     const deps = { clock, largeBytes, nextTicket: () => this.#nextTicket(), onFreed };
     this.#clock = clock;
     this.#maxTurnBytes = limits.turnBytes;
-    this.#isFlushBehind = isFlushBehind;
+    this.#writeIntervalMs = writeIntervalMs;
     this.largeBytes = largeBytes;
     this.queued = new StageMemory(limits.queuedBytes, deps);
     this.receiving = new StageMemory(limits.receivingBytes, deps);
@@ -162,7 +160,7 @@ export class WorkMemory {
   #waitsForFlush({ mayWrite }: Pick<LargeWork, 'mayWrite'>): boolean {
     if (!mayWrite) return false;
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#lastWriteMs < MAX_FLUSH_WAIT_MS && this.#isFlushBehind()) {
+    if (nowMs - this.#lastWriteMs < this.#writeIntervalMs()) {
       this.#checkFlushLater();
       return true;
     }

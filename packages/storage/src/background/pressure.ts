@@ -94,9 +94,20 @@ function between(low: number, high: number, value: number): number {
   return Math.min((value - low) / (high - low), 1);
 }
 
-/** Whether so much data is unflushed that write throttling is past half of its range. */
-export function isFlushBehind(usedBytes: number, memtableBytes: number): boolean {
-  return usedBytes > ((FREE_MEMTABLES + FULL_MEMTABLES) / 2) * memtableBytes;
+/** The range of `largeWriteIntervalMs` while flushes are behind. */
+const LARGE_WRITE_INTERVAL_MS = { min: 2000, max: 10_000 };
+
+/**
+ * Returns the minimum time between two large writes, or 0 until write throttling is past half of its range. Delaying
+ * batches does not slow such writes enough. They are not stopped completely, because the backlog may persist.
+ */
+export function largeWriteIntervalMs(usedBytes: number, memtableBytes: number): number {
+  const memtables = usedBytes / memtableBytes;
+  if (memtables <= (FREE_MEMTABLES + FULL_MEMTABLES) / 2) return 0;
+  const { min, max } = LARGE_WRITE_INTERVAL_MS;
+  // Once writes are rejected, a longer wait would only delay the error.
+  if (isMemoryFull(usedBytes, memtableBytes)) return min;
+  return Math.min(min / SHARE_A_MEMTABLE ** Math.max(memtables - FULL_MEMTABLES, 0), max);
 }
 
 /** Writes are rejected when the unflushed data exceeds this many full memtables. */

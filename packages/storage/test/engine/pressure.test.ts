@@ -5,7 +5,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { writeDelayMs, writePressureOf, type FlushAndCompactionBacklog } from '../../src/background/pressure.ts';
+import {
+  largeWriteIntervalMs,
+  writeDelayMs,
+  writePressureOf,
+  type FlushAndCompactionBacklog,
+} from '../../src/background/pressure.ts';
 import { keyOf, put, recordOf, World } from '../support/world.ts';
 
 const NOTHING: FlushAndCompactionBacklog = {
@@ -70,4 +75,9 @@ test('if writers ignore backpressure, writes are refused so that memtable memory
   assert.ok(max < 9 * memtableBytes && refused > 0, `${max / memtableBytes} memtables not flushed, ${refused} refused`);
   await world.scheduler.runFor(60_000);
   put(engine, keyOf('later'), recordOf(9999, 'x'));
+});
+
+test('the interval between large writes grows with the unflushed data, until writes are rejected', () => {
+  const intervalsMs = [2.5, 3, 4.5, 6, 8, 9].map((memtables) => Math.round(largeWriteIntervalMs(memtables * 100, 100)));
+  assert.deepEqual(intervalsMs, [0, 2000, 6000, 10_000, 10_000, 2000]);
 });
