@@ -135,3 +135,38 @@ test('nodes that forward large reads and writes to each other do not deadlock', 
   }
   assertNothingHeld(ring);
 });
+
+/** Makes a node behave as if its memtable flushes were behind, by the returned object's interval. */
+function delayFlushes(ring: SimRing, id: string): { intervalMs: number } {
+  const backlog = { intervalMs: 10_000 };
+  Object.defineProperty(ring.node(id).node.engine, 'largeWriteIntervalMs', { get: () => backlog.intervalMs });
+  return backlog;
+}
+
+test('a leader whose flushes are behind slows the large writes of other nodes, and none fails', async () => {
+  const { ring, leader, follower } = await start();
+  const backlog = delayFlushes(ring, leader);
+  const writers = Array.from({ length: 10 }, (_, n) => send(ring, follower, `SET {large}${n} ${VALUE}`));
+  const storedCount = () => writers.filter((_, n) => ring.storedValues(leader, `{large}${n}`).length > 0).length;
+  await ring.world.pass(9000);
+  assert.deepEqual([storedCount(), writers.flat()], [2, []]);
+  assert.deepEqual(await ring.pipeline(follower)('INCR {large}counter', 'GET large'), [1, VALUE]);
+  await ring.world.pass(2000);
+  assert.deepEqual([storedCount(), writers.flat()], [4, ['OK', 'OK']]);
+  backlog.intervalMs = 0;
+  await ring.world.pass(1000);
+  assert.deepEqual(writers.flat(), Array(10).fill('OK'));
+  assert.equal(ring.leader('large'), leader);
+  assertNothingHeld(ring);
+});
+
+test('a large write whose reply is delayed takes effect once if its leader stops', async () => {
+  const { ring, leader, follower } = await start();
+  delayFlushes(ring, leader);
+  const replies = send(ring, follower, `APPEND large ${VALUE}`);
+  await ring.world.pass(9000);
+  assert.deepEqual(replies, []);
+  await ring.stopNode(leader);
+  await ring.world.pass(3000);
+  assert.deepEqual(replies, [String(2 * VALUE.length)]);
+});
