@@ -130,6 +130,7 @@ export class ReplayNode {
   #execute(command: Command, prepared?: CommandPreparationResult): Reply | Promise<Reply> {
     const call = this.#call;
     const waiting = execute(call, command, prepared);
+    call.forgetLargeValues();
     if (waiting !== undefined) return waiting.then((outcome) => this.#execute(command, outcome));
     this.#batch = Math.max(this.#batch, call.waitBatch);
     // Discard published messages, because this node has no subscribers.

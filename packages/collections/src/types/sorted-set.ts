@@ -159,7 +159,7 @@ export class SortedSet {
     return this.current();
   }
 
-  /** Like `at`, directly after `at` or itself. It reads fewer pages the closer the two ranks are. */
+  /** Like `at`, but reads fewer pages for a nearby rank. The previous call must have been `at` or `moveTo`. */
   moveTo(rank: number): ScoredMember {
     this.cursor.moveToRank(rank);
     return this.current();

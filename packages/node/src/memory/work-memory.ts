@@ -15,7 +15,7 @@
  * 3. Work of any size may enter, and the oldest work may always grow. Everything within the limits can thus finish.
  * 4. The large commands of one event-loop turn move about `turnBytes`. Further ones wait, and the next turn is left to
  *    small commands and to the follow-up work, such as replication.
- * 5. Large writes also wait while the memtables are filling faster than they are flushed.
+ * 5. Large writes also wait while the memtables are filling faster than they are flushed, here or at a leader.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { type MemoryHolding, StageMemory } from './stage-memory.ts';
@@ -82,6 +82,8 @@ export class WorkMemory {
   #waiters: Waiter[] = [];
   /** Memory that is released when the given log batch commits, oldest first. */
   readonly #uncommitted: { readonly batch: number; readonly holding: MemoryHolding }[] = [];
+  /** For each leader that has asked for a pause of large writes, the time at which that pause ends. */
+  readonly #pauseEndsMs = new Map<number, number>();
   #lastTicket = 0;
   #turnBytes = 0;
   /** Whether the current turn follows one that has used up its budget. */
@@ -142,6 +144,12 @@ export class WorkMemory {
     this.#wakeAtTurnEnd();
   }
 
+  /** Keeps large writes out of the `forwarding` stage. A duration of 0 ends this leader's pause. */
+  pauseForwardedWrites(leader: number, durationMs: number): void {
+    if (durationMs === 0) this.#pauseEndsMs.delete(leader);
+    else this.#pauseEndsMs.set(leader, this.#clock.monotonicMs() + durationMs);
+  }
+
   holdUntilCommitted(bytes: number, batch: number): void {
     this.#uncommitted.push({ batch, holding: this.execution.hold(bytes) });
   }
@@ -157,10 +165,11 @@ export class WorkMemory {
     return !stage.isFull && (stage !== this.execution || !this.output.isFull);
   }
 
-  #waitsForFlush({ mayWrite }: Pick<LargeWork, 'mayWrite'>): boolean {
+  #waitsForFlush({ mayWrite, stage }: Pick<LargeWork, 'mayWrite' | 'stage'>): boolean {
     if (!mayWrite) return false;
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#lastWriteMs < this.#writeIntervalMs()) {
+    const isPaused = stage === this.forwarding && nowMs < Math.max(...this.#pauseEndsMs.values());
+    if (isPaused || nowMs - this.#lastWriteMs < this.#writeIntervalMs()) {
       this.#checkFlushLater();
       return true;
     }

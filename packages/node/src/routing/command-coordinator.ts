@@ -244,6 +244,8 @@ export class CommandCoordinator {
       case 'running':
       case 'offered':
         return this.#onStillRunning(request);
+      case 'pause-writes':
+        return;
       case 'short':
         return this.#onTooFewReplicas(request);
       case 'elsewhere':

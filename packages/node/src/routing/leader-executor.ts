@@ -32,7 +32,6 @@ import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
-import { LargeWriteThrottle, REPORT_MS } from './large-write-throttle.ts';
 import { ReadRepliesAwaitingReplication, requestLogIdOfReadReply } from './read-replies-awaiting-replication.ts';
 import type { ReplyCondition, TransactionExecutor, TransactionHandler } from './transaction-handler.ts';
 
@@ -73,6 +72,9 @@ interface KeptReplies {
 
 const NONE: readonly Quorum[] = [];
 
+/** The interval between reports about a long script. It is below the time after which a silent leader is suspected. */
+const REPORT_MS = 100;
+
 /** After a report, a command that cannot become a hint may still start for this long. */
 const START_WITHIN_MS = 2000;
 
@@ -96,7 +98,6 @@ export class LeaderExecutor implements TransactionExecutor {
   readonly #loading = new Map<string, ForwardedRequest>();
   /** The bodies of commands whose wait ended after their time limit, by request id. */
   readonly #finishedLate = new Map<string, Uint8Array>();
-  readonly #throttle: LargeWriteThrottle;
   readonly #repeatsScripts: boolean;
   readonly #overtakesPaused: boolean;
   readonly #dropsUnlogged: boolean;
@@ -106,12 +107,7 @@ export class LeaderExecutor implements TransactionExecutor {
   constructor(deps: LeaderExecutorDeps) {
     this.#deps = deps;
     this.expiredDeletes = new ExpiredKeyDeleter(deps.node, (partition, work) => this.#write(partition, work));
-    const { clock, probe } = deps.node.ports;
-    this.#throttle = new LargeWriteThrottle({
-      clock,
-      intervalMs: () => deps.node.engine.largeWriteIntervalMs,
-      answer: (request) => this.#answer(request),
-    });
+    const { probe } = deps.node.ports;
     this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
     this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
     this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
@@ -250,16 +246,7 @@ export class LeaderExecutor implements TransactionExecutor {
   /** Call when the append that this command was waiting for is committed. */
   committed(token: number): void {
     const request = this.#waiting.take(token);
-    if (request === undefined) return;
-    if (this.#isLargeWriteOfPeer(request)) this.#throttle.answer(request);
-    else this.#answer(request);
-  }
-
-  /** This node's own large writes wait before they start. The steps of a transaction hold locks, and must not wait. */
-  #isLargeWriteOfPeer({ body, node: sender, role, writes }: ForwardedRequest): boolean {
-    const { identity, workMemory } = this.#deps.node;
-    if (body.length <= workMemory.largeBytes || !writes || role !== 'command') return false;
-    return sender !== identity.actor && this.#deps.allSupportScripts();
+    if (request !== undefined) this.#answer(request);
   }
 
   /**

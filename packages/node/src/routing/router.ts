@@ -38,6 +38,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
 import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-request.ts';
+import { LargeWriteThrottle } from './large-write-throttle.ts';
 import { LeaderExecutor } from './leader-executor.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
 import { CommandCoordinator } from './command-coordinator.ts';
@@ -110,6 +111,7 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #coordinator: CommandCoordinator;
   readonly #executor: LeaderExecutor;
   readonly #forwarding: ForwardingQueues;
+  readonly #throttle: LargeWriteThrottle;
   readonly #withheld: WithheldReplies;
   readonly #offers: ReceivedOffers;
   readonly #leaderlessHost: LeaderlessCommandHost;
@@ -142,6 +144,7 @@ export class Router implements RouterApi, ReplicationObserver {
     });
     this.#forwarding = new ForwardingQueues({ ...deps, clock, stamps });
     [this.#withheld, this.#offers] = this.#makeReplyOffers();
+    this.#throttle = this.#makeThrottle();
     this.#leaderlessHost = this.#makeLeaderlessHost();
     this.#coordinator = new CommandCoordinator({
       ...deps,
@@ -426,6 +429,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   #onResult(from: number, end: ForwardedResult): void {
     if (end.kind === 'offered') return this.#offers.add(from, end);
+    if (end.kind === 'pause-writes') return this.#deps.node.workMemory.pauseForwardedWrites(from, end.leader);
     if (this.#offers.any && end.kind === 'answered') this.#offers.onAnswered(from, end);
     this.#coordinator.onResult(from, end);
   }
@@ -434,6 +438,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.routes.updateReachability(this.#deps.node.ports.clock.monotonicMs());
     this.#forwarding.lost(peer);
     this.#offers.lost(peer);
+    this.#deps.node.workMemory.pauseForwardedWrites(peer, 0);
     this.#coordinator.lost(peer);
   }
 
@@ -446,6 +451,7 @@ export class Router implements RouterApi, ReplicationObserver {
   #serve(from: number, { commands, bootId, sentMs }: CommandsMessage, receivedMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, receivedMs);
     const sender: ForwardedRequestSender = { node: from, bootId, sentMs, onEnd };
+    const { largeBytes } = this.#deps.node.workMemory;
     let nowMs = receivedMs;
     let writes = 0;
     const requests: ForwardedRequest[] = [];
@@ -473,6 +479,7 @@ export class Router implements RouterApi, ReplicationObserver {
       this.#deps.node.stamps.adopt(command.firstSentStamp, MAX_CLOCK_SKEW_MS);
       if (isClientCommand(command)) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
       nowMs = this.#executor.execute(request, nowMs, previous);
+      if (command.writes && command.body.length > largeBytes) this.#throttle.onLargeWrite(from);
     }
     this.#deps.affinity.served(from, commands.length, writes);
   }
@@ -502,6 +509,16 @@ export class Router implements RouterApi, ReplicationObserver {
   #isLargeClientReply(end: ForwardedResult): end is ForwardedRequest {
     if (end.reply.length <= this.#deps.node.workMemory.largeBytes || end.kind !== 'answered') return false;
     return end instanceof ForwardedRequest && end.role !== 'transaction-step';
+  }
+
+  #makeThrottle(): LargeWriteThrottle {
+    const { node, peers } = this.#deps;
+    const pause = (peer: number, durationMs: number): void => {
+      const notice = { count: 0, attempt: 0, kind: 'pause-writes', reply: EMPTY_RANGE, leader: durationMs } as const;
+      if (peers.knownFeatures.has(peer, FEATURE_TRANSACTIONS)) this.#callers.get(peer)?.onEnd(notice);
+    };
+    const intervalMs = (): number => node.engine.largeWriteIntervalMs;
+    return new LargeWriteThrottle({ clock: node.ports.clock, intervalMs, pause });
   }
 
   #makeReplyOffers(): [WithheldReplies, ReceivedOffers] {

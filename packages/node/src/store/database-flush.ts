@@ -53,7 +53,7 @@ export class DatabaseFlush {
   readonly #deps: Deps;
   readonly #host: DatabaseFlushHost;
   readonly #databases: readonly number[];
-  /** It also ends the flush if the node stops, or loses the leadership. */
+  /** Stops the commands of `#blocked`. It is closed if the node stops or loses the leadership, which ends the flush. */
   readonly #barrier: KeyLock;
   /** The databases whose commands the barrier stops. */
   readonly #blocked: number[] = [];

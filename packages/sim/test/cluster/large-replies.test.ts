@@ -143,16 +143,15 @@ function delayFlushes(ring: SimRing, id: string): { intervalMs: number } {
   return backlog;
 }
 
-test('a leader whose flushes are behind slows the large writes of other nodes, and none fails', async () => {
+test('a leader whose flushes are behind pauses the large writes of other nodes until it has caught up', async () => {
   const { ring, leader, follower } = await start();
   const backlog = delayFlushes(ring, leader);
   const writers = Array.from({ length: 10 }, (_, n) => send(ring, follower, `SET {large}${n} ${VALUE}`));
-  const storedCount = () => writers.filter((_, n) => ring.storedValues(leader, `{large}${n}`).length > 0).length;
   await ring.world.pass(9000);
-  assert.deepEqual([storedCount(), writers.flat()], [2, []]);
+  assert.deepEqual(writers.flat(), ['OK', 'OK']);
   assert.deepEqual(await ring.pipeline(follower)('INCR {large}counter', 'GET large'), [1, VALUE]);
   await ring.world.pass(2000);
-  assert.deepEqual([storedCount(), writers.flat()], [4, ['OK', 'OK']]);
+  assert.deepEqual(writers.flat(), Array(4).fill('OK'));
   backlog.intervalMs = 0;
   await ring.world.pass(1000);
   assert.deepEqual(writers.flat(), Array(10).fill('OK'));
@@ -160,13 +159,22 @@ test('a leader whose flushes are behind slows the large writes of other nodes, a
   assertNothingHeld(ring);
 });
 
-test('a large write whose reply is delayed takes effect once if its leader stops', async () => {
+test('a pause of large writes ends when its leader stops', async () => {
   const { ring, leader, follower } = await start();
   delayFlushes(ring, leader);
+  assert.deepEqual(await ring.pipeline(follower)(`SET large ${VALUE}`), ['OK']);
   const replies = send(ring, follower, `APPEND large ${VALUE}`);
-  await ring.world.pass(9000);
+  await ring.world.pass(1000);
   assert.deepEqual(replies, []);
   await ring.stopNode(leader);
   await ring.world.pass(3000);
   assert.deepEqual(replies, [String(2 * VALUE.length)]);
+});
+
+test('a node of an earlier release is not asked to pause', async () => {
+  const { ring, leader, follower } = await start({ lacks: [FEATURE_TRANSACTIONS] });
+  delayFlushes(ring, leader);
+  const writers = Array.from({ length: 10 }, (_, n) => send(ring, follower, `SET {large}${n} ${VALUE}`));
+  await ring.world.pass(1000);
+  assert.deepEqual(writers.flat(), Array(10).fill('OK'));
 });

@@ -98,7 +98,7 @@ function between(low: number, high: number, value: number): number {
 const LARGE_WRITE_INTERVAL_MS = { min: 2000, max: 10_000 };
 
 /**
- * Returns the minimum time between two large writes, or 0 until write throttling is past half of its range. Delaying
+ * Returns the minimum time between two large writes, which is 0 up to 2.75 unflushed memtables. Delaying
  * batches does not slow such writes enough. They are not stopped completely, because the backlog may persist.
  */
 export function largeWriteIntervalMs(usedBytes: number, memtableBytes: number): number {

@@ -134,3 +134,12 @@ test('the next batch does not overwrite entries that a send queue still holds', 
   add('b');
   assert.ok(held.length > 0 && held.every((byte) => byte === 0x61));
 });
+
+test('a batch of many entries takes buffers of at most four times its size in total', (t) => {
+  const take = t.mock.method(largeBuffers, 'take');
+  const batch = new BatchBuffer();
+  const entry = new DataView(new ArrayBuffer(1 << 20));
+  for (let n = 0; n < 100; n += 1) batch.append(0, entry, 0, 1, entry.byteLength);
+  const takenBytes = take.mock.calls.reduce((sum, { arguments: [length] }) => sum + length, 0);
+  assert.ok(takenBytes <= 4 * batch.end, `${takenBytes} bytes`);
+});
