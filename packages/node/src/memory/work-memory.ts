@@ -82,8 +82,8 @@ export class WorkMemory {
   #waiters: Waiter[] = [];
   /** Memory that is released when the given log batch commits, oldest first. */
   readonly #uncommitted: { readonly batch: number; readonly holding: MemoryHolding }[] = [];
-  /** For each leader that has asked for a pause of large writes, the time at which that pause ends. */
-  readonly #pauseEndsMs = new Map<number, number>();
+  /** A leader's request for a pause. It is kept after its end, until a large write has been forwarded. */
+  #pause: { readonly leader: number; readonly untilMs: number } | undefined;
   #lastTicket = 0;
   #turnBytes = 0;
   /** Whether the current turn follows one that has used up its budget. */
@@ -144,10 +144,13 @@ export class WorkMemory {
     this.#wakeAtTurnEnd();
   }
 
-  /** Keeps large writes out of the `forwarding` stage. A duration of 0 ends this leader's pause. */
+  /**
+   * Keeps large writes out of the `forwarding` stage. A duration of 0 ends this leader's pause. A pause is never
+   * extended, because requests that it does not stop could then starve the waiting writes.
+   */
   pauseForwardedWrites(leader: number, durationMs: number): void {
-    if (durationMs === 0) this.#pauseEndsMs.delete(leader);
-    else this.#pauseEndsMs.set(leader, this.#clock.monotonicMs() + durationMs);
+    if (durationMs > 0) this.#pause ??= { leader, untilMs: this.#clock.monotonicMs() + durationMs };
+    else if (this.#pause?.leader === leader) this.#pause = undefined;
   }
 
   holdUntilCommitted(bytes: number, batch: number): void {
@@ -168,12 +171,13 @@ export class WorkMemory {
   #waitsForFlush({ mayWrite, stage }: Pick<LargeWork, 'mayWrite' | 'stage'>): boolean {
     if (!mayWrite) return false;
     const nowMs = this.#clock.monotonicMs();
-    const isPaused = stage === this.forwarding && nowMs < Math.max(...this.#pauseEndsMs.values());
+    const isPaused = stage === this.forwarding && this.#pause !== undefined && nowMs < this.#pause.untilMs;
     if (isPaused || nowMs - this.#lastWriteMs < this.#writeIntervalMs()) {
       this.#checkFlushLater();
       return true;
     }
     this.#lastWriteMs = nowMs;
+    if (stage === this.forwarding) this.#pause = undefined;
     return false;
   }
 

@@ -83,7 +83,7 @@ export interface ForwardedCommand {
  * - `cross-slot`: the command did not run, because it uses other slots. It must be sent again with that role.
  * - `in-doubt`: the command did not run, because a key has an intent whose outcome cannot be determined now.
  * - `offered`: the command ran, and its reply is sent once it is accepted. `leader` holds the size of the reply.
- * - `pause-writes`: not the result of a command. The sender must forward no large write for `leader` ms.
+ * - `pause-writes`: not the result of a command. Its receiver must forward no large write for `leader` ms.
  */
 export const RESULT_KINDS = [
   'answered',

@@ -245,6 +245,7 @@ export class CommandCoordinator {
       case 'offered':
         return this.#onStillRunning(request);
       case 'pause-writes':
+        // The router handles this kind.
         return;
       case 'short':
         return this.#onTooFewReplicas(request);

@@ -479,7 +479,8 @@ export class Router implements RouterApi, ReplicationObserver {
       this.#deps.node.stamps.adopt(command.firstSentStamp, MAX_CLOCK_SKEW_MS);
       if (isClientCommand(command)) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
       nowMs = this.#executor.execute(request, nowMs, previous);
-      if (command.writes && command.body.length > largeBytes) this.#throttle.onLargeWrite(from);
+      if (command.body.length > largeBytes && command.writes && request.kind !== 'elsewhere')
+        this.#throttle.onLargeWrite(from);
     }
     this.#deps.affinity.served(from, commands.length, writes);
   }

@@ -159,6 +159,20 @@ test('a leader whose flushes are behind pauses the large writes of other nodes u
   assertNothingHeld(ring);
 });
 
+test('further requests of the leader do not extend a pause of large writes', async () => {
+  const { ring, leader, follower } = await start();
+  delayFlushes(ring, leader);
+  assert.deepEqual(await ring.pipeline(follower)(`SET large ${VALUE}`), ['OK']);
+  const replies = send(ring, follower, `SET large ${VALUE}`);
+  for (let second = 0; second < 11; second += 1) {
+    if (second === 8) assert.deepEqual(replies, []);
+    // The leader asks again for each large step of a command across slots.
+    ring.node(follower).node.workMemory.pauseForwardedWrites(ring.sim(leader).actor, 10_000);
+    await ring.world.pass(1000);
+  }
+  assert.deepEqual(replies, ['OK']);
+});
+
 test('a pause of large writes ends when its leader stops', async () => {
   const { ring, leader, follower } = await start();
   delayFlushes(ring, leader);
