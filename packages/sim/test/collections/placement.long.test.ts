@@ -14,9 +14,13 @@ import { assertList, assertCollectionsIntact, LIST_ELEMENTS, memberAt, pageCount
 
 const KEYS = Array.from({ length: 8 }, (_, n) => `list${n}`);
 
+/** Writes one list at a time, because all of them together would overfill a node's tiny memtables. */
 async function fill(world: ClusterWorld, db = 0): Promise<void> {
-  await sendPipeline(world, memberAt(world, 0), `SELECT ${db}`, ...KEYS.map((key) => `RPUSH ${key} ${LIST_ELEMENTS}`));
-  await world.pass(200);
+  for (const key of KEYS) {
+    const replies = await sendPipeline(world, memberAt(world, 0), `SELECT ${db}`, `RPUSH ${key} ${LIST_ELEMENTS}`);
+    assert.deepEqual(replies, ['OK', '150']);
+    await world.pass(200);
+  }
 }
 
 function allPages({ members }: ClusterWorld, db = 0): number {
