@@ -27,7 +27,7 @@ export class RecentP99Latency {
   isBelow(quantile: number, limitMs: number): boolean {
     const snapshotMs = this.#snapshotMs;
     let below = 0;
-    // An iterator would allocate a number for each element until V8 has fully optimized this rarely called method.
+    // An indexed loop is used because `for...of` allocates for each element in unoptimized code.
     for (let i = 0; i < snapshotMs.length; i += 1) if ((snapshotMs[i] as number) < limitMs) below += 1;
     return below > Math.floor(snapshotMs.length * quantile);
   }

@@ -82,7 +82,7 @@ export class WorkMemory {
   #waiters: Waiter[] = [];
   /** Memory that is released when the given log batch commits, oldest first. */
   readonly #uncommitted: { readonly batch: number; readonly holding: MemoryHolding }[] = [];
-  /** A leader's request for a pause. It is kept after its end, until a large write has been forwarded. */
+  /** The pause that a leader has requested. An expired one blocks new pauses until a large write is forwarded. */
   #pause: { readonly leader: number; readonly untilMs: number } | undefined;
   #lastTicket = 0;
   #turnBytes = 0;

@@ -36,7 +36,7 @@ export interface NativeCompressorOptions {
 
 export class NativeCompressor implements Compressor {
   readonly codecs: readonly CompressionCodec[] = [0, 1, 2];
-  /** The library takes up to 8 MiB, so it is loaded for the first large block. */
+  /** Native LZ4 uses up to 8 MiB of memory, so it is not loaded until the first large block. */
   #needsLoading: boolean;
   #lz4: NativeLz4 | undefined;
 

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 
-/** The specifier in a bundled module's import of another chunk. */
+/** Matches the path in an import of another chunk of the bundle. */
 const CHUNK_SPECIFIER = /\.\/chunk-\w+\.js(?=";$)/gm;
 
 export class PinnedModules {

@@ -14,7 +14,7 @@ const LONG_CHUNK_BYTES = 512 * 1024;
 const WRITE_BYTES = 256 * 1024;
 /** Maximum number of normal chunks kept for reuse. */
 const SPARE_CHUNKS = 4;
-/** A part that fills less of its buffer is copied, because the queue's limit counts only the part. */
+/** A part below this fraction of its buffer is copied. Retaining it would hold far more memory than is counted. */
 const MIN_RETAINED_SHARE: number = 1 / 3;
 
 interface Chunk {
@@ -56,8 +56,8 @@ export class SendQueue {
   }
 
   /**
-   * Like `push`, for a payload in several parts. A part from `largeBuffers` is not copied, but retained as a chunk of
-   * its own. The frame always counts against the queue limit.
+   * Like `push`, for a payload in several parts. A large part from `largeBuffers` may be retained instead of copied.
+   * The frame always counts against the queue limit.
    */
   pushParts(kind: FrameKind, parts: readonly Uint8Array[]): void {
     this.#pushPart(frameHeaderOfParts(kind, this.#number, parts));

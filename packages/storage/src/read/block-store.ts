@@ -86,7 +86,7 @@ export class BlockStore implements BlockSource {
   #largeBlock: BlockRequest | undefined;
   #loading = new Map<string, Promise<Uint8Array>>();
   readonly #turnEnded = (): void => {
-    // Blocking reads ignore the pause, so consecutive pauses could starve the waiting readers.
+    // Never skip the reads of two turns in a row, or repeated blocking reads would starve the queued ones.
     this.#isPausing = this.#hasReadLargeBlock && !this.#isPausing;
     this.#hasReadLargeBlock = false;
     this.#turnMs = 0;

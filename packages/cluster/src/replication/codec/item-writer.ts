@@ -12,7 +12,7 @@ import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
 export type WriteMessageItem<T> = (writer: MessageItemWriter, item: T, before: T | undefined) => void;
 
-/** Fields of at least this size are not copied into the writer's buffer, but become parts of their own. */
+/** Minimum size of a field that is returned as a separate part instead of being copied. */
 const LONG_FIELD_BYTES: number = 64 * 1024;
 
 /** An encoded message: `body`, followed by any `moreParts`. */
