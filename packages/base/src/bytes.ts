@@ -12,7 +12,7 @@ interface Transferable {
 /**
  * Minimum size of an `ArrayBuffer` that is detached in order to free its memory early. At the first detach, V8 discards
  * all compiled code that uses typed arrays, and adds a check to every access from then on. Only freeing a large buffer
- * is worth that cost. The message that replicates a flush, of 1.2 MiB, is not.
+ * is worth that cost.
  */
 const MIN_DETACHED_BYTES = 1536 * 1024;
 

@@ -12,6 +12,10 @@ import { murmurFinalize, hash32, murmurMixWord, murmurScramble } from './hash.ts
 
 export const SLOT_COUNT = 16384;
 
+/** A slot group is 16 consecutive slots. Partitions are not split below this size, and a flush marks each group. */
+export const SLOT_GROUP_BITS = 10;
+export const SLOT_GROUP_COUNT: number = 1 << SLOT_GROUP_BITS;
+
 const OPEN = 0x7b;
 const CLOSE = 0x7d;
 
@@ -120,6 +124,10 @@ function indexOfByte(bytes: Uint8Array, byte: number, start: number, end: number
 
 export function slotOf(position: number): number {
   return position >>> 18;
+}
+
+export function slotGroupOf(position: number): number {
+  return position >>> (32 - SLOT_GROUP_BITS);
 }
 
 /**

@@ -8,8 +8,8 @@
  * with a single leader, both before and after those splits. The partition of an unsharded database is never split, and
  * is a single range.
  */
+import { SLOT_GROUP_BITS } from '@torc/base/position';
 import { indexInPlacementClass, isUnsharded, PARTITION_NUMBER_LIMIT } from './partition-number.ts';
-import { MAX_PARTITION_BITS } from './partitions.ts';
 
 export const TARGET_PARTITIONS_PER_MEMBER = 16;
 
@@ -21,13 +21,16 @@ interface Size {
   readonly members: readonly unknown[];
 }
 
-/** Returns the base-2 logarithm of the number of partitions that the ring should have. */
+/**
+ * Returns the base-2 logarithm of the number of partitions that the ring should have. A slot group is never split,
+ * because one half would lose its flush mark. That leaves enough partitions for the maximum of 64 members.
+ */
 export function targetPartitionBits(
   { members, partitionBits }: Size,
   perMember: number = TARGET_PARTITIONS_PER_MEMBER,
 ): number {
   const enough = Math.ceil(Math.log2(perMember * members.length));
-  return Math.max(partitionBits, Math.min(enough, MAX_PARTITION_BITS));
+  return Math.max(partitionBits, Math.min(enough, SLOT_GROUP_BITS));
 }
 
 /** Returns the partitions that result from splitting one partition `doublings` times, in key order. */

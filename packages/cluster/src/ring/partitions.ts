@@ -7,7 +7,7 @@
  */
 import { assert } from '@torc/base/assert';
 
-/** At most 16,384 partitions, one per Redis slot, because a slot is never split. */
+/** The topology's format allows one partition per Redis slot. Rings stop splitting earlier (`doubling.ts`). */
 export const MAX_PARTITION_BITS = 14;
 
 export function partitionCount(bits: number): number {

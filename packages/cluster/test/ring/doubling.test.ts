@@ -10,11 +10,12 @@ import {
 } from '../../src/ring/doubling.ts';
 import { firstPartitionOfPlacementClass } from '../../src/ring/partition-number.ts';
 
-test('the partition count grows to at least 16 per member, never shrinks, and is capped at 16,384', () => {
+test('the partition count grows to at least 16 per member, never shrinks, and is capped at 1,024', () => {
   const wanted = (members: number, partitionBits: number): number =>
     targetPartitionBits({ members: Array.from({ length: members }), partitionBits });
   assert.deepEqual([wanted(1, 0), wanted(3, 4), wanted(4, 4), wanted(5, 4)], [4, 6, 6, 7]);
-  assert.deepEqual([wanted(3, 8), wanted(16, 8), wanted(17, 8), wanted(4096, 8)], [8, 8, 9, 14]);
+  assert.deepEqual([wanted(3, 8), wanted(16, 8), wanted(17, 8), wanted(64, 8)], [8, 8, 9, 10]);
+  assert.deepEqual([wanted(4096, 8), wanted(65, 11)], [10, 11]);
 });
 
 test("a hash range's id maps to the partition that contains it, or to undefined if it spans several", () => {

@@ -180,7 +180,7 @@ async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Prom
     if (!isLarge()) return deleteViaLeaders(call, ringHost, db, keys);
   }
   await formatGate.opening();
-  return formatGate.isOpen ? markPartitions(call, ringHost, db) : flushKeyByKey(call, ringHost, db);
+  return call.node.allowsFlushMarks ? markPartitions(call, ringHost, db) : flushKeyByKey(call, ringHost, db);
 }
 
 async function markPartitions(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {

@@ -16,7 +16,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { copyToSlab } from '@torc/base/slab';
 import { runInBackground } from '@torc/storage/background-errors';
-import { POSITIONS_PER_SLOT, type SlotRange, slotsOfPart } from '@torc/storage/flush-marks/mark';
+import { POSITIONS_PER_SLOT_GROUP, type SlotGroupRange, slotGroupsOfPart } from '@torc/storage/flush-marks/mark';
 import { collectionPageBucketOf, compareKeys, EngineKey, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { keyRangeOfRingPositions } from '../store/ranges.ts';
@@ -45,7 +45,7 @@ type Deps = Pick<PageCollectorStepDeps, 'backgroundWriter' | 'engine' | 'ports'>
 };
 
 interface Pass {
-  readonly slots: SlotRange;
+  readonly groups: SlotGroupRange;
   readonly partition: number;
   readonly term: object;
   readonly stamp: number;
@@ -68,7 +68,7 @@ export class FlushedRecordCollector {
   /** The number of hidden records freed since the node started. */
   freedRecords = 0;
   readonly #deps: Deps;
-  /** The unfinished passes, by database and first slot. */
+  /** The unfinished passes, by database and first slot group. */
   readonly #passes = new Map<string, Pass>();
   #state: 'new' | 'idle' | 'busy' | 'closed' = 'new';
   #timer: Timer | undefined;
@@ -135,21 +135,21 @@ export class FlushedRecordCollector {
   #passOf(db: number, index: number): Pass | undefined {
     const { backgroundWriter, engine, ports } = this.#deps;
     const { scope } = backgroundWriter;
-    const slots = slotsOfPart(db, scope.partitions.bitsOfDatabase(db), index);
-    const [first, last] = [slots.first * POSITIONS_PER_SLOT, (slots.last + 1) * POSITIONS_PER_SLOT - 1];
+    const groups = slotGroupsOfPart(db, scope.partitions.bitsOfDatabase(db), index);
+    const [first, last] = [groups.first * POSITIONS_PER_SLOT_GROUP, (groups.last + 1) * POSITIONS_PER_SLOT_GROUP - 1];
     const partition = scope.partitions.at(db, first);
     const term = partition === undefined ? undefined : scope.termOf(partition);
-    const stamp = term === undefined ? 0 : engine.flushMarks.pendingStampIn(slots);
+    const stamp = term === undefined ? 0 : engine.flushMarks.pendingStampIn(groups);
     if (partition === undefined || term === undefined || stamp === 0) return undefined;
     const { refusedBatches } = engine;
-    const earlier = this.#passes.get(nameOf(slots));
-    if (earlier?.term === term && earlier.slots.last === slots.last) {
+    const earlier = this.#passes.get(nameOf(groups));
+    if (earlier?.term === term && earlier.groups.last === groups.last) {
       if (earlier.ranges.length > 0 || this.#mayFinish(earlier)) return earlier;
       if (earlier.stamp === stamp && ports.clock.monotonicMs() < (earlier.retryAtMs ?? 0)) return undefined;
     }
     const ranges = [db, collectionPageBucketOf(db)].map((bucket) => keyRangeOfRingPositions(bucket, first, last));
-    const pass = { slots, partition, term, stamp, refusedBatches, ranges, retryAtMs: undefined };
-    this.#passes.set(nameOf(slots), pass);
+    const pass = { groups, partition, term, stamp, refusedBatches, ranges, retryAtMs: undefined };
+    this.#passes.set(nameOf(groups), pass);
     return pass;
   }
 
@@ -160,14 +160,14 @@ export class FlushedRecordCollector {
       await this.#pace();
     }
     if (pass.ranges.length > 0 || !this.#mayWrite(pass) || !this.#mayFinish(pass)) return;
-    this.#passes.delete(nameOf(pass.slots));
-    backgroundWriter.write(pass.partition, () => engine.flushMarks.finish(pass.slots));
+    this.#passes.delete(nameOf(pass.groups));
+    backgroundWriter.write(pass.partition, () => engine.flushMarks.finish(pass.groups));
     ports.probe.reached('flush: marks finished');
   }
 
-  #mayFinish({ refusedBatches, retryAtMs, slots, stamp }: Pass): boolean {
+  #mayFinish({ refusedBatches, retryAtMs, groups, stamp }: Pass): boolean {
     const { engine, ports } = this.#deps;
-    const hasSameMarks = engine.flushMarks.pendingStampIn(slots) === stamp || ports.probe.planted('flush-ends-early');
+    const hasSameMarks = engine.flushMarks.pendingStampIn(groups) === stamp || ports.probe.planted('flush-ends-early');
     return hasSameMarks && engine.refusedBatches === refusedBatches && retryAtMs === undefined;
   }
 
@@ -254,6 +254,6 @@ export class FlushedRecordCollector {
   }
 }
 
-function nameOf({ db, first }: SlotRange): string {
+function nameOf({ db, first }: SlotGroupRange): string {
   return `${db} ${first}`;
 }

@@ -7,7 +7,7 @@
  * barrier also stops commands across slots, and the flush begins when their intents have been resolved.
  */
 import { siblingCount, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import { slotsOfPart } from '@torc/storage/flush-marks/mark';
+import { slotGroupsOfPart } from '@torc/storage/flush-marks/mark';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
@@ -124,16 +124,15 @@ export class DatabaseFlush {
 
   async #flush(db: number): Promise<boolean> {
     const { engine, flushMarkWriter, limits, recordStore } = this.#deps;
-    const { formatGate } = recordStore;
     const isLast = db === this.#databases.at(-1);
     if (this.#isLocked(db)) await this.#drain(db);
     const end = engine.valueCount(db) > limits.flushKeys ? 'large' : await this.#deleteKeys(db, isLast, true);
     if (end !== 'large') return end;
     // Flushes that have waited for one another would otherwise all write their marks in the same turn.
     await engine.pause();
-    await formatGate.opening();
-    if (!formatGate.isOpen) return (await this.#deleteKeys(db, isLast, false)) === true;
-    const work = (): void => flushMarkWriter.write(slotsOfPart(db, 0, 0), this.#host.partition);
+    await recordStore.formatGate.opening();
+    if (!flushMarkWriter.isAllowed) return (await this.#deleteKeys(db, isLast, false)) === true;
+    const work = (): void => flushMarkWriter.write(slotGroupsOfPart(db, 0, 0), this.#host.partition);
     return this.#barrier.end === undefined && this.#host.write(db, work, isLast);
   }
 

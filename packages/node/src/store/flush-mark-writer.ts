@@ -6,12 +6,13 @@
  *    that has a mark. A record is therefore hidden if and only if it was stored before the flush.
  * 2. No lock or intent outlasts the marks, so no later write continues a value or a collection from before them.
  */
-import { POSITIONS_PER_SLOT, type SlotRange } from '@torc/storage/flush-marks/mark';
+import { SLOT_GROUP_BITS } from '@torc/base/position';
+import { POSITIONS_PER_SLOT_GROUP, type SlotGroupRange } from '@torc/storage/flush-marks/mark';
 import type { NodeParts } from '../node-parts.ts';
 
 type Deps = Pick<
   NodeParts,
-  'engine' | 'evictor' | 'keyChanges' | 'keyLocks' | 'ports' | 'recordStore' | 'stamps' | 'waiters'
+  'backgroundWriter' | 'engine' | 'evictor' | 'keyChanges' | 'keyLocks' | 'ports' | 'recordStore' | 'stamps' | 'waiters'
 >;
 
 export class FlushMarkWriter {
@@ -22,22 +23,28 @@ export class FlushMarkWriter {
     this.#deps = deps;
   }
 
+  /** False until all members know marks, and on a ring with more partitions than slot groups. */
+  get isAllowed(): boolean {
+    const { backgroundWriter, recordStore } = this.#deps;
+    return recordStore.formatGate.isOpen && backgroundWriter.scope.partitions.bits <= SLOT_GROUP_BITS;
+  }
+
   /**
    * Call it as the leader of the partition, which is undefined on a standalone node. If it throws a `KeyConflict` or a
    * `Refusal`, nothing was deleted.
    */
-  write(slots: SlotRange, partition: number | undefined): void {
+  write(groups: SlotGroupRange, partition: number | undefined): void {
     const { engine, evictor, keyLocks, ports, recordStore, waiters } = this.#deps;
-    const place = { bucket: slots.db, position: slots.first * POSITIONS_PER_SLOT };
+    const place = { bucket: groups.db, position: groups.first * POSITIONS_PER_SLOT_GROUP };
     if (!ports.probe.planted('flush-marks-ignore-intents')) recordStore.slotLocks.requireFlushable(place);
     const stamp = this.#nextStamp();
     recordStore.running.requireRoom(0);
-    engine.flushMarks.write(slots, stamp);
+    engine.flushMarks.write(groups, stamp);
     ports.probe.reached('flush: marks written');
     for (const lock of keyLocks.all)
-      if (lock.partition === partition && lock.mayCoverDatabase(slots.db)) lock.close('outdated');
-    evictor.onFlush(slots.db, place.position);
-    waiters.examineAll(slots.db);
+      if (lock.partition === partition && lock.mayCoverDatabase(groups.db)) lock.close('outdated');
+    evictor.onFlush(groups.db, place.position);
+    waiters.examineAll(groups.db);
   }
 
   /** Resets the tracking clients once for all partitions that the current event flushes. */

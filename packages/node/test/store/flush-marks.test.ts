@@ -3,12 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { LargeBufferPool } from '@torc/base/large-buffers';
 import { decodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import { slotOf } from '@torc/base/position';
-import { encodeFlushMark, flushMarkKeyAt, slotsOfPart, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
+import { slotGroupOf } from '@torc/base/position';
+import { encodeFlushMark, flushMarkKeyAt, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
 import { keyText } from '@torc/storage/inspect/key-text';
 import { EngineKey, flushMarkBucketOf } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
@@ -48,10 +47,10 @@ async function countValues({ node, scheduler }: NodeWorld, snapshot: Snapshot): 
 }
 
 test('version 1 of the format is still written and understood', async () => {
-  // Two log entries: a pending mark for the slot of "a" that counts three keys, and a finished one for that of "b".
+  // Two log entries: a pending mark for the slots of "a" that counts three keys, and a finished one for those of "b".
   const fixture = new Uint8Array(readFileSync(new URL('../fixtures/flush-marks-1', import.meta.url)));
   const stamp = 0x7_5cd7_8800_0000;
-  const keys = ['a', 'b'].map((name) => flushMarkKeyAt(0, slotOf(engineKeyOf(name).position)));
+  const keys = ['a', 'b'].map((name) => flushMarkKeyAt(0, slotGroupOf(engineKeyOf(name).position)));
   const written = encodeChangeList(keys, (key) =>
     decodeRecord(encodeFlushMark(stamp, key === keys[0] ? 3 : undefined)),
   );
@@ -63,7 +62,7 @@ test('version 1 of the format is still written and understood', async () => {
     new LocalRecordOverwriter(world.node.engine).put(key, fixture, reader.keyEnd, reader.end);
     texts.push(keyText(fixture.subarray(reader.keyStart, reader.keyEnd)));
   }
-  assert.deepEqual(texts, ['0:flush mark of slot 15495', '0:flush mark of slot 3300']);
+  assert.deepEqual(texts, ['0:flush mark of slots 15488 to 15503', '0:flush mark of slots 3296 to 3311']);
   await world.turn();
   await world.restart();
   assert.deepEqual([world.value('a'), world.value('b')], [undefined, 'old']);
@@ -126,7 +125,7 @@ test("a hint is flushed if it ranks before the flush, and a leader's write only 
 });
 
 test('a mark in a damaged block makes its keys unreadable, and never visible, until the next flush', async () => {
-  const names = Array.from({ length: 2000 }, (_, n) => `k${n}`);
+  const names = Array.from({ length: 200 }, (_, n) => `k${n}`);
   const world = await opened(...names);
   await flush(world);
   await world.scheduler.settle(world.node.flush());
@@ -151,21 +150,6 @@ test('a mark in a damaged block makes its keys unreadable, and never visible, un
   assert.deepEqual(new Set(outcomes()), new Set(['absent']));
   await world.pass(1000);
   assert.deepEqual([node.engine.flushMarks.any, node.engine.valueCount(0)], [false, 0]);
-});
-
-// At the first detach, V8 discards most compiled code, and the flush would have to wait for it to be compiled again.
-test('a message with the marks of a whole database is too small for its buffer to be detached', async () => {
-  const { engine } = (await opened()).node;
-  engine.flushMarks.write(slotsOfPart(0, 0, 0), 1);
-  const pool = new LargeBufferPool();
-  const timers: (() => void)[] = [];
-  pool.enable({ setTimer: (_, callback) => void timers.push(callback), collectGarbage() {}, externalBytes: () => 0 });
-  const otherEntriesBytes = 64 * 1024;
-  const message = pool.take(engine.openBytes + otherEntriesBytes);
-  pool.give(message);
-  assert.ok(pool.spareBytes > 0);
-  for (const fire of timers) fire();
-  assert.deepEqual([pool.spareBytes, message.length], [0, 16_384 * 76 + otherEntriesBytes]);
 });
 
 test('the key of a mark is a plain engine key, because the write path is compiled for that class only', () => {

@@ -70,8 +70,8 @@ test('the work before the reply does not grow with the keys, and their space com
     if (count > LARGE) assert.ok(world.disk.usedBytes() < usedBytes / 4, `${world.disk.usedBytes()} of ${usedBytes}`);
   }
   assert.deepEqual(work, [
-    [16_384, 0],
-    [16_384, 0],
+    [1024, 0],
+    [1024, 0],
   ]);
 });
 

@@ -165,6 +165,17 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
     await expectOneKey(world, db);
   });
 
+  test(`${layout}: marks are written with 1,024 partitions, and tombstones with more`, async (t) => {
+    t.mock.method(FlushedRecordCollector.prototype, 'wake', () => {});
+    for (const partitionBits of [10, 11]) {
+      const { world } = await SimRing.start({ ...OPTIONS, partitionBits, nodes: 1 });
+      const [n1] = world.members as [SimMember];
+      await fill(world, db);
+      assert.deepEqual(await runPipeline(world, n1, db, 'FLUSHDB', 'SET k1 new', 'DBSIZE'), ['OK', 'OK', '1']);
+      assert.equal(n1.running.node.engine.flushMarks.any, partitionBits === 10);
+    }
+  });
+
   test(`${layout}: no marks are written for few keys, or while a member runs an older release`, async () => {
     const ring = await SimRing.start({ ...OPTIONS, lacks: [FEATURE_TRANSACTIONS] });
     const { world } = ring;

@@ -4,13 +4,13 @@
  */
 import { readU32BigEndian } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import { slotOf } from '@torc/base/position';
+import { slotGroupOf } from '@torc/base/position';
 import { ABSENT_RECORD } from '../absent-record.ts';
 import { type BlockRequest, CURSOR_AT_ENTRY, type Cursor, type CursorResultCode } from '../cursor.ts';
 import { databaseOfBucket, isDataBucket, readBucketFromKeyPrefix } from '../key.ts';
 import { isHiddenByMark } from './mark.ts';
 
-/** For each database with a pending mark, the stamp of each slot's pending mark, or 0. */
+/** For each database with a pending mark, the stamp of each slot group's pending mark, or 0. */
 export type PendingFlushStamps = ReadonlyMap<number, Float64Array>;
 
 /** Stands for the stamp of a mark that lies in a damaged block. */
@@ -75,7 +75,7 @@ class HidingCursor implements Cursor {
     const { keyBytes, keyStart, recordBytes, recordStart } = this.#inner;
     const bucket = readBucketFromKeyPrefix(keyBytes, keyStart);
     const stamps = isDataBucket(bucket) ? this.#stamps.get(databaseOfBucket(bucket)) : undefined;
-    const stamp = stamps?.[slotOf(readU32BigEndian(keyBytes, keyStart + 2))] ?? 0;
+    const stamp = stamps?.[slotGroupOf(readU32BigEndian(keyBytes, keyStart + 2))] ?? 0;
     if (stamp === UNREADABLE_MARK) throw new DamageError('a flush mark', 0, 'it lies in a damaged block');
     this.#isHidden = isHiddenByMark(recordBytes, recordStart, stamp);
     return code;

@@ -1,9 +1,10 @@
 /**
- * The record that FLUSHDB writes for each slot of a database, and the rule that says which records it deletes
+ * The record that FLUSHDB writes for each slot group of a database, and the rule that says which records it deletes
  * (`docs/internals/flushes.md`, `docs/internals/formats/flush-mark.md`).
  */
+import { assert } from '@torc/base/assert';
 import { dataViewOf, readF64 } from '@torc/base/bytes';
-import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import {
@@ -23,48 +24,49 @@ import {
   type KeyRange,
 } from '../key.ts';
 
-export const POSITIONS_PER_SLOT: number = 2 ** 32 / SLOT_COUNT;
+export const POSITIONS_PER_SLOT_GROUP: number = 2 ** 32 / SLOT_GROUP_COUNT;
 
 export const FLUSH_MARKS_RANGE: KeyRange = {
   from: Uint8Array.of(FIRST_FLUSH_MARK_BUCKET >>> 8, 0),
   to: Uint8Array.of(FIRST_RESERVED_BUCKET_NUMBER >>> 8, 0),
 };
 
-const SLOT_BYTES = 2;
+const GROUP_BYTES = 2;
 const COUNT_BYTES = 8;
 const NO_VALUE = new Uint8Array(0);
 
-/** Consecutive slots of one database. `last` is inclusive. */
-export interface SlotRange {
+/** Consecutive slot groups of one database. `last` is inclusive. */
+export interface SlotGroupRange {
   readonly db: number;
   readonly first: number;
   readonly last: number;
 }
 
-/** Returns the slots of one of the 2^`bits` equal parts of a database. */
-export function slotsOfPart(db: number, bits: number, index: number): SlotRange {
-  const width = SLOT_COUNT >>> bits;
+/** Returns the slot groups of one of the 2^`bits` equal parts of a database. */
+export function slotGroupsOfPart(db: number, bits: number, index: number): SlotGroupRange {
+  const width = SLOT_GROUP_COUNT >>> bits;
+  assert(width > 0, 'a partition with flush marks must consist of whole slot groups');
   return { db, first: index * width, last: (index + 1) * width - 1 };
 }
 
 /**
- * Returns the key of a slot's mark. `into` may be an earlier result, which is then reused. A subclass of `EngineKey`
- * would make V8 discard the compiled code of the write path.
+ * Returns the key of a slot group's mark. `into` may be an earlier result, which is then reused. A subclass of
+ * `EngineKey` would make V8 discard the compiled code of the write path.
  */
-export function flushMarkKeyAt(db: number, slot: number, into: EngineKey = new EngineKey()): EngineKey {
-  if (into.end === 0) into.bytes = new Uint8Array(SLOT_BYTES);
-  into.end = SLOT_BYTES;
+export function flushMarkKeyAt(db: number, group: number, into: EngineKey = new EngineKey()): EngineKey {
+  if (into.end === 0) into.bytes = new Uint8Array(GROUP_BYTES);
+  into.end = GROUP_BYTES;
   into.bucket = flushMarkBucketOf(db);
-  into.position = slot * POSITIONS_PER_SLOT;
-  into.bytes[0] = slot >>> 8;
-  into.bytes[1] = slot;
+  into.position = group * POSITIONS_PER_SLOT_GROUP;
+  into.bytes[0] = group >>> 8;
+  into.bytes[1] = group;
   into.hash = -1;
   return into;
 }
 
 /** Returns the key of the mark that applies to a client's key. */
 export function flushMarkKeyOf({ bucket, position }: EngineKey): EngineKey {
-  return flushMarkKeyAt(bucket, slotOf(position));
+  return flushMarkKeyAt(bucket, slotGroupOf(position));
 }
 
 /** With a `keyCount` the mark is pending, and without one it is finished. */

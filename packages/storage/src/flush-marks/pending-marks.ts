@@ -1,19 +1,19 @@
 /** A copy in memory of the pending flush marks, in which the mark of any key is found by two array accesses. */
-import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
 import { type Cursor, CURSOR_AT_END, CURSOR_AT_ENTRY, type CursorResultCode } from '../cursor.ts';
 import { databaseOfBucket, EngineKey, isFlushMarkBucket } from '../key.ts';
 import type { PendingFlushStamps } from './hiding-cursor.ts';
 import { FLUSH_MARKS_RANGE, keyCountOfMark, pendingStampOfMark } from './mark.ts';
 
 export class FlushedDatabase {
-  /** By slot. The stamp is 0 if the slot has no pending mark. */
-  stamps: Float64Array = new Float64Array(SLOT_COUNT);
-  readonly keyCounts: Float64Array = new Float64Array(SLOT_COUNT);
+  /** By slot group. The stamp is 0 if the slot group has no pending mark. */
+  stamps: Float64Array = new Float64Array(SLOT_GROUP_COUNT);
+  readonly keyCounts: Float64Array = new Float64Array(SLOT_GROUP_COUNT);
   /** The sum of `keyCounts`. */
   keyCount = 0;
-  pendingSlots = 0;
-  /** The highest value that `pendingSlots` has had. */
-  flushedSlots = 0;
+  pendingGroups = 0;
+  /** The highest value that `pendingGroups` has had. */
+  flushedGroups = 0;
   /** The log batch that last changed a stamp, or 0 if no stamp has changed since the start. */
   batch = 0;
   /** Whether a snapshot uses `stamps`, which must then be copied before a change. */
@@ -23,21 +23,21 @@ export class FlushedDatabase {
 export class PendingMarks {
   readonly databases: Map<number, FlushedDatabase> = new Map();
 
-  set(db: number, slot: number, stamp: number, keyCount: number, batch: number): void {
+  set(db: number, group: number, stamp: number, keyCount: number, batch: number): void {
     let database = this.databases.get(db);
     if (database === undefined && stamp === 0) return;
     if (database === undefined) this.databases.set(db, (database = new FlushedDatabase()));
-    database.keyCount += keyCount - (database.keyCounts[slot] as number);
-    database.keyCounts[slot] = keyCount;
-    const before = database.stamps[slot] as number;
+    database.keyCount += keyCount - (database.keyCounts[group] as number);
+    database.keyCounts[group] = keyCount;
+    const before = database.stamps[group] as number;
     if (before === stamp) return;
     if (database.isShared) database.stamps = database.stamps.slice();
     database.isShared = false;
-    database.stamps[slot] = stamp;
+    database.stamps[group] = stamp;
     database.batch = Math.max(database.batch, batch);
-    database.pendingSlots += Number(stamp !== 0) - Number(before !== 0);
-    database.flushedSlots = Math.max(database.flushedSlots, database.pendingSlots);
-    if (database.pendingSlots === 0) this.databases.delete(db);
+    database.pendingGroups += Number(stamp !== 0) - Number(before !== 0);
+    database.flushedGroups = Math.max(database.flushedGroups, database.pendingGroups);
+    if (database.pendingGroups === 0) this.databases.delete(db);
   }
 
   /** Adds all marks that `cursor` shows. `provide` must load the block that the cursor wants, if any. */
@@ -54,7 +54,13 @@ export class PendingMarks {
     for (let more = isAtMark(() => cursor.seek(from, 0, from.length)); more; more = isAtMark(() => cursor.next())) {
       const { recordBytes, recordStart } = cursor;
       const stamp = pendingStampOfMark(recordBytes, recordStart);
-      this.set(databaseOfBucket(key.bucket), slotOf(key.position), stamp, keyCountOfMark(recordBytes, recordStart), 0);
+      this.set(
+        databaseOfBucket(key.bucket),
+        slotGroupOf(key.position),
+        stamp,
+        keyCountOfMark(recordBytes, recordStart),
+        0,
+      );
     }
   }
 

@@ -4,7 +4,7 @@
  */
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
 import { encodeHex } from '@torc/base/hex';
-import { ringPositionOf, slotOf } from '@torc/base/position';
+import { ringPositionOf, SLOT_COUNT, SLOT_GROUP_COUNT, slotOf } from '@torc/base/position';
 import {
   databaseOfBucket,
   isCollectionPageBucket,
@@ -19,7 +19,7 @@ const SHOWN_BYTES = 40;
 const PAGE_KEY_BYTES = 18;
 /** The key of an intent or commit record is a u32 slot and a u32 number (`docs/internals/formats/transaction.md`). */
 const TRANSACTION_KEY_BYTES = 8;
-/** The key of a flush mark is a u16 slot (`docs/internals/formats/flush-mark.md`). */
+/** The key of a flush mark is a u16 slot group (`docs/internals/formats/flush-mark.md`). */
 const FLUSH_MARK_KEY_BYTES = 2;
 
 export function rangeText({ from, to }: KeyRange): string {
@@ -62,5 +62,6 @@ function transactionRecordText(key: Uint8Array): string {
 
 function flushMarkText(key: Uint8Array): string {
   if (key.length !== KEY_PREFIX_BYTES + FLUSH_MARK_KEY_BYTES) return `flush marks@${encodeHex(key.subarray(2))}`;
-  return `flush mark of slot ${slotOf(readU32BigEndian(key, 2))}`;
+  const first = slotOf(readU32BigEndian(key, 2));
+  return `flush mark of slots ${first} to ${first + SLOT_COUNT / SLOT_GROUP_COUNT - 1}`;
 }

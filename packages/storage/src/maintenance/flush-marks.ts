@@ -12,7 +12,7 @@
  */
 import { copyBetweenDataViews, dataViewOf, readU32BigEndian } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
-import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
 import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
 import { ABSENT_RECORD } from '../absent-record.ts';
 import { KEY_COUNT_DECREMENT, KEY_COUNT_INCREMENT, KEY_COUNT_UNCHANGED } from '../commit-log/entry.ts';
@@ -40,8 +40,8 @@ import {
   isHiddenByMark,
   keyCountOfMark,
   pendingStampOfMark,
-  type SlotRange,
-  slotsOfPart,
+  type SlotGroupRange,
+  slotGroupsOfPart,
 } from '../flush-marks/mark.ts';
 import { PendingMarks } from '../flush-marks/pending-marks.ts';
 
@@ -64,12 +64,12 @@ export class FlushMarks {
   #recordWords = dataViewOf(ABSENT_RECORD);
   /**
    * For each database, the number of keys that were added (or removed, if negative) since `saveKeyCounts` last ran.
-   * `slot` is the slot of one of these keys, and its mark will store the change.
+   * `group` is the slot group of one of these keys, and its mark will store the change.
    */
-  readonly #unsaved = new Map<number, { readonly slot: number; keyCount: number }>();
+  readonly #unsaved = new Map<number, { readonly group: number; keyCount: number }>();
   /**
-   * The newest log batch that contains marks, and these marks as database × `SLOT_COUNT` + slot. They are read again if
-   * the batch is rolled back.
+   * The newest log batch that contains marks, and these marks as database × `SLOT_GROUP_COUNT` + slot group. They are
+   * read again if the batch is rolled back.
    */
   #written: { readonly batch: number; readonly marks: number[] } = { batch: -1, marks: [] };
 
@@ -92,8 +92,8 @@ export class FlushMarks {
     return this.#pending.databases.has(db);
   }
 
-  /** Returns the highest stamp of the pending marks in these slots, or 0 if there is none. */
-  pendingStampIn({ db, first, last }: SlotRange): number {
+  /** Returns the highest stamp of the pending marks in these slot groups, or 0 if there is none. */
+  pendingStampIn({ db, first, last }: SlotGroupRange): number {
     const stamps = this.#pending.databases.get(db)?.stamps.subarray(first, last + 1);
     return stamps?.reduce((highest, stamp) => Math.max(highest, stamp), 0) ?? 0;
   }
@@ -102,7 +102,9 @@ export class FlushMarks {
   stampOf({ bucket, position }: EngineKey): number {
     if (this.#engine.formatVersion < FORMAT_VERSION_OF_RELEASE_0_4) return 0;
     const view = this.#view;
-    return this.#read(databaseOfBucket(bucket), slotOf(position)) ? winningSiblingStamp(view.bytes, view.start) : 0;
+    return this.#read(databaseOfBucket(bucket), slotGroupOf(position))
+      ? winningSiblingStamp(view.bytes, view.start)
+      : 0;
   }
 
   /** See `Engine.keyCount`. */
@@ -111,23 +113,23 @@ export class FlushMarks {
     const database = this.#pending.databases.get(db);
     if (database === undefined) return storedCount;
     const keyCount = database.keyCount + (this.#unsaved.get(db)?.keyCount ?? 0);
-    // A finished mark has no count, so its slot is assumed to have as many keys as the average pending one.
-    const estimate = Math.round((keyCount * database.flushedSlots) / database.pendingSlots);
+    // A finished mark has no count, so its slot group is assumed to have as many keys as the average pending one.
+    const estimate = Math.round((keyCount * database.flushedGroups) / database.pendingGroups);
     return Math.max(0, Math.min(storedCount, estimate));
   }
 
-  /** False while only a part of the database's slots has pending marks. */
+  /** False while only a part of the database's slot groups has pending marks. */
   isKeyCountExact(db: number): boolean {
-    return (this.#pending.databases.get(db)?.pendingSlots ?? SLOT_COUNT) === SLOT_COUNT;
+    return (this.#pending.databases.get(db)?.pendingGroups ?? SLOT_GROUP_COUNT) === SLOT_GROUP_COUNT;
   }
 
   /** Whether the stored record of a key or page is hidden. */
   hides(key: EngineKey, bytes: Uint8Array, start: number): boolean {
     if (!isDataBucket(key.bucket)) return false;
-    const [db, slot] = [databaseOfBucket(key.bucket), slotOf(key.position)];
+    const [db, group] = [databaseOfBucket(key.bucket), slotGroupOf(key.position)];
     // The damaged mark may have been repaired since it was loaded. If not, this throws a `DamageError`.
-    if (this.#pendingStampAt(db, slot) === UNREADABLE_MARK) this.#load(db, slot);
-    return isHiddenByMark(bytes, start, this.#pendingStampAt(db, slot));
+    if (this.#pendingStampAt(db, group) === UNREADABLE_MARK) this.#load(db, group);
+    return isHiddenByMark(bytes, start, this.#pendingStampAt(db, group));
   }
 
   /** If the record that `view` shows is hidden, makes `view` show an absent key, and returns true. */
@@ -143,18 +145,18 @@ export class FlushMarks {
   /** Returns an ordinary tombstone that can replace a hidden record. For a page, the absent record is enough. */
   tombstoneOf({ bucket, position }: EngineKey, bytes: Uint8Array, start: number, end: number): Uint8Array {
     if (isCollectionPageBucket(bucket)) return ABSENT_RECORD;
-    return encodeTombstoneOfHidden(bytes, start, end, this.#pendingStampAt(bucket, slotOf(position)));
+    return encodeTombstoneOfHidden(bytes, start, end, this.#pendingStampAt(bucket, slotGroupOf(position)));
   }
 
   share(): PendingFlushStamps {
     return this.#pending.share();
   }
 
-  /** Deletes all keys in these slots. `stamp` must exceed the stamps of all stored records. */
-  write(slots: SlotRange, stamp: number): void {
+  /** Deletes all keys in these slot groups. `stamp` must exceed the stamps of all stored records. */
+  write(groups: SlotGroupRange, stamp: number): void {
     this.saveKeyCounts();
     const mark = encodeFlushMark(stamp, 0);
-    for (let slot = slots.first; slot <= slots.last; slot += 1) this.#put(slots.db, slot, mark);
+    for (let group = groups.first; group <= groups.last; group += 1) this.#put(groups.db, group, mark);
   }
 
   /**
@@ -173,15 +175,15 @@ export class FlushMarks {
     this.#store(key, tombstone, KEY_COUNT_UNCHANGED);
   }
 
-  /** Call when these slots have no hidden records left. */
-  finish({ db, first, last }: SlotRange): void {
+  /** Call when these slot groups have no hidden records left. */
+  finish({ db, first, last }: SlotGroupRange): void {
     this.saveKeyCounts();
     let [stamp, mark] = [0, ABSENT_RECORD];
-    for (let slot = first; slot <= last; slot += 1) {
-      const pendingStamp = this.#pendingStampAt(db, slot);
+    for (let group = first; group <= last; group += 1) {
+      const pendingStamp = this.#pendingStampAt(db, group);
       if (pendingStamp === 0 || pendingStamp === UNREADABLE_MARK) continue;
       if (pendingStamp !== stamp) [stamp, mark] = [pendingStamp, encodeFlushMark(pendingStamp, undefined)];
-      this.#put(db, slot, mark);
+      this.#put(db, group, mark);
     }
   }
 
@@ -191,10 +193,10 @@ export class FlushMarks {
     const unsaved = [...this.#unsaved];
     this.#unsaved.clear();
     if (this.#isLogStopped()) return;
-    for (const [db, { slot, keyCount }] of unsaved) {
-      const stamp = this.#pendingStampAt(db, slot);
+    for (const [db, { group, keyCount }] of unsaved) {
+      const stamp = this.#pendingStampAt(db, group);
       if (keyCount === 0 || stamp === 0 || this.#engine.parts.probe.planted('flush-count-not-saved')) continue;
-      this.#put(db, slot, encodeFlushMark(stamp, (this.#pending.databases.get(db)?.keyCounts[slot] ?? 0) + keyCount));
+      this.#put(db, group, encodeFlushMark(stamp, (this.#pending.databases.get(db)?.keyCounts[group] ?? 0) + keyCount));
     }
   }
 
@@ -204,8 +206,8 @@ export class FlushMarks {
    */
   onWrite(key: EngineKey, old: RecordView, bytes: Uint8Array, start: number, change: number): number {
     const { bucket, position } = key;
-    if (isFlushMarkBucket(bucket)) this.#onMarkWrite(databaseOfBucket(bucket), slotOf(position), bytes, start);
-    else if (change !== KEY_COUNT_UNCHANGED) this.#count(bucket, slotOf(position), change);
+    if (isFlushMarkBucket(bucket)) this.#onMarkWrite(databaseOfBucket(bucket), slotGroupOf(position), bytes, start);
+    else if (change !== KEY_COUNT_UNCHANGED) this.#count(bucket, slotGroupOf(position), change);
     if (!old.hidesValue) return change;
     return change === KEY_COUNT_INCREMENT ? KEY_COUNT_UNCHANGED : KEY_COUNT_DECREMENT;
   }
@@ -214,7 +216,8 @@ export class FlushMarks {
   onRefused(batch: number): void {
     this.#unsaved.clear();
     if (this.#written.batch !== batch) return;
-    for (const mark of this.#written.marks.splice(0)) this.#tryLoad(Math.floor(mark / SLOT_COUNT), mark % SLOT_COUNT);
+    for (const mark of this.#written.marks.splice(0))
+      this.#tryLoad(Math.floor(mark / SLOT_GROUP_COUNT), mark % SLOT_GROUP_COUNT);
   }
 
   /** Reads the marks at startup. */
@@ -228,7 +231,7 @@ export class FlushMarks {
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       for (const [bucket, count] of parts.counts.all())
-        if (isFlushMarkBucket(bucket) && count > 0) this.#loadSlots(slotsOfPart(databaseOfBucket(bucket), 0, 0));
+        if (isFlushMarkBucket(bucket) && count > 0) this.#loadGroups(slotGroupsOfPart(databaseOfBucket(bucket), 0, 0));
     }
     this.any = this.#pending.databases.size > 0;
     for (const { stamps } of this.#pending.databases.values()) for (const stamp of stamps) this.#noteStamp(stamp);
@@ -240,16 +243,16 @@ export class FlushMarks {
     const db = databaseOfBucket(bucket);
     if (!isFlushMarkBucket(bucket) || (!this.has(db) && this.#engine.valueCount(bucket) === 0)) return;
     const isBounded = to !== undefined && to.length >= KEY_PREFIX_BYTES && readBucketFromKeyPrefix(to, 0) === bucket;
-    this.#loadSlots({
+    this.#loadGroups({
       db,
-      first: from.length >= KEY_PREFIX_BYTES ? slotOf(readU32BigEndian(from, 2)) : 0,
-      last: isBounded ? slotOf(readU32BigEndian(to, 2)) : SLOT_COUNT - 1,
+      first: from.length >= KEY_PREFIX_BYTES ? slotGroupOf(readU32BigEndian(from, 2)) : 0,
+      last: isBounded ? slotGroupOf(readU32BigEndian(to, 2)) : SLOT_GROUP_COUNT - 1,
     });
   }
 
   /** Call after damaged blocks were discarded. */
   reloadPending(): void {
-    for (const db of this.databases) this.#loadSlots(slotsOfPart(db, 0, 0));
+    for (const db of this.databases) this.#loadGroups(slotGroupsOfPart(db, 0, 0));
   }
 
   #isLogStopped(): boolean {
@@ -262,30 +265,30 @@ export class FlushMarks {
     }
   }
 
-  #pendingStampAt(db: number, slot: number): number {
-    return this.#pending.databases.get(db)?.stamps[slot] ?? 0;
+  #pendingStampAt(db: number, group: number): number {
+    return this.#pending.databases.get(db)?.stamps[group] ?? 0;
   }
 
-  #count(bucket: number, slot: number, change: number): void {
-    const stamp = this.#pendingStampAt(bucket, slot);
+  #count(bucket: number, group: number, change: number): void {
+    const stamp = this.#pendingStampAt(bucket, group);
     if (stamp === 0 || stamp === UNREADABLE_MARK || !this.isOwnWrite()) return;
     let unsaved = this.#unsaved.get(bucket);
-    if (unsaved === undefined) this.#unsaved.set(bucket, (unsaved = { slot, keyCount: 0 }));
+    if (unsaved === undefined) this.#unsaved.set(bucket, (unsaved = { group, keyCount: 0 }));
     unsaved.keyCount += change === KEY_COUNT_INCREMENT ? 1 : -1;
   }
 
-  #onMarkWrite(db: number, slot: number, bytes: Uint8Array, start: number): void {
+  #onMarkWrite(db: number, group: number, bytes: Uint8Array, start: number): void {
     const batch = this.#engine.openBatch;
     this.#engine.raiseFormatVersion(FORMAT_VERSION_OF_RELEASE_0_4);
     if (this.#written.batch !== batch) this.#written = { batch, marks: [] };
-    this.#written.marks.push(db * SLOT_COUNT + slot);
-    this.#set(db, slot, pendingStampOfMark(bytes, start), keyCountOfMark(bytes, start), batch);
+    this.#written.marks.push(db * SLOT_GROUP_COUNT + group);
+    this.#set(db, group, pendingStampOfMark(bytes, start), keyCountOfMark(bytes, start), batch);
     this.#noteStamp(winningSiblingStamp(bytes, start));
   }
 
-  #set(db: number, slot: number, stamp: number, keyCount: number, batch: number): void {
+  #set(db: number, group: number, stamp: number, keyCount: number, batch: number): void {
     const hadAny = this.any;
-    this.#pending.set(db, slot, stamp, keyCount, batch);
+    this.#pending.set(db, group, stamp, keyCount, batch);
     this.any = this.#pending.databases.size > 0;
     if (this.any && !hadAny) this.onMark();
   }
@@ -296,9 +299,9 @@ export class FlushMarks {
     this.onMark();
   }
 
-  #put(db: number, slot: number, mark: Uint8Array): void {
-    const key = flushMarkKeyAt(db, slot, this.#key);
-    const wasPending = this.#pendingStampAt(db, slot) !== 0;
+  #put(db: number, group: number, mark: Uint8Array): void {
+    const key = flushMarkKeyAt(db, group, this.#key);
+    const wasPending = this.#pendingStampAt(db, group) !== 0;
     const isPending = !winningSiblingIsTombstone(mark, 0);
     const change = isPending ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
     this.#view.assume(this.#engine.memtable.find(key), wasPending ? mark.length : 0);
@@ -315,27 +318,27 @@ export class FlushMarks {
     engine.publish(ref, key, this.#view, change);
   }
 
-  #read(db: number, slot: number): boolean {
-    return this.#engine.withLoaded(() => this.#engine.read(flushMarkKeyAt(db, slot, this.#key), this.#view));
+  #read(db: number, group: number): boolean {
+    return this.#engine.withLoaded(() => this.#engine.read(flushMarkKeyAt(db, group, this.#key), this.#view));
   }
 
-  #load(db: number, slot: number): void {
-    if (!this.#read(db, slot)) return this.#set(db, slot, 0, 0, 0);
+  #load(db: number, group: number): void {
+    if (!this.#read(db, group)) return this.#set(db, group, 0, 0, 0);
     const { bytes, start } = this.#view;
-    this.#set(db, slot, pendingStampOfMark(bytes, start), keyCountOfMark(bytes, start), 0);
+    this.#set(db, group, pendingStampOfMark(bytes, start), keyCountOfMark(bytes, start), 0);
     this.#noteStamp(winningSiblingStamp(bytes, start));
   }
 
-  #tryLoad(db: number, slot: number): void {
+  #tryLoad(db: number, group: number): void {
     try {
-      this.#load(db, slot);
+      this.#load(db, group);
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
-      this.#set(db, slot, UNREADABLE_MARK, 0, 0);
+      this.#set(db, group, UNREADABLE_MARK, 0, 0);
     }
   }
 
-  #loadSlots({ db, first, last }: SlotRange): void {
-    for (let slot = first; slot <= last; slot += 1) this.#tryLoad(db, slot);
+  #loadGroups({ db, first, last }: SlotGroupRange): void {
+    for (let group = first; group <= last; group += 1) this.#tryLoad(db, group);
   }
 }
