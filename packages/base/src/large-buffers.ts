@@ -12,8 +12,11 @@
  *    cannot read or overwrite another client's bytes. This does not protect a buffer that the kernel is still using.
  * 5. Until `enable` is called, the pool only allocates and keeps nothing. The simulator and the main thread of an
  *    embedded node never call it.
+ * 6. While a large input arrives, the buffers for its next copies are prefaulted. There are at most three of them, and
+ *    each is freed after `IDLE_MS` without an input of its size.
  */
 import { detachViews, freeBufferNow } from './bytes.ts';
+import { PrefaultedBuffer } from './prefaulted-buffer.ts';
 
 const MIB = 1024 * 1024;
 
@@ -26,6 +29,9 @@ export const LARGE_BUFFER_SLACK_BYTES: number = MIB / 4;
 /** Three buffers for the largest value, which is enough to pass it from one layer to the next. */
 const MAX_SPARE_BYTES = 54 * MIB;
 const IDLE_MS = 2000;
+
+/** The page faults of a shorter input's copies fit into one event-loop turn. */
+const MIN_PREFAULTED_BYTES = 4 * MIB;
 
 /** A full garbage collection is forced once this much shared memory has been discarded. */
 const COLLECT_BYTES = 32 * MIB;
@@ -47,6 +53,9 @@ export class LargeBufferPool {
   readonly #spare = new SpareBuffers<ArrayBuffer>();
   /** The number of holders of each buffer that is in use. */
   readonly #lent = new WeakMap<ArrayBufferLike, number>();
+  readonly #nextPooled = new PrefaultedBuffer<ArrayBuffer>();
+  readonly #nextUnpooled = new PrefaultedBuffer<ArrayBuffer>();
+  readonly #nextShared = new PrefaultedBuffer<SharedArrayBuffer>();
   #host: LargeBufferHost | undefined;
   #isReviewScheduled = false;
   #wasUsed = false;
@@ -78,7 +87,10 @@ export class LargeBufferPool {
 
   #take(length: number, reservedCount: number): Uint8Array {
     if (length <= LARGE_BUFFER_BYTES || this.#host === undefined) return new Uint8Array(length);
-    const buffer = this.#spare.take(length, reservedCount) ?? new ArrayBuffer(largeBufferCapacity(length));
+    const buffer =
+      this.#spare.take(length, reservedCount) ??
+      (reservedCount === 0 ? this.#nextPooled.take(length) : undefined) ??
+      new ArrayBuffer(largeBufferCapacity(length));
     this.#lent.set(buffer, 1);
     this.#wasUsed = true;
     return new Uint8Array(buffer, 0, length);
@@ -119,14 +131,39 @@ export class LargeBufferPool {
     if (holders !== 1) return;
     this.#lent.delete(bytes.buffer);
     this.#spare.add(detachViews(bytes.buffer as ArrayBuffer));
-    this.#freeAbove(MAX_SPARE_BYTES);
+    this.#trimSpare();
     this.#scheduleReview();
   }
 
   /** Returns a zeroed array that is left to the garbage collector. */
   allocateUnpooled(length: number): Uint8Array {
     this.#watchGarbage(length);
-    return new Uint8Array(length);
+    const prefaulted = length > LARGE_BUFFER_BYTES ? this.#nextUnpooled.take(length) : undefined;
+    return prefaulted === undefined ? new Uint8Array(length) : new Uint8Array(prefaulted, 0, length);
+  }
+
+  /** Returns zeroed shared memory of at least `length` bytes. */
+  allocateShared(length: number): SharedArrayBuffer {
+    return this.#nextShared.take(length) ?? new SharedArrayBuffer(length);
+  }
+
+  /**
+   * Call when `receivedBytes` more of an input of about `length` bytes have arrived. A value is copied to a memtable's
+   * shared memory and to a pooled log batch, or to an unpooled request and a pooled message if it is forwarded.
+   */
+  prefault(length: number, receivedBytes: number, source: 'client' | 'peer'): void {
+    if (length < MIN_PREFAULTED_BYTES || this.#host === undefined) return;
+    const [pooled, unpooled, shared] = [this.#nextPooled, this.#nextUnpooled, this.#nextShared];
+    const neededBytes = length + LARGE_BUFFER_SLACK_BYTES;
+    const capacity = largeBufferCapacity(neededBytes);
+    // A buffer of another size stays until it is idle. Otherwise two concurrent inputs would allocate with every chunk.
+    if (pooled.capacity === 0 && !this.#spare.has(neededBytes)) pooled.replace(new ArrayBuffer(capacity));
+    if (unpooled.capacity === 0 && source === 'client') unpooled.replace(new ArrayBuffer(length));
+    if (shared.capacity === 0) shared.replace(new SharedArrayBuffer(capacity));
+    for (const buffer of [pooled, unpooled, shared]) buffer.advance(length, receivedBytes);
+    this.#trimSpare();
+    this.#scheduleReview();
+    this.#wasUsed = true;
   }
 
   /**
@@ -169,9 +206,23 @@ export class LargeBufferPool {
     this.#wasUsed = false;
     this.#host?.setTimer(IDLE_MS, () => {
       this.#isReviewScheduled = false;
+      this.#freeIdlePrefaulted();
       if (this.#wasUsed) this.#scheduleReview();
       else this.#freeAbove(0);
     });
+  }
+
+  #freeIdlePrefaulted(): void {
+    for (const next of [this.#nextPooled, this.#nextUnpooled]) {
+      const buffer = next.takeIfIdle();
+      if (buffer !== undefined) freeBufferNow(new Uint8Array(buffer));
+    }
+    this.discardedShared(this.#nextShared.takeIfIdle()?.byteLength ?? 0);
+  }
+
+  /** Prefaulted buffers count as spare ones, except for the shared one, which only a memtable can use. */
+  #trimSpare(): void {
+    this.#freeAbove(Math.max(0, MAX_SPARE_BYTES - this.#nextPooled.capacity - this.#nextUnpooled.capacity));
   }
 
   #freeAbove(limitBytes: number): void {
@@ -203,6 +254,10 @@ export class SpareBuffers<T extends ArrayBufferLike> {
       if (byteLength <= bestBytes) [best, bestBytes] = [at, byteLength];
     }
     return suitableCount > reservedCount ? this.#remove(best) : undefined;
+  }
+
+  has(length: number): boolean {
+    return this.#buffers.some(({ byteLength }) => byteLength >= length && byteLength <= 2 * length);
   }
 
   takeOldest(): T | undefined {

@@ -37,25 +37,39 @@ export function xxh32OfDataView(words: DataView, start: number, end: number, see
   return finish(mergeAccumulators() + (end - start), words, stripes, end);
 }
 
-/** Equals `xxh32` of the concatenated parts. */
-export function xxh32OfParts(parts: readonly Uint8Array[], seed: number): number {
-  // The beginning of a stripe that continues in the next part.
-  const pending = new Uint8Array(STRIPE_BYTES);
-  const pendingWords = new DataView(pending.buffer);
-  let totalBytes = 0;
-  resetAccumulators(seed);
-  for (const part of parts) {
-    const pendingBytes = totalBytes % STRIPE_BYTES;
+/** Computes `xxh32` of an input that is supplied in parts. */
+export class Xxh32Stream {
+  length = 0;
+  readonly #seed: number;
+  readonly #accumulators: Int32Array;
+  /** The beginning of a stripe that continues in the next part. */
+  readonly #pending = new Uint8Array(STRIPE_BYTES);
+  readonly #pendingWords = new DataView(this.#pending.buffer);
+
+  constructor(seed: number) {
+    this.#seed = seed;
+    resetAccumulators(seed);
+    this.#accumulators = ACCUMULATORS.slice();
+  }
+
+  update(part: Uint8Array): void {
+    const pendingBytes = this.length % STRIPE_BYTES;
     const start = Math.min(part.length, (STRIPE_BYTES - pendingBytes) % STRIPE_BYTES);
     const stripes = start + ((part.length - start) & -STRIPE_BYTES);
-    pending.set(part.subarray(0, start), pendingBytes);
-    if (pendingBytes + start === STRIPE_BYTES) addStripes(pendingWords, 0, STRIPE_BYTES);
+    ACCUMULATORS.set(this.#accumulators);
+    this.#pending.set(part.subarray(0, start), pendingBytes);
+    if (pendingBytes + start === STRIPE_BYTES) addStripes(this.#pendingWords, 0, STRIPE_BYTES);
     addStripesInCalls(new DataView(part.buffer, part.byteOffset, part.length), start, stripes);
-    pending.set(part.subarray(stripes));
-    totalBytes += part.length;
+    this.#pending.set(part.subarray(stripes));
+    this.#accumulators.set(ACCUMULATORS);
+    this.length += part.length;
   }
-  const hash = totalBytes < STRIPE_BYTES ? seed + PRIME_5 : mergeAccumulators();
-  return finish(hash + totalBytes, pendingWords, 0, totalBytes % STRIPE_BYTES);
+
+  digest(): number {
+    ACCUMULATORS.set(this.#accumulators);
+    const hash = this.length < STRIPE_BYTES ? this.#seed + PRIME_5 : mergeAccumulators();
+    return finish(hash + this.length, this.#pendingWords, 0, this.length % STRIPE_BYTES);
+  }
 }
 
 /** Adds the bytes after the last whole stripe, and mixes the result. */

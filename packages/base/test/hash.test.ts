@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { crc32c } from '@torc/base/crc32c';
 import { halfSipHash13, hash32 } from '@torc/base/hash';
 import { xxh3 } from '@torc/base/xxh3';
-import { xxh32, xxh32OfParts } from '@torc/base/xxh32';
+import { xxh32, Xxh32Stream } from '@torc/base/xxh32';
 
 const ascii = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
 
@@ -188,7 +188,13 @@ test('XXH32 of three parts equals that of the whole input, wherever it is split'
     for (let first = 0; first <= length; first += 1) {
       for (let second = first; second <= length; second += 1) {
         const parts = [bytes.subarray(0, first), bytes.subarray(first, second), bytes.subarray(second, length)];
-        assert.equal(xxh32OfParts(parts, 0x9e3779b1), expected, `${length} bytes split at ${first} and ${second}`);
+        const stream = new Xxh32Stream(0x9e3779b1);
+        for (const part of parts) {
+          stream.update(part);
+          // Other inputs may be hashed in between.
+          xxh32(bytes, 0, 64);
+        }
+        assert.equal(stream.digest(), expected, `${length} bytes split at ${first} and ${second}`);
       }
     }
   }

@@ -106,3 +106,37 @@ test('input never takes the last suitable spare buffer', () => {
   for (const lent of [pool.take(2 * MIB), pool.take(2 * MIB), pool.take(16 * MIB)]) pool.give(lent.fill(7, 0, 1));
   assert.deepEqual([pool.takeForInput(2 * MIB)[0], pool.takeForInput(2 * MIB)[0], pool.take(2 * MIB)[0]], [7, 0, 7]);
 });
+
+test('the copies of a large input cause few page faults once it has arrived', () => {
+  const faultsOfCopies = (isPrefaulted: boolean): number => {
+    const { pool } = enabledPool();
+    // The allocator maps new memory for this size.
+    const length = 40 * MIB;
+    for (let at = 0; isPrefaulted && at < length; at += MIB) pool.prefault(length, MIB, 'client');
+    const before = process.resourceUsage().minorPageFault;
+    for (const copy of [pool.take(length), pool.allocateUnpooled(length), new Uint8Array(pool.allocateShared(length))])
+      copy.fill(1, 0, length);
+    return process.resourceUsage().minorPageFault - before;
+  };
+  const [fresh, prefaulted] = [faultsOfCopies(false), faultsOfCopies(true)];
+  assert.ok(prefaulted < fresh / 4, `${prefaulted} page faults, against ${fresh}`);
+});
+
+test('a prefaulted buffer is used once, only for a similar length, and is replaced for inputs of another size', () => {
+  const { pool, fireTimers } = enabledPool();
+  const capacityFor = (length: number): number => pool.allocateUnpooled(length).buffer.byteLength / MIB;
+  pool.prefault(8 * MIB, MIB, 'client');
+  assert.deepEqual(
+    [9, 4, 7, 7].map((mib) => capacityFor(mib * MIB)),
+    [9, 4, 8, 7],
+  );
+  pool.prefault(8 * MIB, MIB, 'client');
+  for (let n = 0; n < 3; n += 1) {
+    pool.prefault(16 * MIB, MIB, 'client');
+    fireTimers();
+  }
+  assert.deepEqual(
+    [capacityFor(7 * MIB), pool.allocateShared(8 * MIB).byteLength / MIB, capacityFor(15 * MIB)],
+    [7, 8, 16],
+  );
+});

@@ -92,6 +92,9 @@ export class LongRunningCommand implements LongRunningCommandContext {
     this.#slicer.storePagesEarly();
     await this.#execute(this.call, command);
     if (command.opensCollections === true && command.writes) requireForwardedReplySizeLimit(this.call);
+    // Applying the writes reads the old record of the first key, which may be a string too large for the caches.
+    if (command.writes && this.call.origin.crossSlot === undefined)
+      await loadKeysFromDisk(this.call, commandKeysUpToLimit(command, this.call, 1));
   }
 
   async nested(call: Call, command: Command): Promise<void> {

@@ -40,6 +40,9 @@ import { SendQueue } from './send-queue.ts';
 /** An idle side sends a probe after this fraction of the silence timeout. */
 const PROBE_SHARE = 1 / 4;
 
+/** Time in each event-loop turn for the checksums of large outgoing frames. */
+const SEAL_MS = 8;
+
 const NO_BYTES = new Uint8Array(0);
 
 /** Totals of all peer connections of a node. */
@@ -139,7 +142,7 @@ export class PeerConnection implements Connection, LinkEvents {
   sendParts(parts: readonly Uint8Array[], isHeld = false): SendResult {
     if (!this.#admits(totalBytesOf(parts))) return 'refused';
     this.#queue.pushParts(FRAME_KIND_MESSAGE, parts);
-    return this.#onQueued(isHeld);
+    return this.#onQueued(isHeld && !this.#queue.hasUnsealed);
   }
 
   #admits(length: number): boolean {
@@ -318,11 +321,20 @@ export class PeerConnection implements Connection, LinkEvents {
 
   readonly #flush = (): void => {
     this.#isFlushSet = false;
+    if (this.#queue.hasUnsealed) this.#sealLargeFrames();
     this.#writeQueued();
   };
 
+  #sealLargeFrames(): void {
+    const { clock } = this.#owner;
+    const untilMs = clock.monotonicMs() + SEAL_MS;
+    do this.#queue.sealStep();
+    while (this.#queue.hasUnsealed && clock.monotonicMs() < untilMs);
+    if (this.#queue.hasUnsealed) this.#flushSoon();
+  }
+
   #writeQueued(): void {
-    if (this.#isWriting || this.#state === 'ended' || this.#queue.isEmpty) return;
+    if (this.#isWriting || this.#state === 'ended' || !this.#queue.hasWritable) return;
     this.#owner.traffic.socketWrites += 1;
     // Try to write synchronously, unless a sender is waiting for the `drained` callback. This method may be running
     // inside that sender's call, and `drained` must not be called re-entrantly. The asynchronous write below avoids

@@ -1,9 +1,14 @@
 /**
  * The queue of outgoing frames. Frames are packed into large chunks, so that those of one event-loop turn need one
  * system call, and a small message needs no buffer of its own.
+ *
+ * A very large frame is *unsealed* until its checksum has been computed, in steps. It and all later frames wait for
+ * that.
  */
+import { concatBytes, totalBytesOf } from '@torc/base/bytes';
 import { largeBuffers } from '@torc/base/large-buffers';
-import { frameHeaderOfParts, HEADER_BYTES, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import { HEADER_BYTES, LongFrameHeader, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import { FRAME_LIMITS } from '@torc/wire/frame/limits';
 import type { ByteLink } from './link.ts';
 
 /** The normal chunk size. A larger frame gets a chunk of `LONG_CHUNK_BYTES`, or of its own size if that is larger. */
@@ -16,6 +21,17 @@ const WRITE_BYTES = 256 * 1024;
 const SPARE_CHUNKS = 4;
 /** A part below this fraction of its buffer is copied. Retaining it would hold far more memory than is counted. */
 const MIN_RETAINED_SHARE: number = 1 / 3;
+/** A larger frame is queued unsealed. A socket would not accept it in one turn anyway. */
+const MAX_INLINE_CHECKSUM_BYTES: number = 4 * 1024 * 1024;
+const CHECKSUM_STEP_BYTES = 128 * 1024;
+
+const NO_BYTES = new Uint8Array(0);
+
+interface UnsealedFrame {
+  readonly header: LongFrameHeader;
+  /** The parts of the payload that the checksum does not cover yet. */
+  readonly parts: Uint8Array[];
+}
 
 interface Chunk {
   readonly bytes: Uint8Array;
@@ -29,6 +45,7 @@ interface Chunk {
 export class SendQueue {
   #waiting: Chunk[] = [];
   #inFlight: Chunk[] = [];
+  #unsealed: UnsealedFrame[] = [];
   readonly #spare: Chunk[] = [];
   #longSpare: Chunk | undefined;
   #countedBytes = 0;
@@ -42,6 +59,14 @@ export class SendQueue {
 
   get isEmpty(): boolean {
     return this.#waiting.length === 0 && this.#inFlight.length === 0;
+  }
+
+  get hasUnsealed(): boolean {
+    return this.#unsealed.length > 0;
+  }
+
+  get hasWritable(): boolean {
+    return this.#writableAt(0) !== undefined;
   }
 
   /** Queues a copy of the payload as a frame. `counts` says whether it counts against the queue limit. */
@@ -60,22 +85,53 @@ export class SendQueue {
    * The frame always counts against the queue limit.
    */
   pushParts(kind: FrameKind, parts: readonly Uint8Array[]): void {
-    this.#pushPart(frameHeaderOfParts(kind, this.#number, parts));
+    const length = totalBytesOf(parts);
+    if (length <= FRAME_LIMITS.helloBytes) return this.push(kind, concatBytes(parts), 0, length, true);
+    const header = new LongFrameHeader(kind, this.#number, length);
     this.#number = (this.#number + 1) >>> 0;
-    for (const part of parts) if (part.length > 0) this.#pushPart(part);
+    if (length <= MAX_INLINE_CHECKSUM_BYTES) {
+      for (const part of parts) header.add(part);
+      for (const part of [header.bytes, ...parts]) this.#pushPart(part);
+      return;
+    }
+    this.#pushWithoutCopy(header.bytes);
+    this.#unsealed.push({ header, parts: parts.map((part) => this.#pushPart(part)) });
   }
 
-  #pushPart(part: Uint8Array): void {
+  /** Returns the queued bytes. */
+  #pushPart(part: Uint8Array): Uint8Array {
     const { length } = part;
-    this.#countedBytes += length;
+    if (length === 0) return NO_BYTES;
     if (length >= part.buffer.byteLength * MIN_RETAINED_SHARE && largeBuffers.retain(part)) {
-      this.#waiting.push({ bytes: part, start: 0, end: length, countedBytes: length });
-      return;
+      this.#pushWithoutCopy(part);
+      return part;
     }
     const chunk = this.#chunkFor(length);
     chunk.bytes.set(part, chunk.end);
     chunk.end += length;
     chunk.countedBytes += length;
+    this.#countedBytes += length;
+    return chunk.bytes.subarray(chunk.end - length, chunk.end);
+  }
+
+  #pushWithoutCopy(bytes: Uint8Array): void {
+    this.#waiting.push({ bytes, start: 0, end: bytes.length, countedBytes: bytes.length });
+    this.#countedBytes += bytes.length;
+  }
+
+  /** Continues the checksum of the oldest unsealed frame. */
+  sealStep(): void {
+    const { header, parts } = this.#unsealed[0] as UnsealedFrame;
+    const part = parts.shift() as Uint8Array;
+    header.add(part.subarray(0, CHECKSUM_STEP_BYTES));
+    if (part.length > CHECKSUM_STEP_BYTES) parts.unshift(part.subarray(CHECKSUM_STEP_BYTES));
+    if (parts.length === 0) this.#unsealed.shift();
+  }
+
+  /** Returns the waiting chunk at this index, unless it begins an unsealed frame. */
+  #writableAt(index: number): Chunk | undefined {
+    const chunk = this.#waiting.at(index);
+    return chunk?.bytes === this.#unsealed.at(0)?.header.bytes ? undefined : chunk;
   }
 
   /**
@@ -85,7 +141,7 @@ export class SendQueue {
   take(): Uint8Array[] {
     let bytes = 0;
     let count = 0;
-    while (count < this.#waiting.length) {
+    while (this.#writableAt(count) !== undefined) {
       const { end } = this.#waiting[count] as Chunk;
       if (count > 0 && bytes + end > WRITE_BYTES) break;
       bytes += end;
@@ -102,11 +158,11 @@ export class SendQueue {
   }
 
   /**
-   * Sends as much as possible without blocking. Returns false if data remains. The caller must then get the rest with
-   * `take` and write it asynchronously.
+   * Sends as much as possible without blocking. Returns false if writable data remains. The caller must then get the
+   * rest with `take` and write it asynchronously.
    */
   sendNow(link: ByteLink): boolean {
-    for (let chunk = this.#waiting.at(0); chunk !== undefined; chunk = this.#waiting.at(0)) {
+    for (let chunk = this.#writableAt(0); chunk !== undefined; chunk = this.#writableAt(0)) {
       chunk.start = link.writeNow?.(chunk.bytes, chunk.end) ?? 0;
       if (chunk.start < chunk.end) return false;
       this.#waiting.shift();
@@ -129,6 +185,7 @@ export class SendQueue {
   clear(): void {
     this.#waiting = [];
     this.#inFlight = [];
+    this.#unsealed = [];
     this.#spare.length = 0;
     this.#longSpare = undefined;
     this.#countedBytes = 0;

@@ -12,7 +12,7 @@ largeBuffers.enable({ setTimer() {}, collectGarbage() {}, externalBytes: () => 0
 
 function drain(queue: SendQueue): Buffer {
   const written: Buffer[] = [];
-  while (!queue.isEmpty) {
+  while (queue.hasWritable) {
     written.push(Buffer.concat(queue.take()));
     queue.sent();
   }
@@ -41,4 +41,26 @@ test('a small part of a large buffer is copied, so that it does not keep the buf
   const payload = largeBuffers.take(8 * PAYLOAD_BYTES);
   new SendQueue().pushParts(FRAME_KIND_MESSAGE, [payload.subarray(0, PAYLOAD_BYTES)]);
   assert.equal(largeBuffers.isShared(payload), false);
+});
+
+test('a very large frame holds back only later frames until its checksum is complete', () => {
+  const [sealing, copying] = [new SendQueue(), new SendQueue()];
+  const payload = largeBuffers.take(3 * PAYLOAD_BYTES).fill(9);
+  const head = SMALL.slice();
+  for (let round = 0; round < 2; round += 1) {
+    for (const queue of [sealing, copying]) queue.push(FRAME_KIND_MESSAGE, SMALL, 0, 3, true);
+    sealing.pushParts(FRAME_KIND_MESSAGE, [head, payload, new Uint8Array(0)]);
+    copying.push(FRAME_KIND_MESSAGE, Buffer.concat([head, payload]), 0, payload.length + 3, true);
+    // The caller may reuse its small parts at once.
+    head.reverse();
+  }
+  const written = [drain(sealing)];
+  assert.equal(written[0]?.length, HEADER_BYTES + 3);
+  while (sealing.hasUnsealed) {
+    sealing.sealStep();
+    written.push(drain(sealing));
+  }
+  assert.ok(written.length > 50);
+  assert.ok(Buffer.concat(written).equals(drain(copying)));
+  assert.deepEqual([sealing.isEmpty, sealing.countedBytes], [true, 0]);
 });

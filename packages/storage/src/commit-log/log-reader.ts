@@ -47,7 +47,11 @@ export class LogReader {
     kind: FileKind,
     checksumStart: number = CHECKSUM_COVERAGE_START_OFFSET,
   ): LogReader {
-    const bytes = readWholeFile(disk, path);
+    return LogReader.of(readWholeFile(disk, path), path, kind, checksumStart);
+  }
+
+  /** Like `open`, for a file that has been read already. */
+  static of(bytes: Uint8Array, path: string, kind: FileKind, checksumStart: number): LogReader {
     const header = decodeFileHeader(bytes, kind);
     if (typeof header === 'string') throw new DamageError(path, 0, header);
     return new LogReader(path, bytes, header, checksumStart);

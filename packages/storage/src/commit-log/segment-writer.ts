@@ -5,6 +5,7 @@
  */
 import { readU32 } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
+import { xxh32 } from '@torc/base/xxh32';
 import { runInBackground } from '../background-errors.ts';
 import type { AppendMode } from '@torc/base/ports/disk';
 import type { BatchBuffer } from './batch-buffer.ts';
@@ -25,6 +26,8 @@ import type { LogPorts, CommitLogOptions } from './log-ports.ts';
 import { LogRollover, releaseDiskReserveIfFull } from './log-rollover.ts';
 
 const DEFAULT_LARGE_BATCH_BYTES: number = 8 * 1024 * 1024;
+
+const CHECKSUM_WARM_UP_BYTES = 128 * 1024;
 
 /** The number of parts in which a batch of `largeBatchBytes` is written. */
 const PARTS_PER_LARGE_BATCH = 4;
@@ -137,6 +140,9 @@ export class SegmentWriter {
   writePart(batch: BatchBuffer): boolean {
     if (batch.payloadBytes < this.largeBatchBytes || this.needsRollover) return false;
     const length = Math.ceil(this.largeBatchBytes / PARTS_PER_LARGE_BATCH);
+    // The frame's checksum begins with its header, so it cannot be computed part by part. Hashing a sample lets V8
+    // optimize that code in time: otherwise a process's first large batch takes several times as long to seal.
+    xxh32(batch.bytes, 0, Math.min(length, CHECKSUM_WARM_UP_BYTES));
     const { partBytes } = this.#file;
     if (partBytes + length >= batch.end || partBytes >= MAX_PARTS * length) return false;
     this.#file.writeFramePart(batch.bytes, length);

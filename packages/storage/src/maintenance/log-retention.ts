@@ -6,12 +6,19 @@
  * which can then be deleted.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
+import { largeBuffers } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
+import type { CommitLog } from '../commit-log/commit-log.ts';
 import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_TYPE_CLEAN_SHUTDOWN, type DecodedFileHeader } from '../commit-log/frame.ts';
 import type { LogFilePorts } from '../commit-log/log-file.ts';
-import type { LogWritePosition } from '../commit-log/log-ports.ts';
-import { frameChecksumCoverageStart, LogReader, readFileHeader, walkFrames } from '../commit-log/log-reader.ts';
+import {
+  frameChecksumCoverageStart,
+  LogReader,
+  readFileHeader,
+  readWholeFile,
+  walkFrames,
+} from '../commit-log/log-reader.ts';
 import { logSegmentFileName } from '../commit-log/names.ts';
 import { STATE_FIRST_RETAINED_SEGMENT } from '../state-variable-ids.ts';
 
@@ -33,14 +40,18 @@ export interface RetainedSegment {
 }
 
 type Ports = LogFilePorts & { readonly clock: Clock };
+type Log = Pick<CommitLog, 'end' | 'hasLargeBatch'>;
+
+/** The wait for a large batch is limited, because write throttling may delay that batch until the flush has ended. */
+const LARGE_BATCH = { pollMs: 5, maxWaitMs: 500 };
 
 export class LogRetention {
   readonly #ports: Ports;
-  readonly #log: { readonly end: LogWritePosition };
+  readonly #log: Log;
   #neededBatch: () => number = () => Number.POSITIVE_INFINITY;
   #archive: ((segment: RetainedSegment) => void) | undefined;
 
-  constructor(ports: Ports, log: { readonly end: LogWritePosition }) {
+  constructor(ports: Ports, log: Log) {
     this.#ports = ports;
     this.#log = log;
   }
@@ -57,20 +68,40 @@ export class LogRetention {
 
   /**
    * Passes each log segment that is numbered below `floor` and still needed to the reader's `archive` callback, oldest
-   * first. Yields to the event loop after each segment.
+   * first. Each segment is read on the thread pool.
    */
   async archiveBelow(floor: number, isClosed: () => boolean): Promise<void> {
     if (this.#archive === undefined) return;
+    const untilMs = this.#ports.clock.monotonicMs() + LARGE_BATCH.maxWaitMs;
+    await this.#waitForLargeBatch(untilMs, isClosed);
     for (let number = this.firstKept(floor); number < floor && !isClosed(); number += 1) {
       const [header, next] = [this.#header(number), this.#header(number + 1)];
       if (header === undefined || next === undefined) return;
-      const read = (batch: number, sink: EntrySink): boolean => {
-        return this.#readPart({ number, endBytes: next.previousBytes }, batch, sink);
-      };
+      const part = { number, endBytes: next.previousBytes };
+      const bytes = await this.#load(part);
+      await this.#waitForLargeBatch(untilMs, isClosed);
+      if (isClosed()) return;
+      const read = (batch: number, sink: EntrySink): boolean => this.#readPart(part, batch, sink, bytes);
       this.#archive({ firstBatch: header.firstBatch, endBatch: next.firstBatch, read });
       // Stop if the segment is still needed: the archive callback could not copy it because the disk is full.
       if (this.#neededBatch() < next.firstBatch) return;
-      await new Promise<void>((resolve) => void this.#ports.clock.setTimer(0, resolve));
+    }
+  }
+
+  /** Waits until a large batch has been written in parts, because the reader's callbacks would write it in one turn. */
+  async #waitForLargeBatch(untilMs: number, isClosed: () => boolean): Promise<void> {
+    const { clock } = this.#ports;
+    while (this.#log.hasLargeBatch && !isClosed() && clock.monotonicMs() < untilMs)
+      await new Promise<void>((resolve) => void clock.setTimer(LARGE_BATCH.pollMs, resolve));
+  }
+
+  async #load({ number, endBytes }: Part): Promise<Uint8Array> {
+    const file = this.#ports.disk.open(logSegmentFileName(number));
+    try {
+      const bytes = largeBuffers.allocateUnpooled(Math.min(endBytes, file.sizeBytes()));
+      return bytes.subarray(0, await file.readLater(bytes, 0, bytes.length, 0));
+    } finally {
+      file.close();
     }
   }
 
@@ -111,14 +142,11 @@ export class LogRetention {
     return parts.reverse().every((part) => this.#readPart(part, 0, sink));
   }
 
-  #readPart({ number, endBytes }: Part, batch: number, sink: EntrySink): boolean {
+  #readPart({ number, endBytes }: Part, batch: number, sink: EntrySink, loaded?: Uint8Array): boolean {
+    const { disk, probe } = this.#ports;
+    const path = logSegmentFileName(number);
     try {
-      const reader = LogReader.open(
-        this.#ports.disk,
-        logSegmentFileName(number),
-        'log',
-        frameChecksumCoverageStart(this.#ports.probe),
-      );
+      const reader = LogReader.of(loaded ?? readWholeFile(disk, path), path, 'log', frameChecksumCoverageStart(probe));
       const walk = walkFrames(reader, endBytes, (offset, frame) => {
         if (frame.type === FRAME_TYPE_CLEAN_SHUTDOWN || frame.batch < batch) return;
         sink.batch?.(frame.batch);

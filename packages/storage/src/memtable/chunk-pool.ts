@@ -57,9 +57,10 @@ export class ChunkPool {
   }
 
   #allocate(sizeBytes: number): SharedArrayBuffer {
-    this.#totalBytes += sizeBytes;
+    const buffer = largeBuffers.allocateShared(sizeBytes);
+    this.#totalBytes += buffer.byteLength;
     this.#discardLarge();
-    return new SharedArrayBuffer(sizeBytes);
+    return buffer;
   }
 
   #discardLarge(): void {

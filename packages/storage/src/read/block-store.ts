@@ -1,6 +1,6 @@
 /**
  * Provides SSTable blocks from the cache or the disk. While the disk is fast, reads run synchronously on the event
- * loop. Otherwise they run on the thread pool.
+ * loop. Otherwise they run on the thread pool, as does a lookup of a very large block if its caller can wait.
  *
  * In both modes, the work of reading and decompressing blocks in one event-loop turn is bounded:
  * - Synchronous reads have a budget per turn. Reads beyond the budget are deferred to later turns (`readSoon`), which
@@ -54,6 +54,9 @@ const TURN_BLOCKS = 128;
 const MAX_POOL_READS = 16;
 const POOL_READ_BYTES: number = 512 * 1024;
 
+/** Reading and checksumming a larger block would take too much of one turn, however fast the disk is. */
+const MAX_INLINE_BLOCK_BYTES: number = 4 * 1024 * 1024;
+
 const RENEWED_ENTRIES = 1024;
 
 /**
@@ -74,7 +77,8 @@ export class BlockStore implements BlockSource {
    * evicts cached blocks nor creates garbage. A returned block is valid only until the next read.
    */
   readonly uncached: BlockSource = {
-    peek: (owner, handle) => this.peek(owner, handle) ?? (this.mayBlock ? this.#readInto(owner, handle) : undefined),
+    peek: (owner, handle) =>
+      this.peek(owner, handle) ?? (this.mayBlockFor(handle) ? this.#readInto(owner, handle) : undefined),
   };
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
@@ -145,6 +149,10 @@ export class BlockStore implements BlockSource {
    */
   get mayBlock(): boolean {
     return this.readsInline && this.#turnHasBudget();
+  }
+
+  mayBlockFor(handle: BlockHandle): boolean {
+    return fitsOneTurn(handle) && this.mayBlock;
   }
 
   #turnHasBudget(): boolean {
@@ -362,6 +370,10 @@ export class BlockStore implements BlockSource {
     this.#isWatchingTurn = true;
     this.#ports.clock.onTurnEnd(this.#turnEnded);
   }
+}
+
+export function fitsOneTurn({ storedBytes }: BlockHandle): boolean {
+  return storedBytes <= MAX_INLINE_BLOCK_BYTES;
 }
 
 /**

@@ -11,6 +11,7 @@ import type { BlockRequest, Cursor } from '../cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import type { EngineKey } from '../key.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
+import { fitsOneTurn } from './block-store.ts';
 import { LOOKUP_KEY_ABSENT, LOOKUP_KEY_FOUND, LOOKUP_NEEDS_DISK_READ, LookupProgress } from './lookup.ts';
 import { NEEDS_DISK_ERROR } from './needs-disk.ts';
 import type { ReadTrace } from './read-trace.ts';
@@ -80,7 +81,7 @@ export class PointReader {
 
   #loadForLookup(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
     const { blocks } = this.#parts;
-    if (!this.#blocking && !blocks.mayBlock) return undefined;
+    if (!this.#blocking && !blocks.mayBlockFor(handle)) return undefined;
     this.#parts.lookup.diskReads += 1;
     this.#loaded = blocks.loadForLookup(owner, handle);
     return this.#loaded;
@@ -155,14 +156,14 @@ export class PointReader {
 
   /**
    * Waits for an event-loop turn whose budget for disk reads is not used up, and then loads the key's blocks
-   * synchronously. Resolves to `false`, without loading them, if the caller must use the thread pool instead.
+   * synchronously. Resolves to `false` if the caller must use the thread pool instead.
    */
   #loadInline(key: EngineKey, view: RecordView, held: BlockRequest[], own: boolean): Promise<boolean> {
     return new Promise((resolve, reject) => {
       this.#parts.blocks.readSoon((isInline) => {
         try {
-          if (isInline) this.#fetch(key, view, held, own);
-          resolve(isInline);
+          const isLoaded = isInline && this.#fetch(key, view, held, own);
+          resolve(isLoaded);
         } catch (error) {
           if (!(error instanceof Error)) throw error;
           reject(error);
@@ -171,17 +172,23 @@ export class PointReader {
     });
   }
 
-  #fetch(key: EngineKey, view: RecordView, held: BlockRequest[], own: boolean): void {
+  #fetch(key: EngineKey, view: RecordView, held: BlockRequest[], own: boolean): boolean {
     const { lookup, blocks } = this.#parts;
     this.#requireOpen();
     const progress = new LookupProgress();
     while (lookup.peekAgain(key, view, progress) === LOOKUP_NEEDS_DISK_READ) {
       const want = lookup.wants as BlockRequest;
+      if (!fitsOneTurn(want.handle)) {
+        // The load will outlast this turn, and blocks from `loadNow` do not.
+        if (!own) blocks.unpinLater(held.splice(0));
+        return false;
+      }
       lookup.diskReads += 1;
       blocks.pin(want, own ? blocks.loadOwned(want) : blocks.loadNow(want));
       held.push(want);
     }
     if (view.from >= RECORD_FROM_TABLES) this.#cacheRecord(key, view);
+    return true;
   }
 
   async #loadOnThePool(key: EngineKey, view: RecordView, held: BlockRequest[]): Promise<void> {
@@ -211,7 +218,7 @@ export class PointReader {
     const { blocks } = this.#parts;
     const want = cursor.wants;
     if (want === undefined) return new Promise((resolve) => this.#clock.onTurnEnd(resolve));
-    cursor.provide(blocks.mayBlock ? blocks.loadOwned(want) : await blocks.loadLater(want));
+    cursor.provide(blocks.mayBlockFor(want.handle) ? blocks.loadOwned(want) : await blocks.loadLater(want));
   }
 
   /** Implements `Engine.withLoaded`. */

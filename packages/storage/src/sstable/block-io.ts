@@ -21,7 +21,7 @@ const ROOM_BYTES = 64 * 1024;
 const MAX_KEPT_BLOCKS = 2;
 
 /** On the thread pool, a large block is read in parts of this size, so that no turn has to checksum all of it. */
-const PART_BYTES: number = 2 * 1024 * 1024;
+const PART_BYTES: number = 1024 * 1024;
 
 /** A block handle with the expected block type, which is verified on reading. */
 export interface TypedBlockHandle extends BlockHandle {

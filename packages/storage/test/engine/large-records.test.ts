@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { largeBuffers } from '@torc/base/large-buffers';
+import { NeedsDisk } from '../../src/read/needs-disk.ts';
 import { RecordView } from '../../src/read/record-view.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { keyOf, put, readRecord, readValue, recordOf, World } from '../support/world.ts';
@@ -148,4 +149,16 @@ test('a large chunk is reused, never as a regular one, until regular chunks need
   pool.give([second]);
   for (let n = 0; n < 55; n += 1) pool.take();
   assert.notEqual(pool.takeLarge(CHUNK_BYTES).buffer, first.buffer);
+});
+
+test('a very large block is read on the thread pool even from a fast disk, and once for all its readers', async () => {
+  const world = new World();
+  const value = LARGE.repeat(7);
+  const engine = await withRecordsOnDisk(world, [value]);
+  const key = keyOf('key 0');
+  assert.ok(engine.parts.blocks.mayBlock);
+  assert.throws(() => engine.read(key, new RecordView()), NeedsDisk);
+  const reads = [1, 2, 3].map(() => engine.load([key], new RecordView()).then(() => readValue(engine, key) === value));
+  assert.deepEqual(await world.scheduler.settle(Promise.all(reads)), [true, true, true]);
+  assert.equal(Math.floor(engine.parts.blocks.diskBytes / value.length), 1);
 });

@@ -8,6 +8,7 @@
  * 1. The buffer grows with the data received, not with the length that a header declares. It is at most twice the bytes
  *    received, until over 512 KiB of a frame have arrived. It then grows to the frame's size in one step.
  * 2. A frame that lies entirely within one chunk is not copied.
+ * 3. A large frame is checksummed as it arrives, so that its last chunk takes no longer than the others.
  */
 import { assert } from '@torc/base/assert';
 import { copyBytes } from '@torc/base/bytes';
@@ -19,6 +20,7 @@ import {
   hasValidHeaderChecksum,
   hasValidPayloadChecksum,
   frameKindByte,
+  LongFrameHeader,
   payloadLength,
   FRAME_KIND_LIVENESS_PROBE,
   type FrameKind,
@@ -56,6 +58,8 @@ export class FrameReader {
   #partialBytes = 0;
   /** Whether the next frame's header has been read and verified. */
   #isHeaderRead = false;
+  /** The header that the received part of a large frame would have. */
+  #expectedHeader: LongFrameHeader | undefined;
 
   /**
    * Starts accepting messages of up to `maxBytes`. Until then, only `FRAME_KIND_HELLO` and `FRAME_KIND_BYE` frames are
@@ -107,9 +111,17 @@ export class FrameReader {
     }
     const frameBytes = HEADER_BYTES + payloadLength(this.#partial, 0);
     this.#keep(Math.min(frameBytes - this.#partialBytes, this.#chunkEnd - this.#at));
+    if (frameBytes > LARGE_BUFFER_BYTES) this.#checksumReceivedPart();
     if (this.#partialBytes < frameBytes) return this.#needMore();
     this.#partialBytes = 0;
     return this.#deliver(this.#partial, 0, frameBytes);
+  }
+
+  #checksumReceivedPart(): void {
+    const frame = this.#partial;
+    const kind = frameKindByte(frame, 0) as FrameKind;
+    const header = (this.#expectedHeader ??= new LongFrameHeader(kind, this.#number, payloadLength(frame, 0)));
+    header.add(frame.subarray(HEADER_BYTES + header.checksummedBytes, this.#partialBytes));
   }
 
   #takeHeader(bytes: Uint8Array, at: number): boolean {
@@ -132,8 +144,10 @@ export class FrameReader {
   }
 
   #deliver(bytes: Uint8Array, at: number, frameBytes: number): FrameReadResult {
+    const isValid = this.#expectedHeader?.matches(bytes) ?? hasValidPayloadChecksum(bytes, at, this.#number);
     this.#isHeaderRead = false;
-    if (!hasValidPayloadChecksum(bytes, at, this.#number)) {
+    this.#expectedHeader = undefined;
+    if (!isValid) {
       this.#fail('a frame payload has a wrong checksum');
       return FRAME_ERROR;
     }
@@ -154,6 +168,7 @@ export class FrameReader {
       this.#partial = larger;
     }
     copyBytes(this.#chunk, this.#at, this.#at + count, this.#partial, this.#partialBytes);
+    largeBuffers.prefault(this.#partial.length, count, 'peer');
     this.#partialBytes = needed;
     this.#at += count;
   }

@@ -7,9 +7,10 @@
  *    TCP's 16-bit checksum is not enough: it misses one corrupt segment in 65,536, and the receiver would store the
  *    corrupt record under a new, valid checksum.
  */
-import { copyBytes, readU32, totalBytesOf, writeU32 } from '@torc/base/bytes';
+import { assert } from '@torc/base/assert';
+import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import { xxh32, xxh32OfParts } from '@torc/base/xxh32';
+import { xxh32, Xxh32Stream } from '@torc/base/xxh32';
 import { FRAME_LIMITS } from './limits.ts';
 
 export const HEADER_BYTES = 12;
@@ -54,16 +55,30 @@ export function writeFrame(
   return at + HEADER_BYTES + end - start;
 }
 
-/** Returns the header of a frame whose payload consists of `parts`. The caller must send them directly after it. */
-export function frameHeaderOfParts(kind: FrameKind, number: number, parts: readonly Uint8Array[]): Uint8Array {
-  const header = new Uint8Array(HEADER_BYTES);
-  const length = totalBytesOf(parts);
-  const seed = beginHeader(header, 0, kind, number, length);
-  const sum = usesXxh32(length)
-    ? xxh32OfParts(parts, seed)
-    : parts.reduce((before, part) => crc32c(part, 0, part.length, before), seed);
-  writeU32(header, SUM_AT, sum);
-  return header;
+/** The header of a frame whose payload is checksummed in parts. The payload must be longer than a handshake. */
+export class LongFrameHeader {
+  readonly bytes: Uint8Array = new Uint8Array(HEADER_BYTES);
+  readonly #checksum: Xxh32Stream;
+
+  constructor(kind: FrameKind, number: number, length: number) {
+    assert(usesXxh32(length), 'a short payload uses CRC-32C');
+    this.#checksum = new Xxh32Stream(beginHeader(this.bytes, 0, kind, number, length));
+  }
+
+  /** The length of the parts so far. Once that is the payload's length, `bytes` is complete. */
+  get checksummedBytes(): number {
+    return this.#checksum.length;
+  }
+
+  add(part: Uint8Array): void {
+    this.#checksum.update(part);
+    writeU32(this.bytes, SUM_AT, this.#checksum.digest());
+  }
+
+  /** Whether the frame that begins at `frame[0]` has the same payload checksum. */
+  matches(frame: Uint8Array): boolean {
+    return readU32(frame, SUM_AT) === readU32(this.bytes, SUM_AT);
+  }
 }
 
 /** Writes all of a header but the payload's checksum, and returns the seed of that checksum. */

@@ -165,3 +165,17 @@ test('writeFrame writes at the given offset and returns the end offset', () => {
   assert.equal(end, 7 + HEADER_BYTES + 10);
   assert.deepEqual(into.slice(7, end), frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(50).slice(10, 20)));
 });
+
+test('large frames that arrive in chunks are decoded, unless a bit of any chunk or of the checksum is flipped', () => {
+  const payload = pseudoRandomBytes(600_001, 6);
+  const hello = frameOf(FRAME_KIND_HELLO, 0, Uint8Array.of(1));
+  for (const flippedAt of [undefined, HEADER_BYTES - 1, HEADER_BYTES, 300_000, HEADER_BYTES + payload.length - 1]) {
+    const frames = [1, 2].map((number) => frameOf(FRAME_KIND_MESSAGE, number, payload));
+    const second = frames[1] as Uint8Array;
+    if (flippedAt !== undefined) second[flippedAt] = (second[flippedAt] as number) ^ 1;
+    const chunks = frames.flatMap((frame) => [frame.slice(0, 101), frame.slice(101, 400_007), frame.slice(400_007)]);
+    const found = read(new FrameReader(), [hello, ...chunks]).slice(1);
+    assert.equal(found.length, flippedAt === undefined ? 2 : 1);
+    for (const frame of found) assert.deepEqual(frame.payload, payload);
+  }
+});
