@@ -34,6 +34,7 @@ import {
   RESTART_AS_LONG_RUNNING_SIGNAL,
   RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL,
   KEY_IS_IN_DOUBT,
+  resumeAfter,
   MUST_RUN_ACROSS_SLOTS,
   RESTART_ACROSS_SLOTS_SIGNAL,
   RESTART_AFTER_FORMAT_UPGRADE_SIGNAL,
@@ -102,6 +103,8 @@ function attempt(
     const wait = waitForCollections(call, command);
     if (wait !== undefined) return wait;
   }
+  if (command.begin !== undefined && prepared === undefined && mayOvertakeWaiters(call, command))
+    return call.node.keyLocks.yieldToShortCommands().then(() => RETRY_COMMAND_AFTER_WAIT);
   const work = command.begin?.(call);
   if (work !== undefined) return work.then(begun, beginFailed);
   try {
@@ -143,7 +146,12 @@ function waitForKeyLocks(
 ): Promise<CommandPreparationResult> | undefined {
   const lock = call.node.keyLocks.any ? conflictingKeyLock(call, command) : undefined;
   if (lock?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(SCRIPT_BUSY_ERROR) });
-  return lock?.waited.then(() => next);
+  return lock && resumeAfter(call, lock.waited, next);
+}
+
+/** A flush opens its barrier in `begin`, so pipelined flushes could starve the commands that wait for them. */
+function mayOvertakeWaiters({ node, origin }: Call, { writes }: Command): boolean {
+  return writes && !origin.isEmbedded && node.keyLocks.areWaitersResuming;
 }
 
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
@@ -173,13 +181,12 @@ function restart(call: Call, command: Command, error: unknown): Promise<CommandP
     });
   }
   if (error === RESTART_ON_LOCKED_KEY_SIGNAL) {
-    return Promise.race(keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(
-      () => RETRY_COMMAND_AFTER_WAIT,
-    );
+    const waits = keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited);
+    return resumeAfter(call, Promise.race(waits), RETRY_COMMAND_AFTER_WAIT);
   }
   if (error === RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL) return workBudget.nextTurn().then(() => RETRY_COMMAND_AFTER_WAIT);
   if (error === RESTART_AFTER_FORMAT_UPGRADE_SIGNAL)
-    return call.node.formatGate.shortWait.then(() => RETRY_COMMAND_AFTER_WAIT);
+    return resumeAfter(call, call.node.formatGate.shortWait, RETRY_COMMAND_AFTER_WAIT);
   if (error !== RESTART_AS_LONG_RUNNING_SIGNAL) throw error;
   return runLong(call, command, undefined);
 }
@@ -190,7 +197,9 @@ function runLong(
   command: Command,
   prepared: CommandPreparationResult | undefined,
 ): Promise<CommandPreparationResult> {
-  if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
+  // The abandoned attempt may have used up this turn.
+  if (call.ringHost !== undefined && !call.origin.isForwarded)
+    return resumeAfter(call, Promise.resolve(), MUST_FORWARD_TO_LEADER);
   const { workMemory } = call.node;
   const hasWaited = prepared !== undefined;
   const work = { stage: workMemory.execution, mayWrite: !command.isRead, hasWaited };

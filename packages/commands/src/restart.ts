@@ -1,4 +1,5 @@
 /** The ways in which an execution is abandoned without side effects, and the ways in which it starts again. */
+import type { Call } from './call.ts';
 import type { CommandPreparationResult } from './command.ts';
 
 /** The exceptions below. Lua code cannot catch them, and a transaction survives them. */
@@ -47,3 +48,17 @@ export const MUST_FORWARD_TO_LEADER: CommandPreparationResult = {};
 /** These say that a forwarded command has changed nothing, and must be returned to its sender. */
 export const MUST_RUN_ACROSS_SLOTS: CommandPreparationResult = {};
 export const KEY_IS_IN_DOUBT: CommandPreparationResult = {};
+
+/**
+ * Resolves to `next` after a wait that any number of commands may share. Only a few of them continue in each event-loop
+ * turn. Calls of the embedded library continue at once, because later calls would overtake them.
+ */
+export function resumeAfter(
+  { node, origin }: Call,
+  wait: Promise<void>,
+  next: CommandPreparationResult,
+): Promise<CommandPreparationResult> {
+  if (origin.isEmbedded) return wait.then(() => next);
+  const isLong = next === RETRY_AS_LONG_RUNNING;
+  return wait.then(() => (isLong ? node.keyLocks.yieldToShortCommands() : node.workBudget.nextTurn())).then(() => next);
+}

@@ -198,19 +198,19 @@ export async function composeNodeParts(
   const recordStore = newRecordStore({ ports, engine, stamps, clock, workMemory }, options, actor);
   const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, recordStore });
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker, keyChanges }));
-  const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore });
+  const workBudget = new CommandWorkBudget(ports.clock);
+  const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore, workBudget });
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks, ports.probe);
   const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
   const base = { ports, clock, engine, pacer, recordStore, expirer, backgroundWriter, broker, stamps, keyLocks };
   const [sweep, collector] = [new ExpirySweep(base), new PageGarbageCollector({ ...base, buckets })];
-  const parts = { ...base, sweep, collector, workMemory, advice };
+  const parts = { ...base, sweep, collector, workBudget, workMemory, advice };
   const evictor = new Evictor({ ...parts, buckets, actor, random: ports.random.fork('eviction') }, settings);
   // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
   recordStart(engine, { actor, boot });
   return {
     ...withFlushParts({ ...parts, ...blockingParts(parts, actor), keyChanges, evictor }, role),
     keyspace: new Keyspace(recordStore),
-    workBudget: new CommandWorkBudget(ports.clock),
     uses: new MultiSlotUsageRecord(ports, buckets),
     identity: { actor, boot },
     limits,
@@ -219,10 +219,7 @@ export async function composeNodeParts(
 }
 
 type FlushParts = Pick<NodeParts, 'flushCollector' | 'flushMarkWriter'>;
-type PartsBeforeFlush = Omit<
-  NodeParts,
-  keyof FlushParts | 'keyspace' | 'workBudget' | 'uses' | 'identity' | 'limits' | 'buckets'
->;
+type PartsBeforeFlush = Omit<NodeParts, keyof FlushParts | 'keyspace' | 'uses' | 'identity' | 'limits' | 'buckets'>;
 
 function withFlushParts(parts: PartsBeforeFlush, role: Role): PartsBeforeFlush & FlushParts {
   const { engine, ports, recordStore, stamps } = parts;

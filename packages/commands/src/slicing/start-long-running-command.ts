@@ -7,7 +7,7 @@ import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandWork, CommandPreparationResult } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { sharedLocksOnCommandKeys } from '../locked-keys.ts';
-import { RETRY_AS_LONG_RUNNING } from '../restart.ts';
+import { resumeAfter, RETRY_AS_LONG_RUNNING } from '../restart.ts';
 import { commandKeysUpToLimit } from '../table/keys.ts';
 import { LongRunningCommand } from './long-running-command.ts';
 
@@ -26,11 +26,11 @@ export function startLongRunningCommand(
   const work = longWorkOf(call, command);
   const isExclusive = work.scope !== undefined;
   if (isExclusive && node.keyLocks.areAllBusy) return Promise.resolve({ failure: new CommandAborted(TOO_MANY) });
+  const vacancy = node.keyLocks.waitForVacancy(isExclusive, hasWaited);
+  if (vacancy !== undefined) return vacancy.then(() => RETRY_AS_LONG_RUNNING);
   // A lock that writes would outdate this run, and a write that waits must not be overtaken.
-  const wait =
-    node.keyLocks.waitForVacancy(isExclusive, hasWaited) ??
-    sharedLocksOnCommandKeys(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited)?.waited;
-  if (wait !== undefined) return wait.then(() => RETRY_AS_LONG_RUNNING);
+  const earlier = sharedLocksOnCommandKeys(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited);
+  if (earlier !== undefined) return resumeAfter(call, earlier.waited, RETRY_AS_LONG_RUNNING);
   const conflict = work.scope !== undefined && node.slotLocks.any ? claimSlots(call, work.scope) : undefined;
   if (conflict !== undefined) return Promise.reject(conflict);
   const run = new LongRunningCommand(call, work);

@@ -26,7 +26,8 @@ export function shouldEditInPages(call: Call, length: number, changedBytes: numb
   if (isPagedString(view)) return true;
   if (length < node.treeSizes.pagedStringBytes || node.keepsSiblings(call.db) || !hasRoomForPages(call)) return false;
   if (node.formatGate.isOpen) return true;
-  if (node.formatGate.shouldWait(length) && mayRestartCommand(call)) throw RESTART_AFTER_FORMAT_UPGRADE_SIGNAL;
+  if (!mayRestartCommand(call)) return node.formatGate.request();
+  if (node.formatGate.shouldWait(length)) throw RESTART_AFTER_FORMAT_UPGRADE_SIGNAL;
   return false;
 }
 

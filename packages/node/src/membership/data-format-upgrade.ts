@@ -41,6 +41,9 @@ export class DataFormatUpgrade implements FormatGatePolicy {
   readonly #deps: DataFormatUpgradeDeps;
   #attempt: Promise<void> | undefined;
   #attemptBeganMs = 0;
+  /** The wait that commands share during the current attempt, and the bytes that they would otherwise rewrite. */
+  #shortWait: Promise<void> | undefined;
+  #waitingBytes = 0;
   #retriesAtMs = 0;
 
   constructor(deps: DataFormatUpgradeDeps) {
@@ -57,6 +60,10 @@ export class DataFormatUpgrade implements FormatGatePolicy {
 
   get isDone(): boolean {
     return allowsTransactions(this.#deps.ring.topology);
+  }
+
+  get hasWaiters(): boolean {
+    return this.#shortWait !== undefined;
   }
 
   /** The reason why the upgrade has not happened. */
@@ -84,11 +91,24 @@ export class DataFormatUpgrade implements FormatGatePolicy {
   }
 
   attemptWithShortWait(rewriteBytes: number): Promise<void> | undefined {
-    const { clock } = this.#deps;
     const attempt = this.attemptIfPossible();
-    const waitMs = SHORT_WAIT_MS + rewriteBytes * WAIT_MS_PER_BYTE;
-    const leftMs = Math.floor(this.#attemptBeganMs + waitMs - clock.monotonicMs());
-    return attempt === undefined || leftMs <= 0 ? undefined : Promise.race([attempt, sleep(clock, leftMs)]);
+    if (attempt === undefined) return undefined;
+    this.#waitingBytes = (this.hasWaiters ? this.#waitingBytes : 0) + rewriteBytes;
+    if (this.#waitLeftMs() > 0) this.#shortWait ??= this.#waitShortly(attempt);
+    return this.#shortWait;
+  }
+
+  async #waitShortly(attempt: Promise<void>): Promise<void> {
+    const current = this.#attempt;
+    do await Promise.race([attempt, sleep(this.#deps.clock, Math.max(0, this.#waitLeftMs()))]);
+    while (this.#attempt === current && this.#waitLeftMs() > 0);
+    this.#shortWait = undefined;
+  }
+
+  /** Commands wait for about as long as all their rewrites would take. */
+  #waitLeftMs(): number {
+    const waitMs = Math.min(SHORT_WAIT_MS + this.#waitingBytes * WAIT_MS_PER_BYTE, PROPOSE_MS);
+    return Math.floor(this.#attemptBeganMs + waitMs - this.#deps.clock.monotonicMs());
   }
 
   /** Adds the upgrade, if it is possible now, to an edit whose format already lets replicas move. */

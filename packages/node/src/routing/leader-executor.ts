@@ -434,7 +434,7 @@ export class LeaderExecutor implements TransactionExecutor {
       if (latest?.body !== request.body) return;
       const nowMs = clock.monotonicMs();
       this.#loading.delete(id);
-      if (latest.isLate(nowMs)) this.#keepForRetry(id, latest.body);
+      if (latest.isLate(nowMs)) this.#keepForRetry(id, latest);
       this.#start(latest, nowMs);
       this.#deps.wake();
     };
@@ -447,15 +447,20 @@ export class LeaderExecutor implements TransactionExecutor {
     request.progress = 'paused';
   }
 
-  #keepForRetry(id: string, body: Uint8Array): void {
+  #keepForRetry(id: string, { body, mayBecomeHint }: ForwardedRequest): void {
+    if (mayBecomeHint === true) this.#deps.node.keyLocks.expectResend();
     this.#finishedLate.set(id, body);
     this.#deps.node.ports.clock.setTimer(KEEP_FINISHED_MS, () => this.#finishedLate.delete(id));
   }
 
   #scheduleReport(): void {
-    const { keyLocks, ports, recordStore, workBudget, workMemory } = this.#deps.node;
+    const { keyLocks, ports, recordStore, workMemory } = this.#deps.node;
     const mayWaitLong =
-      keyLocks.any || workBudget.hasWaiters || workMemory.waiterCount > 0 || recordStore.slotLocks.any;
+      keyLocks.any ||
+      keyLocks.areWaitersResuming ||
+      recordStore.formatGate.hasWaiters ||
+      workMemory.waiterCount > 0 ||
+      recordStore.slotLocks.any;
     if (this.#isReportDue || !mayWaitLong || this.#loading.size === 0) return;
     this.#isReportDue = true;
     ports.clock.setTimer(REPORT_MS, () => {

@@ -4,11 +4,13 @@
  */
 export interface FormatGatePolicy {
   readonly isDone: boolean;
+  /** Whether a promise of `attemptWithShortWait` is pending. */
+  readonly hasWaiters: boolean;
   /** Proposes the upgrade if it may succeed now, and returns a promise for the end of that attempt. */
   attemptIfPossible(): Promise<void> | undefined;
   /**
    * Like `attemptIfPossible`, but covers only the first moments of an attempt, and returns `undefined` after them. They
-   * last longer for a command that would otherwise rewrite many bytes.
+   * last longer if the waiting commands would otherwise rewrite many bytes.
    */
   attemptWithShortWait(rewriteBytes: number): Promise<void> | undefined;
 }
@@ -21,6 +23,10 @@ export class FormatGate {
 
   get isOpen(): boolean {
     return this.policy === undefined || this.policy.isDone;
+  }
+
+  get hasWaiters(): boolean {
+    return this.policy?.hasWaiters === true;
   }
 
   /** Returns whether the gate is open. If not, asks the ring to open it for later commands. */

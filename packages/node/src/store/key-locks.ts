@@ -2,8 +2,10 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
+import type { CommandWorkBudget } from '../time/command-work-budget.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { RateLimitedWakeQueue } from '../time/rate-limited-wake-queue.ts';
+import { sleep } from '../time/sleep.ts';
 import { KeyLock, type KeyLockEndReason, type KeyLockOptions } from './key-lock.ts';
 import type { RecordStore } from './record-store.ts';
 
@@ -13,10 +15,14 @@ import type { RecordStore } from './record-store.ts';
  */
 export const MAX_KEY_LOCKS = 4;
 
+/** The time for which new locks wait for the retry of a returned write. It covers one round trip. */
+const RESEND_MS = 150;
+
 interface KeyLocksDeps {
   readonly clock: Clock;
   readonly expiryClock: ExpiryClock;
   readonly recordStore: RecordStore;
+  readonly workBudget: CommandWorkBudget;
 }
 
 export class KeyLocks {
@@ -35,6 +41,9 @@ export class KeyLocks {
   #isStopped = false;
   /** Whether a lock has ended in this turn. Its waiters then go before the next command of its client's pipeline. */
   #isWaking = false;
+  /** Set while a write that has waited for a lock is being sent again. */
+  #resend: Promise<void> | undefined;
+  #yieldingCount = 0;
   #keepsOpen = false;
   readonly #onWrite = (key: EngineKey): void => {
     if (this.#keepsOpen) return;
@@ -43,10 +52,11 @@ export class KeyLocks {
 
   constructor(deps: KeyLocksDeps) {
     this.#deps = deps;
-    this.#exclusiveQueue = new RateLimitedWakeQueue(deps.clock, () =>
+    const defer = (wake: () => void): void => void this.#yieldToLockWaiters().then(wake);
+    this.#exclusiveQueue = new RateLimitedWakeQueue(defer, () =>
       this.areAllBusy ? MAX_KEY_LOCKS : this.#vacancies(true),
     );
-    this.#sharedQueue = new RateLimitedWakeQueue(deps.clock, () => this.#vacancies(false));
+    this.#sharedQueue = new RateLimitedWakeQueue(defer, () => this.#vacancies(false));
   }
 
   /** Whether no exclusive lock can be opened, and it is useless to wait for that. */
@@ -54,11 +64,48 @@ export class KeyLocks {
     return this.all.filter(({ isBusy }) => isBusy).length >= MAX_KEY_LOCKS;
   }
 
+  /** Whether a new lock could overtake commands that have waited for an earlier one. */
+  get areWaitersResuming(): boolean {
+    return this.#isWaking || this.#yieldingCount > 0 || this.#deps.workBudget.hasWaiters || this.#resend !== undefined;
+  }
+
   /** Returns a promise if a new lock must wait. `hasWaited` keeps the place of a caller that has waited before. */
   waitForVacancy(isExclusive: boolean, hasWaited: boolean): Promise<void> | undefined {
     const queue = isExclusive ? this.#exclusiveQueue : this.#sharedQueue;
-    const mayOpen = this.#vacancies(isExclusive) > 0 && (hasWaited || (queue.length === 0 && !this.#isWaking));
-    return mayOpen ? undefined : queue.wait(hasWaited);
+    const mayOvertake = queue.length > 0 || this.areWaitersResuming;
+    return this.#vacancies(isExclusive) > 0 && (hasWaited || !mayOvertake) ? undefined : queue.wait(hasWaited);
+  }
+
+  /**
+   * Resolves when the short commands that waited for an earlier lock have had their turn. Consecutive locks would
+   * otherwise starve them.
+   */
+  async yieldToShortCommands(): Promise<void> {
+    this.#yieldingCount += 1;
+    // The short commands join the queue during this turn.
+    await this.#turnEnd();
+    await this.#deps.workBudget.nextTurn();
+    // Some of them may have been woken together with this call, and have yet to run.
+    await this.#turnEnd();
+    await this.#resend;
+    this.#yieldingCount -= 1;
+  }
+
+  /** A run that waits for a vacancy is newer than the long runs that wait for a lock, so it yields one turn later. */
+  async #yieldToLockWaiters(): Promise<void> {
+    await this.#turnEnd();
+    await this.yieldToShortCommands();
+  }
+
+  #turnEnd(): Promise<void> {
+    return new Promise((resolve) => this.#deps.clock.onTurnEnd(resolve));
+  }
+
+  /**
+   * Call when a write has waited beyond its time limit, and is returned to its sender. New locks wait for its retry.
+   */
+  expectResend(): void {
+    this.#resend ??= sleep(this.#deps.clock, RESEND_MS).then(() => (this.#resend = undefined));
   }
 
   open(place: KeyLockOptions): KeyLock {

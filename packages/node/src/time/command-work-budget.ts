@@ -5,6 +5,9 @@
  * 1. A run is long once it has used `RUN_MS` of CPU time, or `RUN_UNITS` of counted work. Time in which the process
  *    waits for a core does not count.
  * 2. Once earlier runs have used up a turn, further runs wait for a later turn, unless they are small.
+ * 3. Waiting runs resume at the end of a turn, and only if it was not used up. Otherwise they would follow its runs
+ *    with no network input in between.
+ * 4. Commands that waited for a lock resume through the same queue, so only a few run in each turn.
  *
  * `EventLoopTurnTimeBudget` decides whether a connection may start its next command. This budget also covers forwarded
  * commands, and commands that resume after a wait.
@@ -27,7 +30,11 @@ const SMALL_UNITS = 128;
 /** Used instead of `SMALL_MS` once the turn's budget is spent. A run's work is discarded when it is postponed. */
 const SMALL_MS_IN_FULL_TURN = 0.25;
 
-const WAKES_PER_TURN = 32;
+/** The first run may use up the turn. Each of the others then wastes its start, and waits again. */
+const WAKES_PER_TURN = 8;
+
+/** The minimum fraction of the queue that is woken in a turn. A very long queue would otherwise take seconds. */
+const MIN_WOKEN_SHARE = 1 / 32;
 
 /** `long`: the run must continue over several turns. `postponed`: it must start again after `nextTurn`. */
 export type CommandWorkBudgetVerdict = 'within' | 'long' | 'postponed';
@@ -36,9 +43,14 @@ export class CommandWorkBudget {
   readonly #clock: Clock;
   readonly #queue: RateLimitedWakeQueue;
   readonly #onTurnEnd = (): void => {
+    this.#isPausing = this.#isTurnFull && !this.#isPausing;
+    if (this.#isPausing) return this.#clock.onTurnEnd(this.#onTurnEnd);
     this.#turnUnits = 0;
     this.#turnMs = 0;
+    this.#queue.schedule();
   };
+  /** Whether the budget stays used up for the turn after the one that has spent it. */
+  #isPausing = false;
   #depth = 0;
   #runUnits = 0;
   #beganMs = 0;
@@ -49,7 +61,10 @@ export class CommandWorkBudget {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#queue = new RateLimitedWakeQueue(clock, () => WAKES_PER_TURN);
+    this.#queue = new RateLimitedWakeQueue(
+      (wake) => clock.onTurnEnd(wake),
+      () => (this.#isTurnFull ? 0 : Math.max(WAKES_PER_TURN, Math.floor(this.#queue.length * MIN_WOKEN_SHARE))),
+    );
   }
 
   get hasWaiters(): boolean {
@@ -70,7 +85,7 @@ export class CommandWorkBudget {
     const clock = this.#clock;
     this.#runUnits += units;
     const elapsedMs = clock.monotonicMs() - this.#beganMs;
-    const isTurnFull = this.#turnUnits >= TURN_UNITS || this.#turnMs >= TURN_MS;
+    const isTurnFull = this.#isTurnFull;
     if (this.#runUnits < SMALL_UNITS && elapsedMs < (isTurnFull ? SMALL_MS_IN_FULL_TURN : SMALL_MS)) return 'within';
     if (isTurnFull) return 'postponed';
     this.#baseCpuMs ??= clock.cpuMs();
@@ -88,5 +103,9 @@ export class CommandWorkBudget {
 
   nextTurn(): Promise<void> {
     return this.#queue.wait();
+  }
+
+  get #isTurnFull(): boolean {
+    return this.#turnUnits >= TURN_UNITS || this.#turnMs >= TURN_MS;
   }
 }

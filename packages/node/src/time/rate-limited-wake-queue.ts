@@ -1,15 +1,17 @@
 /** A first-in, first-out queue of waiting commands. It wakes only a few in each event-loop turn. */
-import type { Clock } from '@torc/base/ports/clock';
 
 export class RateLimitedWakeQueue {
-  readonly #clock: Clock;
+  readonly #defer: (wake: () => void) => void;
   readonly #wakeCount: () => number;
   readonly #waiters: (() => void)[] = [];
   #isScheduled = false;
 
-  /** `wakeCount` returns how many waiters may continue now. After it has returned 0, call `schedule` again. */
-  constructor(clock: Clock, wakeCount: () => number) {
-    this.#clock = clock;
+  /**
+   * `defer` calls back at the end of the turn, or later. `wakeCount` then returns how many waiters may continue. After
+   * it has returned 0, call `schedule` again.
+   */
+  constructor(defer: (wake: () => void) => void, wakeCount: () => number) {
+    this.#defer = defer;
     this.#wakeCount = wakeCount;
   }
 
@@ -26,11 +28,11 @@ export class RateLimitedWakeQueue {
     });
   }
 
-  /** Wakes waiters at the end of this turn. It continues in later turns, because a woken client may have gone. */
+  /** Wakes waiters soon. It continues in later turns, because a woken client may have gone. */
   schedule(): void {
     if (this.#isScheduled || this.#waiters.length === 0) return;
     this.#isScheduled = true;
-    this.#clock.onTurnEnd(() => {
+    this.#defer(() => {
       this.#isScheduled = false;
       const woken = this.#waiters.splice(0, this.#wakeCount());
       for (const wake of woken) wake();

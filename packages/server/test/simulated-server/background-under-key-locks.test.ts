@@ -42,7 +42,7 @@ async function readUntil(world: RespWorld, commands: string[], isDone: () => boo
   const counts = readers.map(({ replies }) => replies.length);
   const haveAdvanced = (): boolean => readers.every(({ replies }, at) => replies.length > (counts[at] ?? 0));
   assert.ok(await world.scheduler.runUntil(haveAdvanced, 7000), 'the readers are starved');
-  assert.ok(world.node.keyLocks.any);
+  assert.ok(await world.scheduler.runUntil(() => world.node.keyLocks.any, 1), 'the reads are not long');
   assert.deepEqual(new Set(readers.flatMap(({ replies }) => replies)), new Set(['nothing']));
 }
 

@@ -262,3 +262,12 @@ for (const [kind, last] of [
     assert.deepEqual(await ask(world, 'EXISTS first n'), ['0']);
   });
 }
+
+test('a read is not starved by a pipeline of flushes', async () => {
+  const world = await RespWorld.open();
+  await ask(world, `MSET ${words(3000, (n) => `k${n} v`)}`);
+  const flusher = start(world, ...Array.from({ length: 40 }, (_, n) => ['FLUSHDB', `SET round ${n}`]).flat());
+  await world.scheduler.runUntil(() => world.node.keyLocks.any, 1000);
+  assert.deepEqual(await ask(world, 'GET round'), ['0']);
+  await answered(world, flusher, 80);
+});

@@ -140,6 +140,24 @@ test('a command does not wait long for a ring that cannot agree on the new forma
   assert.ok(tookMs < 300, `${tookMs} ms`);
 });
 
+test('many commands wait longer for the new format than one, because each would rewrite the string', async () => {
+  for (const [clientCount, [minMs, maxMs]] of [
+    [1, [200, 300]],
+    [100, [600, 900]],
+  ] as const) {
+    const ring = await SimRing.start({ nodes: 5, startupMs: 10_000 });
+    const leader = ring.leader('k') as string;
+    await ring.pipeline(leader)(fill('k', 100_000));
+    ring.cutOff(leader, ring.replicas('k').find((id) => id !== leader) as string);
+    const beganMs = ring.world.scheduler.nowMs();
+    const timesMs: number[] = [];
+    const onReply = () => timesMs.push(ring.world.scheduler.nowMs() - beganMs);
+    for (let n = 0; n < clientCount; n += 1) ring.openSocket(leader, onReply).receive(Buffer.from('APPEND k y\r\n'));
+    await ring.world.until(() => timesMs.length === clientCount, { stepMs: 100 });
+    assert.ok(Math.min(...timesMs) >= minMs && Math.max(...timesMs) <= maxMs, timesMs.join());
+  }
+});
+
 test('without a leader, a paged string is read from cold pages, and SET replaces it', async () => {
   const { ring, follower, ask, count } = await start({ always: ['turn-has-no-room-for-reads'] });
   await ask(fill('k', 100_000), 'SETRANGE k 50000 middle');
