@@ -103,7 +103,12 @@ function attempt(
     const wait = waitForCollections(call, command);
     if (wait !== undefined) return wait;
   }
-  if (command.begin !== undefined && prepared === undefined && mayOvertakeWaiters(call, command))
+  if (
+    mayOpenBarrier(command) &&
+    prepared === undefined &&
+    !call.origin.isEmbedded &&
+    call.node.keyLocks.areWaitersResuming
+  )
     return call.node.keyLocks.yieldToShortCommands().then(() => RETRY_COMMAND_AFTER_WAIT);
   const work = command.begin?.(call);
   if (work !== undefined) return work.then(begun, beginFailed);
@@ -146,12 +151,12 @@ function waitForKeyLocks(
 ): Promise<CommandPreparationResult> | undefined {
   const lock = call.node.keyLocks.any ? conflictingKeyLock(call, command) : undefined;
   if (lock?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(SCRIPT_BUSY_ERROR) });
-  return lock && resumeAfter(call, lock.waited, next);
+  return lock && resumeAfter(call, lock.waited, next, next === RETRY_AS_LONG_RUNNING || mayOpenBarrier(command));
 }
 
-/** A flush opens its barrier in `begin`, so pipelined flushes could starve the commands that wait for them. */
-function mayOvertakeWaiters({ node, origin }: Call, { writes }: Command): boolean {
-  return writes && !origin.isEmbedded && node.keyLocks.areWaitersResuming;
+/** A flush opens its barrier in `begin`. Like a long run, it must first yield to the waiters of earlier locks. */
+function mayOpenBarrier({ begin, writes }: Command): boolean {
+  return begin !== undefined && writes;
 }
 
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
@@ -197,7 +202,7 @@ function runLong(
   command: Command,
   prepared: CommandPreparationResult | undefined,
 ): Promise<CommandPreparationResult> {
-  // The abandoned attempt may have used up this turn.
+  // The abandoned attempt may have used up this turn, so the command is forwarded in a later one.
   if (call.ringHost !== undefined && !call.origin.isForwarded)
     return resumeAfter(call, Promise.resolve(), MUST_FORWARD_TO_LEADER);
   const { workMemory } = call.node;

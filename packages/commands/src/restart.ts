@@ -57,8 +57,11 @@ export function resumeAfter(
   { node, origin }: Call,
   wait: Promise<void>,
   next: CommandPreparationResult,
+  opensLock: boolean = next === RETRY_AS_LONG_RUNNING,
 ): Promise<CommandPreparationResult> {
   if (origin.isEmbedded) return wait.then(() => next);
-  const isLong = next === RETRY_AS_LONG_RUNNING;
-  return wait.then(() => (isLong ? node.keyLocks.yieldToShortCommands() : node.workBudget.nextTurn())).then(() => next);
+  const { keyLocks } = node;
+  return wait
+    .then(() => (opensLock ? keyLocks.yieldToShortCommands() : keyLocks.resumeShortCommand()))
+    .then(() => next);
 }

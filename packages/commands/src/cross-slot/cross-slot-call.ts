@@ -155,7 +155,7 @@ export class CrossSlotCall implements CrossSlotCommand {
 
   /** A transaction must not queue with its locks, because the runs ahead of it may be waiting for them. */
   async #requireVacancy({ transaction }: AcquiredRecords, isExclusive: boolean): Promise<void> {
-    const vacancy = this.#call.node.keyLocks.waitForVacancy(isExclusive, this.#hasWaitedForVacancy);
+    const vacancy = this.#call.node.keyLocks.waitForVacancy(isExclusive, this.#hasWaitedForVacancy, true);
     if (vacancy === undefined) return;
     this.#hasWaitedForVacancy = true;
     if (!this.#call.node.probe.planted('queues-with-locks')) transaction.abort();

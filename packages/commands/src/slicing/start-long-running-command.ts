@@ -26,7 +26,7 @@ export function startLongRunningCommand(
   const work = longWorkOf(call, command);
   const isExclusive = work.scope !== undefined;
   if (isExclusive && node.keyLocks.areAllBusy) return Promise.resolve({ failure: new CommandAborted(TOO_MANY) });
-  const vacancy = node.keyLocks.waitForVacancy(isExclusive, hasWaited);
+  const vacancy = node.keyLocks.waitForVacancy(isExclusive, hasWaited, call.origin.isEmbedded);
   if (vacancy !== undefined) return vacancy.then(() => RETRY_AS_LONG_RUNNING);
   // A lock that writes would outdate this run, and a write that waits must not be overtaken.
   const earlier = sharedLocksOnCommandKeys(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited);

@@ -9,8 +9,8 @@ export interface FormatGatePolicy {
   /** Proposes the upgrade if it may succeed now, and returns a promise for the end of that attempt. */
   attemptIfPossible(): Promise<void> | undefined;
   /**
-   * Like `attemptIfPossible`, but covers only the first moments of an attempt, and returns `undefined` after them. They
-   * last longer if the waiting commands would otherwise rewrite many bytes.
+   * Like `attemptIfPossible`, but with a timeout from the start of the attempt, after which it returns `undefined`. The
+   * timeout grows with the bytes that the waiting commands would otherwise rewrite.
    */
   attemptWithShortWait(rewriteBytes: number): Promise<void> | undefined;
 }

@@ -41,7 +41,9 @@ export class KeyLocks {
   #isStopped = false;
   /** Whether a lock has ended in this turn. Its waiters then go before the next command of its client's pipeline. */
   #isWaking = false;
-  /** Set while a write that has waited for a lock is being sent again. */
+  /** The number of short commands whose wait has ended, and that have not run yet. */
+  #resumingCount = 0;
+  /** Set for `RESEND_MS` after the last call of `expectResend`. */
   #resend: Promise<void> | undefined;
   #yieldingCount = 0;
   #keepsOpen = false;
@@ -64,16 +66,29 @@ export class KeyLocks {
     return this.all.filter(({ isBusy }) => isBusy).length >= MAX_KEY_LOCKS;
   }
 
-  /** Whether a new lock could overtake commands that have waited for an earlier one. */
+  /** Whether a new lock could overtake commands that are about to resume, as after an earlier lock. */
   get areWaitersResuming(): boolean {
     return this.#isWaking || this.#yieldingCount > 0 || this.#deps.workBudget.hasWaiters || this.#resend !== undefined;
   }
 
-  /** Returns a promise if a new lock must wait. `hasWaited` keeps the place of a caller that has waited before. */
-  waitForVacancy(isExclusive: boolean, hasWaited: boolean): Promise<void> | undefined {
+  /**
+   * Returns a promise if a new lock must wait. `hasWaited` keeps the place of a caller that has waited before. With
+   * `isWaitCostly`, the caller need not let resuming commands go first: an embedded call would be overtaken by later
+   * ones, and a command across slots would abort.
+   */
+  waitForVacancy(isExclusive: boolean, hasWaited: boolean, isWaitCostly = false): Promise<void> | undefined {
+    // Another lock has ended while the caller yielded. No lock opens meanwhile, so this does not repeat for long.
+    if (hasWaited && !isWaitCostly && (this.#isWaking || this.#resumingCount > 0)) return this.yieldToShortCommands();
     const queue = isExclusive ? this.#exclusiveQueue : this.#sharedQueue;
-    const mayOvertake = queue.length > 0 || this.areWaitersResuming;
+    const mayOvertake = queue.length > 0 || (isWaitCostly ? this.#isWaking : this.areWaitersResuming);
     return this.#vacancies(isExclusive) > 0 && (hasWaited || !mayOvertake) ? undefined : queue.wait(hasWaited);
+  }
+
+  /** Resolves when a command that needs no lock of its own may continue after a wait. */
+  async resumeShortCommand(): Promise<void> {
+    this.#resumingCount += 1;
+    await this.#deps.workBudget.nextTurn();
+    this.#deps.clock.onTurnEnd(() => (this.#resumingCount -= 1));
   }
 
   /**
@@ -82,7 +97,7 @@ export class KeyLocks {
    */
   async yieldToShortCommands(): Promise<void> {
     this.#yieldingCount += 1;
-    // The short commands join the queue during this turn.
+    // The short commands join the work budget's queue during this turn.
     await this.#turnEnd();
     await this.#deps.workBudget.nextTurn();
     // Some of them may have been woken together with this call, and have yet to run.
@@ -105,7 +120,10 @@ export class KeyLocks {
    * Call when a write has waited beyond its time limit, and is returned to its sender. New locks wait for its retry.
    */
   expectResend(): void {
-    this.#resend ??= sleep(this.#deps.clock, RESEND_MS).then(() => (this.#resend = undefined));
+    const resend: Promise<void> = sleep(this.#deps.clock, RESEND_MS).then(() => {
+      if (this.#resend === resend) this.#resend = undefined;
+    });
+    this.#resend = resend;
   }
 
   open(place: KeyLockOptions): KeyLock {

@@ -5,8 +5,7 @@
  * 1. A run is long once it has used `RUN_MS` of CPU time, or `RUN_UNITS` of counted work. Time in which the process
  *    waits for a core does not count.
  * 2. Once earlier runs have used up a turn, further runs wait for a later turn, unless they are small.
- * 3. Waiting runs resume at the end of a turn, and only if it was not used up. Otherwise they would follow its runs
- *    with no network input in between.
+ * 3. After a full turn, waiting runs pause for a turn, so that network input is read first.
  * 4. Commands that waited for a lock resume through the same queue, so only a few run in each turn.
  *
  * `EventLoopTurnTimeBudget` decides whether a connection may start its next command. This budget also covers forwarded
@@ -30,7 +29,7 @@ const SMALL_UNITS = 128;
 /** Used instead of `SMALL_MS` once the turn's budget is spent. A run's work is discarded when it is postponed. */
 const SMALL_MS_IN_FULL_TURN = 0.25;
 
-/** The first run may use up the turn. Each of the others then wastes its start, and waits again. */
+/** Kept small: if the first run uses up the turn, the others are abandoned and queued again. */
 const WAKES_PER_TURN = 8;
 
 /** The minimum fraction of the queue that is woken in a turn. A very long queue would otherwise take seconds. */
@@ -43,11 +42,12 @@ export class CommandWorkBudget {
   readonly #clock: Clock;
   readonly #queue: RateLimitedWakeQueue;
   readonly #onTurnEnd = (): void => {
-    this.#isPausing = this.#isTurnFull && !this.#isPausing;
+    const hasPaused = this.#isPausing;
+    this.#isPausing = this.#isTurnFull && !hasPaused;
     if (this.#isPausing) return this.#clock.onTurnEnd(this.#onTurnEnd);
     this.#turnUnits = 0;
     this.#turnMs = 0;
-    this.#queue.schedule();
+    if (hasPaused) this.#queue.wakeNow();
   };
   /** Whether the budget stays used up for the turn after the one that has spent it. */
   #isPausing = false;

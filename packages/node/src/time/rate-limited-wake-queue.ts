@@ -34,9 +34,13 @@ export class RateLimitedWakeQueue {
     this.#isScheduled = true;
     this.#defer(() => {
       this.#isScheduled = false;
-      const woken = this.#waiters.splice(0, this.#wakeCount());
-      for (const wake of woken) wake();
-      if (woken.length > 0) this.schedule();
+      this.wakeNow();
     });
+  }
+
+  wakeNow(): void {
+    const woken = this.#waiters.splice(0, this.#wakeCount());
+    for (const wake of woken) wake();
+    if (woken.length > 0) this.schedule();
   }
 }

@@ -33,7 +33,7 @@ test('waiting runs do not resume at the end of a turn that is used up, and then 
     await Promise.resolve();
   }
   assert.deepEqual(
-    [0, 1, 2, 3, 4].map((one) => turns.filter((other) => other === one).length),
-    [0, 0, 8, 8, 4],
+    [0, 1, 2, 3].map((one) => turns.filter((other) => other === one).length),
+    [0, 8, 8, 4],
   );
 });

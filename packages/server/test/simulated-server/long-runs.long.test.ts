@@ -5,6 +5,7 @@ import { Refusal } from '@torc/base/errors';
 import { argsFromValues } from '@torc/commands/args';
 import { encodeForwardedCommand } from '@torc/commands/routing/wire-format';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
+import { KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
@@ -270,4 +271,27 @@ test('a read is not starved by a pipeline of flushes', async () => {
   await world.scheduler.runUntil(() => world.node.keyLocks.any, 1000);
   assert.deepEqual(await ask(world, 'GET round'), ['0']);
   await answered(world, flusher, 80);
+});
+
+test('a short write is not starved by many long runs that lock its key one after another', async (t) => {
+  // Each run pauses once. Tiny slices would take virtual time instead, in which any queue drains.
+  const paused = new WeakSet<KeyLockTimeSlicer>();
+  t.mock.getter(KeyLockTimeSlicer.prototype, 'isSliceOver', function (this: KeyLockTimeSlicer) {
+    const isFirst = !paused.has(this);
+    paused.add(this);
+    return isFirst;
+  });
+  const world = await RespWorld.open({ always: ['command-runs-long'] });
+  await ask(world, `ZADD source ${words(100, (n) => `${n} m${n}`)}`);
+  const other = new PlainClient(world);
+  const writers = Array.from({ length: 90 }, () => new PlainClient(world));
+  const runs = (): number => world.probe.counts.get('command: runs in slices') ?? 0;
+  const runsBefore = runs();
+  for (const writer of writers) writer.send('ZUNIONSTORE a 1 source');
+  assert.ok(await world.scheduler.runUntil(() => runs() === runsBefore + 5 && world.node.keyLocks.any, 1000));
+  other.send('SET source string');
+  assert.deepEqual(await answered(world, other, 1), ['OK']);
+  for (const writer of writers) await answered(world, writer, 1);
+  const earlierCount = writers.filter(({ replies }) => replies[0] === '100').length;
+  assert.equal(earlierCount, 5);
 });
