@@ -47,11 +47,13 @@ function ring(seed: string, partitionBits = 3): Promise<SimRing> {
 }
 
 async function writeAll(cluster: SimRing, names: readonly string[], more: Partial<SimRequest> = {}): Promise<void> {
-  // Few at a time: a simulated node has memory for a few dozen writes.
+  // Few at a time: a simulated node has memory for a few dozen writes, and must flush them before the next ones.
   for (let at = 0; at < names.length; at += 20) {
     const writes = names.slice(at, at + 20).map((name) => cluster.startWrite('a1', name, 'value', 'strict', more));
     for (const { outcome, code } of await cluster.world.settle(Promise.all(writes)))
       assert.equal(outcome, 'applied', code);
+    const engines = cluster.world.members.flatMap(({ member }) => member?.node.engine ?? []);
+    await cluster.world.until(() => engines.every(({ parts }) => parts.memtables.frozen.length === 0), { stepMs: 5 });
   }
 }
 
