@@ -13,8 +13,13 @@ const BRANCHES: Partial<Record<(typeof PATCH_REPLICATION_SCENARIOS)[number], str
 
 for (const scenario of PATCH_REPLICATION_SCENARIOS) {
   test(`replicas of a hash and a list that are updated by patches end up equal when ${scenario}`, async () => {
-    const { violations, reached } = await runPatchReplicationWorkload(scenario, SEED, []);
-    assert.deepEqual(violations, []);
+    const reached = new Set<string>();
+    // With random crashes, a single run can end before any follower has flushed ahead of its leader.
+    for (const seed of scenario === 'nodes crash' ? [SEED, SEED + 1, SEED + 2] : [SEED]) {
+      const result = await runPatchReplicationWorkload(scenario, seed, []);
+      assert.deepEqual(result.violations, [], `seed ${seed}`);
+      for (const name of result.reached.keys()) reached.add(name);
+    }
     const branch = BRANCHES[scenario];
     if (branch !== undefined) assert.ok(reached.has(branch), `${branch} was not reached`);
   });
