@@ -13,7 +13,7 @@
  * 5. Until `enable` is called, the pool only allocates and keeps nothing. The simulator and the main thread of an
  *    embedded node never call it.
  * 6. While a large input arrives, the buffers for its next copies are prefaulted. There are at most three of them, and
- *    each is freed after `IDLE_MS` without an input of its size.
+ *    each is released after one to two `IDLE_MS` without an input of its size.
  */
 import { detachViews, freeBufferNow } from './bytes.ts';
 import { PrefaultedBuffer } from './prefaulted-buffer.ts';
@@ -30,7 +30,7 @@ export const LARGE_BUFFER_SLACK_BYTES: number = MIB / 4;
 const MAX_SPARE_BYTES = 54 * MIB;
 const IDLE_MS = 2000;
 
-/** The page faults of a shorter input's copies fit into one event-loop turn. */
+/** Minimum input size for prefaulting. Smaller inputs cause too few page faults to stall the event loop. */
 const MIN_PREFAULTED_BYTES = 4 * MIB;
 
 /** A full garbage collection is forced once this much shared memory has been discarded. */

@@ -154,7 +154,7 @@ function waitForKeyLocks(
   return lock && resumeAfter(call, lock.waited, next, next === RETRY_AS_LONG_RUNNING || mayOpenBarrier(command));
 }
 
-/** A flush opens its barrier in `begin`. Like a long run, it must first yield to the waiters of earlier locks. */
+/** Whether the command may lock a whole database in its `begin` step, as FLUSHDB does. */
 function mayOpenBarrier({ begin, writes }: Command): boolean {
   return begin !== undefined && writes;
 }

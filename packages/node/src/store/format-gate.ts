@@ -4,7 +4,7 @@
  */
 export interface FormatGatePolicy {
   readonly isDone: boolean;
-  /** Whether a promise of `attemptWithShortWait` is pending. */
+  /** Whether commands are waiting for the format upgrade in `attemptWithShortWait`. */
   readonly hasWaiters: boolean;
   /** Proposes the upgrade if it may succeed now, and returns a promise for the end of that attempt. */
   attemptIfPossible(): Promise<void> | undefined;

@@ -15,7 +15,7 @@ import type { RecordStore } from './record-store.ts';
  */
 export const MAX_KEY_LOCKS = 4;
 
-/** The time for which new locks wait for the retry of a returned write. It covers one round trip. */
+/** Delay of new locks while a peer resends a timed-out write. With a longer round trip, the write waits again. */
 const RESEND_MS = 150;
 
 interface KeyLocksDeps {
@@ -66,7 +66,7 @@ export class KeyLocks {
     return this.all.filter(({ isBusy }) => isBusy).length >= MAX_KEY_LOCKS;
   }
 
-  /** Whether a new lock could overtake commands that are about to resume, as after an earlier lock. */
+  /** Whether waiting commands are about to resume. A lock that opened now could block them again. */
   get areWaitersResuming(): boolean {
     return this.#isWaking || this.#yieldingCount > 0 || this.#deps.workBudget.hasWaiters || this.#resend !== undefined;
   }
@@ -77,7 +77,7 @@ export class KeyLocks {
    * ones, and a command across slots would abort.
    */
   waitForVacancy(isExclusive: boolean, hasWaited: boolean, isWaitCostly = false): Promise<void> | undefined {
-    // Another lock has ended while the caller yielded. No lock opens meanwhile, so this does not repeat for long.
+    // If another lock has ended during the caller's wait, that lock's waiters go first.
     if (hasWaited && !isWaitCostly && (this.#isWaking || this.#resumingCount > 0)) return this.yieldToShortCommands();
     const queue = isExclusive ? this.#exclusiveQueue : this.#sharedQueue;
     const mayOvertake = queue.length > 0 || (isWaitCostly ? this.#isWaking : this.areWaitersResuming);

@@ -21,7 +21,7 @@ const WRITE_BYTES = 256 * 1024;
 const SPARE_CHUNKS = 4;
 /** A part below this fraction of its buffer is copied. Retaining it would hold far more memory than is counted. */
 const MIN_RETAINED_SHARE: number = 1 / 3;
-/** A larger frame is queued unsealed. A socket would not accept it in one turn anyway. */
+/** Frames above this size are checksummed in steps, after they have been queued. */
 const MAX_INLINE_CHECKSUM_BYTES: number = 4 * 1024 * 1024;
 const CHECKSUM_STEP_BYTES = 128 * 1024;
 
@@ -128,7 +128,7 @@ export class SendQueue {
     if (parts.length === 0) this.#unsealed.shift();
   }
 
-  /** Returns the waiting chunk at this index, unless it begins an unsealed frame. */
+  /** Returns the queued chunk at `index`, or `undefined` if it is a frame header whose checksum is incomplete. */
   #writableAt(index: number): Chunk | undefined {
     const chunk = this.#waiting.at(index);
     return chunk?.bytes === this.#unsealed.at(0)?.header.bytes ? undefined : chunk;

@@ -140,8 +140,8 @@ export class SegmentWriter {
   writePart(batch: BatchBuffer): boolean {
     if (batch.payloadBytes < this.largeBatchBytes || this.needsRollover) return false;
     const length = Math.ceil(this.largeBatchBytes / PARTS_PER_LARGE_BATCH);
-    // The frame's checksum begins with its header, so it cannot be computed part by part. Hashing a sample lets V8
-    // optimize that code in time: otherwise a process's first large batch takes several times as long to seal.
+    // Warm up `xxh32`, so that V8 can optimize it before the whole batch is checksummed. The result is unused: the real
+    // checksum starts with the frame's header, which is not known yet.
     xxh32(batch.bytes, 0, Math.min(length, CHECKSUM_WARM_UP_BYTES));
     const { partBytes } = this.#file;
     if (partBytes + length >= batch.end || partBytes >= MAX_PARTS * length) return false;

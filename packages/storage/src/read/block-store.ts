@@ -54,7 +54,7 @@ const TURN_BLOCKS = 128;
 const MAX_POOL_READS = 16;
 const POOL_READ_BYTES: number = 512 * 1024;
 
-/** Reading and checksumming a larger block would take too much of one turn, however fast the disk is. */
+/** Lookups read blocks above this size on the thread pool, because checksumming one at once stalls the event loop. */
 const MAX_INLINE_BLOCK_BYTES: number = 4 * 1024 * 1024;
 
 const RENEWED_ENTRIES = 1024;

@@ -179,7 +179,7 @@ export class PointReader {
     while (lookup.peekAgain(key, view, progress) === LOOKUP_NEEDS_DISK_READ) {
       const want = lookup.wants as BlockRequest;
       if (!fitsOneTurn(want.handle)) {
-        // The load will outlast this turn, and blocks from `loadNow` do not.
+        // Unpin the blocks from `loadNow`: they become invalid when this turn ends, before the load finishes.
         if (!own) blocks.unpinLater(held.splice(0));
         return false;
       }

@@ -58,7 +58,7 @@ export class FrameReader {
   #partialBytes = 0;
   /** Whether the next frame's header has been read and verified. */
   #isHeaderRead = false;
-  /** The header that the received part of a large frame would have. */
+  /** Accumulates the payload checksum of the large frame that is being received. */
   #expectedHeader: LongFrameHeader | undefined;
 
   /**

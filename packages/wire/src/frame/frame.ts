@@ -65,7 +65,7 @@ export class LongFrameHeader {
     this.#checksum = new Xxh32Stream(beginHeader(this.bytes, 0, kind, number, length));
   }
 
-  /** The length of the parts so far. Once that is the payload's length, `bytes` is complete. */
+  /** The number of payload bytes checksummed so far. The header is complete once this is the payload's length. */
   get checksummedBytes(): number {
     return this.#checksum.length;
   }
@@ -75,7 +75,7 @@ export class LongFrameHeader {
     writeU32(this.bytes, SUM_AT, this.#checksum.digest());
   }
 
-  /** Whether the frame that begins at `frame[0]` has the same payload checksum. */
+  /** Whether the computed payload checksum equals the one in the header of a received frame. */
   matches(frame: Uint8Array): boolean {
     return readU32(frame, SUM_AT) === readU32(this.bytes, SUM_AT);
   }
