@@ -69,9 +69,10 @@ test('a log frame that is written in parts arrives whole, although its header is
   file.publish();
   const frames = (['direct', 'cached', 'direct'] as const).map((mode) => {
     const frame = randomBytes(30_000);
-    const unsealed = Uint8Array.from(frame);
+    const chunksOf = (bytes: Uint8Array) => [0, 1, 2].map((n) => bytes.subarray(n * 11_111, (n + 1) * 11_111));
+    const unsealed = chunksOf(Uint8Array.from(frame));
     for (let part = 0; part < 3; part += 1) file.writeFramePart(unsealed, 7000);
-    file.append(frame, 0, frame.length, mode);
+    file.finishFrame(chunksOf(frame), mode);
     return frame;
   });
   file.close();

@@ -13,7 +13,7 @@
  */
 import { readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import { xxh32 } from '@torc/base/xxh32';
+import { xxh32, Xxh32Stream } from '@torc/base/xxh32';
 
 export const FILE_HEADER_BYTES = 64;
 export const FRAME_HEADER_BYTES = 32;
@@ -156,13 +156,31 @@ export function sealFrame(
   const payloadEnd = start + FRAME_HEADER_BYTES + fields.payloadBytes;
   const end = start + paddedFrameBytes(fields.payloadBytes);
   bytes.fill(0, payloadEnd, end);
+  writeFrameFields(bytes, start, fields, seed);
+  writeU32(bytes, start, xxh32(bytes, start + checksumStart, end, seed));
+  return end;
+}
+
+/** Like `sealFrame`, for a frame that is already padded. The first chunk must contain the whole header. */
+export function sealFrameChunks(
+  chunks: readonly Uint8Array[],
+  fields: FrameHeader,
+  seed: number,
+  checksumStart: number,
+): void {
+  const first = chunks[0] as Uint8Array;
+  writeFrameFields(first, 0, fields, seed);
+  const checksum = new Xxh32Stream(seed);
+  for (const chunk of chunks) checksum.update(chunk === first ? chunk.subarray(checksumStart) : chunk);
+  writeU32(first, 0, checksum.digest());
+}
+
+function writeFrameFields(bytes: Uint8Array, start: number, fields: FrameHeader, seed: number): void {
   writeU32(bytes, start + 4, fields.payloadBytes);
   writeU32(bytes, start + 8, fields.entries);
   writeU53(bytes, start + 16, fields.synced);
   writeU53(bytes, start + 24, fields.batch);
   writeU32(bytes, start + 12, fields.type | (headerCheck(bytes, start, seed) << 8));
-  writeU32(bytes, start, xxh32(bytes, start + checksumStart, end, seed));
-  return end;
 }
 
 /**

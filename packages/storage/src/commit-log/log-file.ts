@@ -128,17 +128,15 @@ export class LogFile {
   /**
    * Appends `bytes` from `start` to `end` to the file. After a `DiskError`, part of the data may be in the file, and
    * the caller must remove it with `truncatePartial`. In the array, `END_OF_LOG_MARKER_BYTES` zeros must follow `end`.
-   * In a reused file these zeros are written too, to separate the new data from the file's old contents. The parts
-   * that `writeFramePart` has written are skipped.
+   * In a reused file these zeros are written too, to separate the new data from the file's old contents.
    */
   append(bytes: Uint8Array, start: number, end: number, mode: AppendMode = 'cached'): void {
-    const room = this.#olderBytes - (this.#endBytes + end - start);
-    const stop = end + Math.max(0, Math.min(END_OF_LOG_MARKER_BYTES, room));
-    this.#writeAll(bytes, start + this.#partBytes, stop, this.#endBytes + this.#partBytes, mode);
-    // The header is not written as an append, because an append may zero the bytes after it.
-    if (this.#partBytes > 0) this.#writeAll(bytes, start, start + FRAME_HEADER_BYTES, this.#endBytes, undefined);
-    this.#partBytes = 0;
+    this.#writeAll(bytes, start, end + this.#markerBytesAfter(end - start), this.#endBytes, mode);
     this.#endBytes += end - start;
+  }
+
+  #markerBytesAfter(frameBytes: number): number {
+    return Math.max(0, Math.min(END_OF_LOG_MARKER_BYTES, this.#olderBytes - this.#endBytes - frameBytes));
   }
 
   get partBytes(): number {
@@ -146,14 +144,33 @@ export class LogFile {
   }
 
   /**
-   * Writes the next `length` bytes of `frame`, which has no header yet. Recovery treats them as a torn write. The next
-   * `append` must be for the same frame, and writes only the rest and the header.
+   * Writes the next `length` bytes of a frame that has no header yet. Recovery treats them as a torn write. The frame
+   * must be completed by `finishFrame`, or removed by `truncatePartial`.
    */
-  writeFramePart(frame: Uint8Array, length: number): void {
-    const start = this.#partBytes;
-    frame.fill(0, 0, FRAME_HEADER_BYTES);
-    this.#writeAll(frame, start, start + length, this.#endBytes + start, 'cached');
+  writeFramePart(chunks: readonly Uint8Array[], length: number): void {
+    (chunks[0] as Uint8Array).fill(0, 0, FRAME_HEADER_BYTES);
+    this.#writeChunksUpTo(chunks, this.#partBytes + length, 'cached');
     this.#partBytes += length;
+  }
+
+  /** Like `append`, for a sealed frame in chunks. It skips the parts that are written, except for the header. */
+  finishFrame(chunks: readonly Uint8Array[], mode: AppendMode): void {
+    const frameBytes = chunks.reduce((sum, { length }) => sum + length, 0);
+    this.#writeChunksUpTo([...chunks, ZEROS], frameBytes + this.#markerBytesAfter(frameBytes), mode);
+    // The header is not written as an append, because an append may zero the bytes after it.
+    if (this.#partBytes > 0) this.#writeAll(chunks[0] as Uint8Array, 0, FRAME_HEADER_BYTES, this.#endBytes, undefined);
+    this.#partBytes = 0;
+    this.#endBytes += frameBytes;
+  }
+
+  /** Writes the frame's bytes from `partBytes` to `end`. */
+  #writeChunksUpTo(chunks: readonly Uint8Array[], end: number, mode: AppendMode): void {
+    let offset = 0;
+    for (const chunk of chunks) {
+      const start = Math.max(0, this.#partBytes - offset);
+      this.#writeAll(chunk, start, Math.min(chunk.length, end - offset), this.#endBytes + offset + start, mode);
+      offset += chunk.length;
+    }
   }
 
   #writeAll(bytes: Uint8Array, start: number, end: number, position: number, mode: AppendMode | undefined): void {

@@ -19,6 +19,7 @@ import {
   paddedFrameBytes,
   type FrameHeader,
   sealFrame,
+  sealFrameChunks,
 } from './frame.ts';
 import type { LogFile } from './log-file.ts';
 import { frameChecksumCoverageStart } from './log-reader.ts';
@@ -140,12 +141,13 @@ export class SegmentWriter {
   writePart(batch: BatchBuffer): boolean {
     if (batch.payloadBytes < this.largeBatchBytes || this.needsRollover) return false;
     const length = Math.ceil(this.largeBatchBytes / PARTS_PER_LARGE_BATCH);
+    const chunks = batch.frameChunks();
     // Warm up `xxh32`, so that V8 can optimize it before the whole batch is checksummed. The result is unused: the real
     // checksum starts with the frame's header, which is not known yet.
-    xxh32(batch.bytes, 0, Math.min(length, CHECKSUM_WARM_UP_BYTES));
+    xxh32(chunks[0] as Uint8Array, 0, Math.min(length, CHECKSUM_WARM_UP_BYTES));
     const { partBytes } = this.#file;
-    if (partBytes + length >= batch.end || partBytes >= MAX_PARTS * length) return false;
-    this.#file.writeFramePart(batch.bytes, length);
+    if (partBytes + length >= FRAME_HEADER_BYTES + batch.payloadBytes || partBytes >= MAX_PARTS * length) return false;
+    this.#file.writeFramePart(chunks, length);
     return true;
   }
 
@@ -165,10 +167,10 @@ export class SegmentWriter {
       batch: this.nextFrame,
     };
     try {
-      this.#append(batch.bytes, fields, mode);
+      this.#appendBatch(batch, fields, mode);
     } catch (error) {
       if (!releaseDiskReserveIfFull(error, this.#ports)) throw error;
-      this.#append(batch.bytes, fields, mode);
+      this.#appendBatch(batch, fields, mode);
     }
     this.nextFrame += 1;
   }
@@ -300,6 +302,14 @@ export class SegmentWriter {
       if (!(error instanceof DiskError)) throw error;
       return undefined;
     }
+  }
+
+  #appendBatch(batch: BatchBuffer, fields: FrameHeader, mode: AppendMode): void {
+    if (fields.payloadBytes < this.largeBatchBytes) return this.#append(batch.bytes, fields, mode);
+    const chunks = batch.frameChunks();
+    sealFrameChunks(chunks, fields, this.#file.seed, this.#checksumStart);
+    this.#file.finishFrame(chunks, mode);
+    this.#writtenBytes += paddedFrameBytes(fields.payloadBytes);
   }
 
   #append(bytes: Uint8Array, fields: FrameHeader, mode?: AppendMode): void {

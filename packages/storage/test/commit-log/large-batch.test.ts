@@ -48,6 +48,21 @@ test('each event-loop turn writes one part, and entries that arrive meanwhile jo
   assert.deepEqual(linesAfterPowerFailure(world), ['a=1', LARGE, 'b=2']);
 });
 
+test('a batch that grows by further large entries does not copy its earlier ones', async (t) => {
+  const { world, log, runUntilParts } = openWithLargeBatch();
+  const take = t.mock.method(largeBuffers, 'take');
+  const lines = [1, 2, 3].map((n) => `k${n}=${`${n}`.repeat(300_000 + n)}`);
+  for (const [n, line] of lines.entries()) {
+    await runUntilParts(2 * n + 1);
+    append(log, line);
+  }
+  await world.scheduler.runFor(100);
+  const sizes = take.mock.calls.map(({ arguments: [length] }) => length);
+  assert.ok(sizes.length > 0 && Math.max(...sizes) < 600_000, sizes.join());
+  assert.equal(log.durableBatch, 2);
+  assert.deepEqual(linesAfterPowerFailure(world), ['a=1', LARGE, ...lines]);
+});
+
 test('a crash after any part loses only the open batch', async () => {
   const { world, runUntilParts } = openWithLargeBatch();
   for (let parts = 1; parts <= 8; parts += 1) {

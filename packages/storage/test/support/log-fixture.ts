@@ -123,5 +123,5 @@ export function forgeFrame(
 }
 
 function text(bytes: Uint8Array): string {
-  return String.fromCharCode(...bytes);
+  return Buffer.from(bytes).toString('latin1');
 }
