@@ -32,6 +32,7 @@ import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
+import { LateCommands } from './late-commands.ts';
 import { ReadRepliesAwaitingReplication, requestLogIdOfReadReply } from './read-replies-awaiting-replication.ts';
 import type { ReplyCondition, TransactionExecutor, TransactionHandler } from './transaction-handler.ts';
 
@@ -78,9 +79,6 @@ const REPORT_MS = 100;
 /** After a report, a command that cannot become a hint may still start for this long. */
 const START_WITHIN_MS = 2000;
 
-/** How long the work of a command that finished too late is kept for its retry. */
-const KEEP_FINISHED_MS = 2000;
-
 export class LeaderExecutor implements TransactionExecutor {
   readonly expiredDeletes: ExpiredKeyDeleter;
   /** The request whose command is being executed at this moment. */
@@ -96,8 +94,7 @@ export class LeaderExecutor implements TransactionExecutor {
   readonly #servedSinceMs = new Map<number, number>();
   /** Commands that wait for a disk read or a long script, by request id. A later attempt replaces an earlier one. */
   readonly #loading = new Map<string, ForwardedRequest>();
-  /** The bodies of commands whose wait ended after their time limit, by request id. */
-  readonly #finishedLate = new Map<string, Uint8Array>();
+  readonly #finishedLate: LateCommands;
   readonly #repeatsScripts: boolean;
   readonly #overtakesPaused: boolean;
   readonly #dropsUnlogged: boolean;
@@ -107,7 +104,8 @@ export class LeaderExecutor implements TransactionExecutor {
   constructor(deps: LeaderExecutorDeps) {
     this.#deps = deps;
     this.expiredDeletes = new ExpiredKeyDeleter(deps.node, (partition, work) => this.#write(partition, work));
-    const { probe } = deps.node.ports;
+    const { clock, probe } = deps.node.ports;
+    this.#finishedLate = new LateCommands(clock);
     this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
     this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
     this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
@@ -168,8 +166,8 @@ export class LeaderExecutor implements TransactionExecutor {
   #joinsEarlierAttempt(request: ForwardedRequest): boolean {
     const id = requestIdText(request);
     const earlier = this.#loading.get(id);
-    request.body = earlier?.body ?? this.#finishedLate.get(id) ?? request.body;
-    this.#finishedLate.delete(id);
+    const lateBody = this.#finishedLate.take(id);
+    request.body = earlier?.body ?? lateBody ?? request.body;
     if (earlier !== undefined) this.#suspend(id, request);
     return earlier !== undefined;
   }
@@ -448,9 +446,8 @@ export class LeaderExecutor implements TransactionExecutor {
   }
 
   #keepForRetry(id: string, { body, mayBecomeHint }: ForwardedRequest): void {
-    if (mayBecomeHint === true) this.#deps.node.keyLocks.expectResend();
-    this.#finishedLate.set(id, body);
-    this.#deps.node.ports.clock.setTimer(KEEP_FINISHED_MS, () => this.#finishedLate.delete(id));
+    const retry = this.#finishedLate.add(id, body);
+    if (mayBecomeHint === true) this.#deps.node.keyLocks.yieldToRetry(retry);
   }
 
   #scheduleReport(): void {

@@ -5,7 +5,6 @@ import type { EngineKey } from '@torc/storage/key';
 import type { CommandWorkBudget } from '../time/command-work-budget.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { RateLimitedWakeQueue } from '../time/rate-limited-wake-queue.ts';
-import { sleep } from '../time/sleep.ts';
 import { KeyLock, type KeyLockEndReason, type KeyLockOptions } from './key-lock.ts';
 import type { RecordStore } from './record-store.ts';
 
@@ -14,9 +13,6 @@ import type { RecordStore } from './record-store.ts';
  * Published in `docs/reference/limits.md`.
  */
 export const MAX_KEY_LOCKS = 4;
-
-/** Delay of new locks while a peer resends a timed-out write. With a longer round trip, the write waits again. */
-const RESEND_MS = 150;
 
 interface KeyLocksDeps {
   readonly clock: Clock;
@@ -43,8 +39,7 @@ export class KeyLocks {
   #isWaking = false;
   /** The number of short commands whose wait has ended, and that have not run yet. */
   #resumingCount = 0;
-  /** Set for `RESEND_MS` after the last call of `expectResend`. */
-  #resend: Promise<void> | undefined;
+  readonly #pendingRetries = new Set<Promise<void>>();
   #yieldingCount = 0;
   #keepsOpen = false;
   readonly #onWrite = (key: EngineKey): void => {
@@ -68,7 +63,9 @@ export class KeyLocks {
 
   /** Whether waiting commands are about to resume. A lock that opened now could block them again. */
   get areWaitersResuming(): boolean {
-    return this.#isWaking || this.#yieldingCount > 0 || this.#deps.workBudget.hasWaiters || this.#resend !== undefined;
+    return (
+      this.#isWaking || this.#yieldingCount > 0 || this.#deps.workBudget.hasWaiters || this.#pendingRetries.size > 0
+    );
   }
 
   /**
@@ -102,7 +99,7 @@ export class KeyLocks {
     await this.#deps.workBudget.nextTurn();
     // Some of them may have been woken together with this call, and have yet to run.
     await this.#turnEnd();
-    await this.#resend;
+    await Promise.all(this.#pendingRetries);
     this.#yieldingCount -= 1;
   }
 
@@ -116,14 +113,10 @@ export class KeyLocks {
     return new Promise((resolve) => this.#deps.clock.onTurnEnd(resolve));
   }
 
-  /**
-   * Call when a write has waited beyond its time limit, and is returned to its sender. New locks wait for its retry.
-   */
-  expectResend(): void {
-    const resend: Promise<void> = sleep(this.#deps.clock, RESEND_MS).then(() => {
-      if (this.#resend === resend) this.#resend = undefined;
-    });
-    this.#resend = resend;
+  /** Delays new locks until `retry` resolves. Call when a write is returned to its sender after waiting too long. */
+  yieldToRetry(retry: Promise<void>): void {
+    this.#pendingRetries.add(retry);
+    void retry.then(() => this.#pendingRetries.delete(retry));
   }
 
   open(place: KeyLockOptions): KeyLock {

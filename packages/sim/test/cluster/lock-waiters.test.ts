@@ -28,13 +28,29 @@ async function ringWithSlowScripts(t: TestContext) {
   return { ring, leader, replies, sendFromClients };
 }
 
-test('a write through a follower runs between two long scripts, and does not become a hint', async (t) => {
+for (const roundTripMs of [2, 200]) {
+  test(`a write from ${roundTripMs} ms away runs between two long scripts, and does not become a hint`, async (t) => {
+    const { ring, leader, replies, sendFromClients } = await ringWithSlowScripts(t);
+    const follower = ring.replicas('key').find((id) => id !== leader.id) as string;
+    ring.world.network.slow([leader.id], [follower], { latencyFactor: roundTripMs / 2 });
+    await ring.world.pass(5000);
+    await sendFromClients(10, SCRIPT);
+    assert.deepEqual(await ring.pipeline(follower)('SET small 1'), ['OK']);
+    assert.deepEqual([replies, ring.node(follower).router.sloppyCommands], [[':1'], 0]);
+    await ring.world.until(() => replies.length === 10, { stepMs: 100 });
+  });
+}
+
+test('long scripts continue if the sender of a returned write never retries it', async (t) => {
   const { ring, leader, replies, sendFromClients } = await ringWithSlowScripts(t);
   const follower = ring.replicas('key').find((id) => id !== leader.id) as string;
-  await sendFromClients(10, SCRIPT);
-  assert.deepEqual(await ring.pipeline(follower)('SET small 1'), ['OK']);
-  assert.deepEqual([replies, ring.node(follower).router.sloppyCommands], [[':1'], 0]);
-  await ring.world.until(() => replies.length === 10, { stepMs: 100 });
+  const yieldToRetry = t.mock.method(leader.running.node.keyLocks, 'yieldToRetry');
+  await sendFromClients(2, SCRIPT);
+  ring.openSocket(follower, () => {}).receive(Buffer.from('SET small 1\r\n'));
+  await ring.world.pass(100);
+  ring.world.network.isolate([follower]);
+  await ring.world.pass(4 * LEADER_WAIT_MS);
+  assert.deepEqual([yieldToRetry.mock.callCount(), replies], [1, [':1', ':1']]);
 });
 
 test('the commands that waited for a lock are spread over turns, and all run before the next long script', async (t) => {

@@ -1,0 +1,45 @@
+/** Commands whose wait at the leader ended after their time limit, and that their senders are about to retry. */
+import type { Clock, Timer } from '@torc/base/ports/clock';
+
+/** How long the work of a late command is kept for its retry. */
+const KEEP_MS = 2000;
+
+/** Maximum wait for a retry, which never arrives if its sender has failed. */
+const RETRY_TIMEOUT_MS = 500;
+
+interface LateCommand {
+  readonly body: Uint8Array;
+  readonly onRetry: () => void;
+  readonly expiry: Timer;
+}
+
+export class LateCommands {
+  readonly #clock: Clock;
+  readonly #byRequestId = new Map<string, LateCommand>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get size(): number {
+    return this.#byRequestId.size;
+  }
+
+  /** Keeps a command's body, which identifies its work. Resolves when the retry arrives, or after a timeout. */
+  add(id: string, body: Uint8Array): Promise<void> {
+    return new Promise((onRetry) => {
+      const expiry = this.#clock.setTimer(KEEP_MS, () => this.#byRequestId.delete(id));
+      this.#byRequestId.set(id, { body, onRetry, expiry });
+      this.#clock.setTimer(RETRY_TIMEOUT_MS, onRetry);
+    });
+  }
+
+  /** Call when a retry arrives. Returns the body of its late attempt, if there was one. */
+  take(id: string): Uint8Array | undefined {
+    const command = this.#byRequestId.get(id);
+    this.#byRequestId.delete(id);
+    command?.expiry.cancel();
+    command?.onRetry();
+    return command?.body;
+  }
+}
