@@ -4,8 +4,11 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 /** How long the work of a late command is kept for its retry. */
 const KEEP_MS = 2000;
 
-/** Maximum wait for a retry, which never arrives if its sender has failed. */
+/** Maximum wait for a retry, which never arrives if its sender has failed or given up. */
 const RETRY_TIMEOUT_MS = 500;
+
+/** Time for a retry to read its keys from disk, and for the rest of its pipeline to follow. */
+const RETRY_GRACE_MS = 150;
 
 interface LateCommand {
   readonly body: Uint8Array;
@@ -25,7 +28,10 @@ export class LateCommands {
     return this.#byRequestId.size;
   }
 
-  /** Keeps a command's body, which identifies its work. Resolves when the retry arrives, or after a timeout. */
+  /**
+   * Keeps a command's body, because the retry must use the same array to find the result of this attempt. Resolves
+   * shortly after the retry has arrived, or after a timeout.
+   */
   add(id: string, body: Uint8Array): Promise<void> {
     return new Promise((onRetry) => {
       const expiry = this.#clock.setTimer(KEEP_MS, () => this.#byRequestId.delete(id));
@@ -37,9 +43,10 @@ export class LateCommands {
   /** Call when a retry arrives. Returns the body of its late attempt, if there was one. */
   take(id: string): Uint8Array | undefined {
     const command = this.#byRequestId.get(id);
+    if (command === undefined) return undefined;
     this.#byRequestId.delete(id);
-    command?.expiry.cancel();
-    command?.onRetry();
-    return command?.body;
+    command.expiry.cancel();
+    this.#clock.setTimer(RETRY_GRACE_MS, command.onRetry);
+    return command.body;
   }
 }

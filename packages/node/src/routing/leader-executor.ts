@@ -445,9 +445,9 @@ export class LeaderExecutor implements TransactionExecutor {
     request.progress = 'paused';
   }
 
-  #keepForRetry(id: string, { body, mayBecomeHint }: ForwardedRequest): void {
+  #keepForRetry(id: string, { body, mayBecomeHint, partition }: ForwardedRequest): void {
     const retry = this.#finishedLate.add(id, body);
-    if (mayBecomeHint === true) this.#deps.node.keyLocks.yieldToRetry(retry);
+    if (mayBecomeHint === true && this.#servedSinceMs.has(partition)) this.#deps.node.keyLocks.yieldToRetry(retry);
   }
 
   #scheduleReport(): void {

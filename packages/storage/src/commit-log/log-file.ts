@@ -153,9 +153,10 @@ export class LogFile {
     this.#partBytes += length;
   }
 
-  /** Like `append`, for a sealed frame in chunks. It skips the parts that are written, except for the header. */
+  /** Like `append`, for a sealed frame in chunks. After `writeFramePart`, it writes the rest, then the header. */
   finishFrame(chunks: readonly Uint8Array[], mode: AppendMode): void {
     const frameBytes = chunks.reduce((sum, { length }) => sum + length, 0);
+    // The zeros supply the end-of-log marker.
     this.#writeChunksUpTo([...chunks, ZEROS], frameBytes + this.#markerBytesAfter(frameBytes), mode);
     // The header is not written as an append, because an append may zero the bytes after it.
     if (this.#partBytes > 0) this.#writeAll(chunks[0] as Uint8Array, 0, FRAME_HEADER_BYTES, this.#endBytes, undefined);
@@ -207,7 +208,7 @@ export class LogFile {
     if (this.#file.sizeBytes() > this.#endBytes) this.truncatePartial();
   }
 
-  /** Truncates the file to the end of the last successful `append`. */
+  /** Truncates the file to the end of the last complete frame. */
   truncatePartial(): void {
     this.#partBytes = 0;
     try {

@@ -150,6 +150,20 @@ test('the next batch does not overwrite entries that a send queue still holds', 
   assert.ok(held.length > 0 && held.every((byte) => byte === 0x61));
 });
 
+test('a full chunk returns to the pool when both its batch and a send queue have released it', () => {
+  largeBuffers.enable({ setTimer() {}, collectGarbage() {}, externalBytes: () => 0 });
+  const batch = new BatchBuffer();
+  batch.append(0, new DataView(new ArrayBuffer(2 << 20)), 0, 1, 2 << 20);
+  const held = batch.bytes.subarray(1000, batch.end);
+  assert.ok(largeBuffers.retain(held));
+  const { spareBytes } = largeBuffers;
+  batch.startChunk();
+  batch.clear();
+  assert.equal(largeBuffers.spareBytes, spareBytes);
+  largeBuffers.give(held);
+  assert.ok(largeBuffers.spareBytes > spareBytes);
+});
+
 test('a batch of many entries takes buffers of at most four times its size in total', (t) => {
   const take = t.mock.method(largeBuffers, 'take');
   const batch = new BatchBuffer();
