@@ -54,7 +54,7 @@ import { HybridTimestampSource, type TimestampUpperBoundStore } from './time/hyb
 import { CommandWorkBudget } from './time/command-work-budget.ts';
 import { KeyChanges } from './tracking/key-changes.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
-import { joinRing, type RingMember, type JoinRingOptions } from './member.ts';
+import type { RingMember, JoinRingOptions } from './member.ts';
 
 export type NodePorts = EnginePorts;
 
@@ -113,7 +113,7 @@ export async function composeNode(
       const wasStandalone = role.isStandalone;
       if (wasStandalone) parts.engine.commitOrThrow();
       role.isStandalone = false;
-      member = joinRing({ node, parts, files: own, start, listener, random, disk }, joining);
+      member = joining.joinRing({ node, parts, files: own, start, listener, random, disk }, joining);
       // A node that was standalone is the only member of its new ring, so no peer has to confirm its disk. Start
       // trusting the disk now, so that it can resume serving its clients at once.
       if (wasStandalone) member.recoveryStatus.update();

@@ -72,6 +72,8 @@ import { TransactionHost } from './transactions/transaction-host.ts';
 const FORMAT_NUMBER = MIN_FORMAT_FOR_TRANSACTIONS;
 
 export interface JoinRingOptions {
+  /** Supplied by the caller, so that a program without a ring never loads the replication code. */
+  readonly joinRing: typeof joinRing;
   readonly actor: number;
   /** The newest topology known at startup. */
   readonly topology: Topology;

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { logSegmentNumbers } from '@torc/storage/commit-log/names';
+import { joinRing } from '../src/member.ts';
 import { NodeWorld, TEST_NODE_OPTIONS } from './support/node-world.ts';
 
 test('old commit log segments are still deleted after prepareRing() if replication is never started', async () => {
@@ -14,7 +15,9 @@ test('old commit log segments are still deleted after prepareRing() if replicati
     classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
   });
-  await world.scheduler.settle(node.prepareRing({ actor: 1, topology, transport: () => assert.fail('not begun') }));
+  await world.scheduler.settle(
+    node.prepareRing({ actor: 1, topology, joinRing, transport: () => assert.fail('not begun') }),
+  );
   for (let round = 0; round < 3; round += 1) {
     world.write('key', 'value');
     await world.scheduler.settle(node.flush());

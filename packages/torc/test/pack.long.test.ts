@@ -192,6 +192,19 @@ describe('the npm package', { timeout: 900_000 }, () => {
     );
   });
 
+  it('does not load the replication code or the server when the library is imported', async () => {
+    const directory = await project('unpacked');
+    await runOutsideCheckout(directory, 'tar', '-xzf', tarball);
+    const read = (name: string): string => readFileSync(join(directory, 'package/dist/torc', name), 'utf8');
+    const chunks = new Set(['library.js']);
+    for (const name of chunks) {
+      for (const [, imported = ''] of read(name).matchAll(/(?:from|^import) "\.\/(.+)";$/gm)) chunks.add(imported);
+    }
+    const code = [...chunks].map(read).join('');
+    const loaded = ['TorcNode', 'ReplicationHost', 'RespServer'].filter((name) => code.includes(` ${name} = class`));
+    assert.deepEqual(loaded, ['TorcNode']);
+  });
+
   it('contains the licence of the bundled AWS SDK', async () => {
     const line = `tar -xzOf '${tarball}' package/dist/torc/aws-sdk.js | sed -n '1,/^\\*\\/$/p'`;
     const header = await runOutsideCheckout(folder, 'sh', '-c', line);

@@ -11,7 +11,7 @@ import {
   requireNotRemovedFromRing,
 } from '@torc/node/membership/enrol';
 import type { RingApi, Topology } from '@torc/node/ring-api';
-import type { RingMember, JoinRingOptions } from '@torc/node/member';
+import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
@@ -167,7 +167,13 @@ export class PeerNetwork {
     };
     const createsRing = role === 'bootstrap' || topology.members.length === 1;
     const withholdsFlags = !createsRing && unconfirmedIdentity(disk) !== undefined && !isCheckpoint(ports);
-    return { ...identity, topology, withholdsFlags, transport: (own) => tcpTransport({ ...parts, identity: own }) };
+    return {
+      ...identity,
+      topology,
+      withholdsFlags,
+      joinRing,
+      transport: (own) => tcpTransport({ ...parts, identity: own }),
+    };
   }
 
   /** Starts tracking membership changes in the node's topology, and starts handling join requests. */

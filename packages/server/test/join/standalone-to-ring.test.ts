@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RingApi } from '@torc/node/ring-api';
 import { composeNode, type NodePorts } from '@torc/node/compose';
-import type { RingMember, JoinRingOptions } from '@torc/node/member';
+import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
 import { enrolDataDirectory } from '@torc/node/membership/enrol';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
@@ -111,7 +111,12 @@ class World {
   async #enrol(): Promise<JoinRingOptions> {
     const clock = this.#clock;
     const { identity, topology } = await enrolDataDirectory(this.#disk, EXPECTED);
-    return { ...identity, topology, transport: (own) => this.#network.open({ host: 'n1', clock, identity: own }) };
+    return {
+      ...identity,
+      topology,
+      joinRing,
+      transport: (own) => this.#network.open({ host: 'n1', clock, identity: own }),
+    };
   }
 
   #enter(server: RespServer, member: RingMember): void {

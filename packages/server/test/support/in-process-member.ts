@@ -16,6 +16,7 @@ import type { RespServerOptions } from '../../src/resp/resp-server-options.ts';
 import { toRespServerOptions, type ServeOptions } from '../../src/server.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { interceptLeaders, type InterceptedLeaders } from './intercepted-leaders.ts';
+import { joinRing } from '@torc/node/member';
 import { until } from '@torc/testkit/until';
 
 /** State shared by the nodes of one test cluster: the in-memory network, the addresses and the member list. */
@@ -74,6 +75,7 @@ export class InProcessMember implements AsyncDisposable {
       actor,
       topology,
       boot,
+      joinRing,
       transport: (own) => network.open({ clock, address: name, identity: own }),
     });
     assert(member !== undefined);

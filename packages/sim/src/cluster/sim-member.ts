@@ -10,7 +10,7 @@ import { ringPositionOf } from '@torc/base/position';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
 import { composeNode } from '@torc/node/compose';
-import type { RingMember, JoinRingOptions } from '@torc/node/member';
+import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Reply } from '@torc/wire/resp/reply';
 import { SimClock } from '../clock.ts';
@@ -310,6 +310,7 @@ export class SimMember {
       spareAfterMs,
       partitionsPerMember,
       drainMs: DRAIN_MS,
+      joinRing,
       transport: (identity) => {
         const features = identity.features.filter((feature) => !this.lacks.includes(feature));
         const opened = network.open({ host, clock, identity: { ...identity, features } });

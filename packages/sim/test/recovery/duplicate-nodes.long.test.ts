@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
-import type { RingMember, JoinRingOptions } from '@torc/node/member';
+import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import type { SimRing } from '@torc/testkit/sim-ring';
 import { SimClock } from '../../src/clock.ts';
@@ -26,6 +26,7 @@ async function startTwin(cluster: SimRing, host: string, image: DiskImage): Prom
   const membership: JoinRingOptions = {
     actor: original.actor,
     topology: cluster.node('a1').ring.topology,
+    joinRing,
     transport: (identity) => world.network.open({ host, address: host, clock, identity }),
   };
   const errors: Error[] = [];

@@ -123,6 +123,7 @@ export class ClusterNode {
   async #start(): Promise<void> {
     if (this.#running !== undefined) return;
     const { name, network, expected, buckets, takeDisk } = this.#parts;
+    const { joinRing } = await import('@torc/node/member');
     const { disk, release } = await takeDisk();
     const runtime = new InProcessRuntime(disk, { buckets, advice: LIBRARY_ADVICE });
     const { clock } = runtime.ports;
@@ -133,7 +134,7 @@ export class ClusterNode {
         runtime.ports,
         batchListenerFor(() => embedded),
         runtime.options,
-        { ...identity, topology, transport: (own) => network.open({ clock, address: name, identity: own }) },
+        { ...identity, topology, joinRing, transport: (own) => network.open({ clock, address: name, identity: own }) },
       );
       embedded = new EmbeddedNode(node, runtime.ports);
       this.#running = { embedded, runtime, release };
