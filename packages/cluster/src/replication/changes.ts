@@ -62,6 +62,13 @@ export interface PartitionKeyRange {
   readonly to?: Uint8Array;
 }
 
+export interface ReplicaComparisonRequest {
+  readonly partition: number;
+  readonly follower: number;
+  /** Returns false once the catch-up has been abandoned. It must not be called before `compare` returns. */
+  readonly isWanted: () => boolean;
+}
+
 /** A background search for the differences between the leader's copy and a follower's. */
 export interface RunningReplicaComparison {
   /**

@@ -4,7 +4,12 @@
  */
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { StallWarningTracker } from '../failure/stall-warning-tracker.ts';
-import type { RunningReplicaComparison, ReplicaStore, SstableTransferHost } from './changes.ts';
+import type {
+  ReplicaComparisonRequest,
+  RunningReplicaComparison,
+  ReplicaStore,
+  SstableTransferHost,
+} from './changes.ts';
 import type { ElectionCause } from './election/election-cause.ts';
 import { type PlantedReplicationBugs, plantedReplicationBugsOf } from './planted-bugs.ts';
 import { TombstonePurgeHorizon } from './tombstone-purge-horizon.ts';
@@ -83,7 +88,7 @@ export interface ReplicationProtocolDeps {
    * Starts to compare the local replica with a follower's, to find the key ranges that differ. If this function is
    * omitted, all key ranges are treated as different.
    */
-  readonly compare?: (partition: number, follower: number) => RunningReplicaComparison;
+  readonly compare?: (request: ReplicaComparisonRequest) => RunningReplicaComparison;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
   readonly tables?: SstableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
@@ -137,7 +142,7 @@ export class ReplicationProtocolContext {
   readonly onElection: ReplicationProtocolDeps['onElection'];
   readonly onElected: ReplicationProtocolDeps['onElected'];
   readonly isDamaged: (partition: number) => boolean;
-  readonly compare: (partition: number, follower: number) => RunningReplicaComparison;
+  readonly compare: (request: ReplicaComparisonRequest) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;

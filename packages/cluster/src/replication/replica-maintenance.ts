@@ -166,6 +166,12 @@ export class ReplicaMaintenance {
     return role.copying === undefined ? 'replicating' : 'copying';
   }
 
+  /** Identifies the full copy that the local replica is receiving, if any, by the append with which it began. */
+  firstAppendOfCopy(partition: number): number | undefined {
+    const role = this.#context.replicas.get(partition)?.role;
+    return role?.kind === 'follower' ? role.copying?.firstAppend : undefined;
+  }
+
   /**
    * Whether the replica may install table files from the leader. This requires that the full copy which began with the
    * given term and append number is still running, and that the local records may be discarded.

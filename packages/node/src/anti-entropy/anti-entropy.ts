@@ -5,7 +5,7 @@
  * logged. Partitions are compared one at a time in the background, each once a day, and on an operator's request.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
+import type { ReplicaComparisonRequest, RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
 import { runInBackground } from '@torc/storage/background-errors';
 import { CatchUpMerkleComparer } from './catch-up.ts';
@@ -99,8 +99,8 @@ export class AntiEntropy {
     this.#timer = clock.setTimer(restMs, () => void runInBackground(clock, step()));
   }
 
-  compare(partition: number, follower: number): RunningReplicaComparison {
-    return this.#catchUp.compare(partition, follower);
+  compare(request: ReplicaComparisonRequest): RunningReplicaComparison {
+    return this.#catchUp.compare(request);
   }
 
   /** Compares a partition with all its followers. Resolves to `undefined` if this node is not its leader. */

@@ -3,7 +3,7 @@
  * down for so long that the leader no longer has the list of changes that it missed. Comparisons are queued per
  * follower, and a few run at a time.
  */
-import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
+import type { ReplicaComparisonRequest, RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import { COMPARISON_WITH_ALL_RANGES_DIFFERING } from '@torc/cluster/replication/protocol-context';
 import { PerFollowerJobQueues } from '../pacing/per-follower-job-queues.ts';
 import type { LeaderMerkleTrees, LeaderMerkleTreesDeps } from './leader-merkle-trees.ts';
@@ -35,12 +35,13 @@ export class CatchUpMerkleComparer {
    * replication protocol calls this method in the middle of its own work, so the method must not read records or commit
    * a log batch before it returns.
    */
-  compare(partition: number, follower: number): RunningReplicaComparison {
+  compare(request: ReplicaComparisonRequest): RunningReplicaComparison {
+    const { partition, follower } = request;
     if (!this.#deps.peers.isConnected(follower) || this.#isSmall(partition))
       return COMPARISON_WITH_ALL_RANGES_DIFFERING;
     const comparison: { differing: RunningReplicaComparison['differing'] } = { differing: undefined };
     this.#queues.add(follower, partition, async () => {
-      const ranges = await this.#trees.rangesToCopy(partition, follower);
+      const ranges = await this.#trees.rangesToCopy(request);
       comparison.differing = ranges ?? 'all';
       if (ranges !== undefined) this.#deps.node.ports.probe.reached('trees: a copy has only what differs');
       this.#onDone();

@@ -3,7 +3,7 @@
  * add no cost to writes, and no stored tree can disagree with the records.
  *
  * Each call takes its snapshot synchronously, and reads it in time slices (`pacing/background-work-pacer.ts`). It
- * resolves to `undefined` if the records cannot be read, because a block is damaged or the node is stopping.
+ * resolves to `undefined` if a block is damaged, the node is stopping, or the comparison has been abandoned.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
@@ -40,11 +40,16 @@ export interface KeyRangeDigests {
 }
 
 /** The parameters of a Merkle tree comparison. The leader and the follower must use the same ones. */
-export interface DigestOptions extends DigestHashSeed {
+interface DigestOptions extends DigestHashSeed {
   /** Tombstones below this timestamp are ignored, because each replica purges them on its own compaction schedule. */
   readonly horizon: number;
   readonly isCaughtUp: boolean;
   readonly isUrgent: boolean;
+}
+
+export interface DigestRequest extends DigestOptions {
+  /** Checked before each time slice. An abandoned comparison would take slices from the one that replaces it. */
+  isWanted(): boolean;
 }
 
 /** Called with each record and its digest. Returns false to stop the iteration. */
@@ -63,20 +68,20 @@ export class DigestReader {
   async tree(
     ranges: readonly KeyRange[],
     partitionBits: number,
-    options: DigestOptions,
+    request: DigestRequest,
   ): Promise<MerkleTree | undefined> {
     const tree = new MerkleTree(partitionBits);
-    const isRead = await this.#read(ranges, options, ({ cursor, key }, digest) => {
+    const isRead = await this.#read(ranges, request, ({ cursor, key }, digest) => {
       tree.add(key.bucket, key.position, digest, sizeAt(cursor));
       return true;
     });
     return isRead ? tree : undefined;
   }
 
-  async keys(ranges: readonly KeyRange[], options: DigestOptions): Promise<KeyDigests | undefined> {
+  async keys(ranges: readonly KeyRange[], request: DigestRequest): Promise<KeyDigests | undefined> {
     const digests: KeyDigest[] = [];
     let [sizeBytes, isCut] = [0, false];
-    const isRead = await this.#read(ranges, options, ({ cursor: { keyBytes, keyStart, keyEnd } }, digest) => {
+    const isRead = await this.#read(ranges, request, ({ cursor: { keyBytes, keyStart, keyEnd } }, digest) => {
       isCut = digests.length === PEER_LIMITS.pageEntries || sizeBytes >= LISTED_BYTES;
       if (!isCut) digests.push({ key: keyBytes.slice(keyStart, keyEnd), ...digest });
       sizeBytes += keyEnd - keyStart;
@@ -93,12 +98,12 @@ export class DigestReader {
     from: Uint8Array,
     to: Uint8Array,
     rangeBytes: number,
-    options: DigestOptions,
+    request: DigestRequest,
   ): Promise<KeyRangeDigests | undefined> {
     const bounds = [from];
     const digests = [new DigestSum()];
     let sizeBytes = 0;
-    const isRead = await this.#read([{ from, to }], options, ({ cursor }, digest) => {
+    const isRead = await this.#read([{ from, to }], request, ({ cursor }, digest) => {
       if (sizeBytes >= rangeBytes && cursor.keyEnd - cursor.keyStart <= MAX_BOUND_BYTES) {
         const boundCount = bounds.push(new Uint8Array(cursor.keyBytes.subarray(cursor.keyStart, cursor.keyEnd)));
         if (boundCount === PEER_LIMITS.pageEntries) return false;
@@ -114,11 +119,11 @@ export class DigestReader {
   }
 
   /** Returns the digest of each range between two neighbours in `bounds`, which must be at least two ascending keys. */
-  async between(bounds: readonly Uint8Array[], options: DigestOptions): Promise<Digest[] | undefined> {
+  async between(bounds: readonly Uint8Array[], request: DigestRequest): Promise<Digest[] | undefined> {
     const digests = bounds.slice(1).map(() => new DigestSum());
     const range = { from: bounds[0] as Uint8Array, to: bounds.at(-1) as Uint8Array };
     let at = 0;
-    const isRead = await this.#read([range], options, ({ cursor }, digest) => {
+    const isRead = await this.#read([range], request, ({ cursor }, digest) => {
       while (!isCursorKeyBelowUpperBound(cursor, bounds[at + 1])) at += 1;
       digests[at]?.add(digest);
       return true;
@@ -130,11 +135,11 @@ export class DigestReader {
     this.#isClosed = true;
   }
 
-  async #read(ranges: readonly KeyRange[], options: DigestOptions, visit: Visit): Promise<boolean> {
+  async #read(ranges: readonly KeyRange[], request: DigestRequest, visit: Visit): Promise<boolean> {
     if (this.#isClosed) return false;
     const snapshot = this.#node.engine.snapshots.take().withHiddenRecords();
     try {
-      return await this.#walk(snapshot, ranges, options, visit);
+      return await this.#walk(snapshot, ranges, request, visit);
     } catch (error) {
       // Return false if the records cannot be read. A damaged block needs no handling here: the engine has already
       // reported it, and the replica will be rebuilt.
@@ -145,17 +150,17 @@ export class DigestReader {
     }
   }
 
-  async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], options: DigestOptions, visit: Visit): Promise<boolean> {
+  async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], request: DigestRequest, visit: Visit): Promise<boolean> {
     const { engine, evictor, pacer, ports } = this.#node;
-    const kind = kindOf(options);
+    const kind = kindOf(request);
     // Caught-up replicas may differ in the tombstones of a cache, which each purges at its own time, so those are
     // ignored. A catch-up includes them, so that the follower receives those that it lacks.
-    const early = options.isCaughtUp ? evictor.horizons.purgingEarly() : [];
+    const early = request.isCaughtUp ? evictor.horizons.purgingEarly() : [];
     const databaseHorizons = Object.fromEntries(early.map((db) => [db, Infinity]));
-    const purged = { horizon: options.horizon - 1, wallMs: 0, databaseHorizons };
+    const purged = { horizon: request.horizon - 1, wallMs: 0, databaseHorizons };
     await pacer.slice(kind);
     let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
-    if (this.#isClosed) return false;
+    if (this.#isCancelled(request)) return false;
     const walk = new RecordWalk(engine, snapshot, enclosingKeyRangeOf(ranges), engine.parts.blocks.uncached);
     let more = await walk.begin();
     for (const { from, to } of ranges) {
@@ -164,14 +169,14 @@ export class DigestReader {
         const { recordBytes, recordStart, recordEnd } = walk.cursor;
         const rule = early.length === 0 ? purged : purgeRuleOfBucket(purged, walk.key.bucket);
         const isNone = isAbsent(recordBytes, recordStart) || isPurgeable(recordBytes, recordStart, recordEnd, rule);
-        if (!isNone && !visit(walk, this.#digestAt(walk, options))) return true;
+        if (!isNone && !visit(walk, this.#digestAt(walk, request))) return true;
         sizeBytes += STEP_BYTES + recordEnd - recordStart;
         if (sizeBytes < LOOK_BYTES) continue;
         sizeBytes = 0;
         if (ports.clock.monotonicMs() - beganMs < BACKGROUND_SLICE_MS) continue;
         pacer.worked(kind, beganMs);
         await pacer.slice(kind);
-        if (this.#hasClosed()) return false;
+        if (this.#isCancelled(request)) return false;
         beganMs = ports.clock.monotonicMs();
       }
     }
@@ -179,8 +184,8 @@ export class DigestReader {
     return true;
   }
 
-  #hasClosed(): boolean {
-    return this.#isClosed;
+  #isCancelled(request: DigestRequest): boolean {
+    return this.#isClosed || !request.isWanted();
   }
 
   #digestAt({ cursor }: RecordWalk, key: DigestHashSeed): Digest {

@@ -16,7 +16,7 @@ import type {
   MerkleTreeScope,
 } from '@torc/wire/peer/merkle-messages';
 import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
-import type { DigestReader } from './digests.ts';
+import type { DigestReader, DigestRequest } from './digests.ts';
 import { rangesOfLeaves, type ReplicaComparisonDeps } from './replica-parts.ts';
 
 /** Trees kept per leader. A leader compares only a few partitions at a time, so older trees are no longer needed. */
@@ -26,7 +26,10 @@ const NOT_FOLLOWING = refusalReply(
   'not-replica',
   "cannot compare replicas: the request does not match this replica's current leader term or state",
 );
-const UNREADABLE = refusalReply('damaged', 'the records of this replica cannot be read');
+const UNREADABLE = refusalReply(
+  'damaged',
+  'the records of this replica cannot be read, or the comparison was abandoned',
+);
 
 export class FollowerMerkleTrees {
   readonly #deps: ReplicaComparisonDeps;
@@ -58,7 +61,8 @@ export class FollowerMerkleTrees {
   async #build(from: number, request: BuildMerkleTreeRequest): Promise<ReplyBody> {
     const partitions = this.#deps.partitions();
     const { partition, key0 } = request;
-    const tree = await this.#digests.tree(partitions.rangesOf(partition), partitions.shareOf(partition).bits, request);
+    const { bits } = partitions.shareOf(partition);
+    const tree = await this.#digests.tree(partitions.rangesOf(partition), bits, this.#digestRequestOf(request));
     if (tree === undefined) return UNREADABLE;
     // Check again that this replica still follows the leader. Building the tree involved waiting for a commit log
     // batch, and that batch may have been rolled back because the disk was full.
@@ -81,7 +85,8 @@ export class FollowerMerkleTrees {
     const { leaves, partition } = request;
     if (!leaves.every(isLeaf))
       return refusalReply('bad-message', 'the request asks for the keys of a Merkle tree node that is not a leaf');
-    const listed = await this.#digests.keys(rangesOfLeaves(leaves, this.#deps.partitions(), partition), request);
+    const ranges = rangesOfLeaves(leaves, this.#deps.partitions(), partition);
+    const listed = await this.#digests.keys(ranges, this.#digestRequestOf(request));
     if (listed === undefined) return UNREADABLE;
     return this.#follows(request) ? { kind: 'key-digests', ...listed } : NOT_FOLLOWING;
   }
@@ -91,9 +96,17 @@ export class FollowerMerkleTrees {
     const ranges = this.#deps.partitions().rangesOf(partition);
     if (!ranges.some((range) => isDivision(bounds, range)))
       return refusalReply('bad-message', 'the key ranges to compare are out of order, or outside the partition');
-    const digests = await this.#digests.between(bounds, request);
+    const digests = await this.#digests.between(bounds, this.#digestRequestOf(request));
     if (digests === undefined) return UNREADABLE;
     return this.#follows(request) ? { kind: 'range-digests', digests } : NOT_FOLLOWING;
+  }
+
+  /** The leader may restart a catch-up within its term, so a request is tied to the current full copy. */
+  #digestRequestOf(scope: MerkleTreeScope): DigestRequest {
+    const currentCopy = (): number | undefined =>
+      this.#deps.leadership()?.maintenance.firstAppendOfCopy(scope.partition);
+    const copy = currentCopy();
+    return { ...scope, isWanted: () => this.#follows(scope) && currentCopy() === copy };
   }
 
   #follows({ partition, term, isCaughtUp, horizon }: MerkleTreeScope): boolean {

@@ -6,9 +6,8 @@
  * than the leader. That is safe during a catch-up, which sends it every later change anyway.
  */
 import { compareKeys, type KeyRange } from '@torc/storage/key';
-import type { MerkleTreeScope } from '@torc/wire/peer/merkle-messages';
 import type { NoReplyReason, PeerReply } from '../peers/peer-request.ts';
-import type { DigestReader } from './digests.ts';
+import type { DigestReader, DigestRequest } from './digests.ts';
 
 export interface MerkleLeafSizeLimits {
   /** A differing leaf with more bytes of keys and records is compared again. */
@@ -23,7 +22,7 @@ export const SIMULATOR_LEAF_SIZE_LIMITS: MerkleLeafSizeLimits = { largeBytes: 25
 
 export interface MerkleLeafComparisonContext {
   readonly digests: DigestReader;
-  readonly subject: MerkleTreeScope;
+  readonly request: DigestRequest;
   readonly rangeBytes: number;
   /** Requests the follower's digests of the ranges between these keys. */
   ask(bounds: readonly Uint8Array[]): Promise<PeerReply | NoReplyReason>;
@@ -34,11 +33,11 @@ export async function differingKeyRangesOfLeaf(
   leaf: KeyRange,
   comparison: MerkleLeafComparisonContext,
 ): Promise<KeyRange[] | undefined> {
-  const { digests, subject, rangeBytes } = comparison;
+  const { digests, request, rangeBytes } = comparison;
   const to = leaf.to as Uint8Array;
   const parts: KeyRange[] = [];
   for (let { from } = leaf; compareKeys(from, to) < 0; ) {
-    const own = await digests.divide(from, to, rangeBytes, subject);
+    const own = await digests.divide(from, to, rangeBytes, request);
     if (own === undefined) return undefined;
     const reply = await comparison.ask(own.bounds);
     if (typeof reply === 'string' || reply.kind !== 'range-digests') return undefined;

@@ -7,6 +7,7 @@
  * It then sends the comparison request, which arrives after the batch.
  */
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
+import type { ReplicaComparisonRequest } from '@torc/cluster/replication/changes';
 import { compareTerms } from '@torc/cluster/replication/term';
 import { MerkleTreeDiffDescent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
@@ -15,7 +16,7 @@ import { compareKeys, type KeyRange } from '@torc/storage/key';
 import type { MerkleTreeScope } from '@torc/wire/peer/merkle-messages';
 import type { RequestBody, NoReplyReason, PeerReply } from '../peers/peer-request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
-import type { DigestReader } from './digests.ts';
+import type { DigestReader, DigestRequest } from './digests.ts';
 import {
   differingKeyRangesOfLeaf,
   MERKLE_LEAF_SIZE_LIMITS,
@@ -72,14 +73,16 @@ export class LeaderMerkleTrees {
     urgency: ReplicaComparisonUrgency,
   ): Promise<(number[] | undefined)[]> {
     const subject = this.#subjectNow(partition, urgency);
-    return subject === undefined ? followers.map(() => undefined) : (await this.#compare(subject, followers)).leaves;
+    if (subject === undefined) return followers.map(() => undefined);
+    return (await this.#compare(subject, followers, this.#digestRequestOf(subject))).leaves;
   }
 
   /** Returns the key ranges to send to a follower that is being rebuilt, or `undefined` if it could not be compared. */
-  async rangesToCopy(partition: number, follower: number): Promise<KeyRange[] | undefined> {
-    const subject = this.#subjectNow(partition, 'copy');
+  async rangesToCopy({ partition, follower, isWanted }: ReplicaComparisonRequest): Promise<KeyRange[] | undefined> {
+    const subject = isWanted() ? this.#subjectNow(partition, 'copy') : undefined;
     if (subject === undefined) return undefined;
-    const { tree, leaves: found } = await this.#compare(subject, [follower]);
+    const request = this.#digestRequestOf(subject, isWanted);
+    const { tree, leaves: found } = await this.#compare(subject, [follower], request);
     const [leaves] = found;
     if (tree === undefined || leaves === undefined) return undefined;
     const partitions = this.#deps.partitions();
@@ -91,7 +94,8 @@ export class LeaderMerkleTrees {
       this.#begin(follower, { kind: 'digest-ranges', ...subject, bounds });
     for (const leaf of leaves.filter((one) => canDivide && tree.bytesIn(one) > largeBytes)) {
       const [range] = rangesOfLeaves([leaf], partitions, partition) as [KeyRange];
-      const differing = await differingKeyRangesOfLeaf(range, { digests: this.#digests, subject, rangeBytes, ask });
+      const differing = await differingKeyRangesOfLeaf(range, { digests: this.#digests, request, rangeBytes, ask });
+      if (!request.isWanted()) return undefined;
       if (differing === undefined) break;
       this.#deps.node.ports.probe.reached('trees: a large leaf is compared by ranges');
       whole.delete(leaf);
@@ -102,10 +106,10 @@ export class LeaderMerkleTrees {
     );
   }
 
-  async #compare(subject: MerkleTreeScope, followers: readonly number[]): Promise<Compared> {
+  async #compare(subject: MerkleTreeScope, followers: readonly number[], request: DigestRequest): Promise<Compared> {
     const { partition } = subject;
     const partitions = this.#deps.partitions();
-    const own = this.#digests.tree(partitions.rangesOf(partition), partitions.shareOf(partition).bits, subject);
+    const own = this.#digests.tree(partitions.rangesOf(partition), partitions.shareOf(partition).bits, request);
     if (this.#asksLate) await own;
     const roots = followers.map((follower) => this.#begin(follower, { kind: 'build-tree', ...subject }));
     const tree = await own;
@@ -124,7 +128,7 @@ export class LeaderMerkleTrees {
     if (subject === undefined) return undefined;
     const leaves = all.slice(0, NAMED_LEAVES);
     const [own, reply] = await Promise.all([
-      this.#digests.keys(rangesOfLeaves(leaves, this.#deps.partitions(), partition), subject),
+      this.#digests.keys(rangesOfLeaves(leaves, this.#deps.partitions(), partition), this.#digestRequestOf(subject)),
       this.#begin(follower, { kind: 'digest-keys', ...subject, leaves }),
     ]);
     if (own === undefined || typeof reply === 'string' || reply.kind !== 'key-digests') return undefined;
@@ -151,6 +155,15 @@ export class LeaderMerkleTrees {
     return { partition, term, isCaughtUp, isUrgent, horizon, key0: random.uint32(), key1: random.uint32() };
   }
 
+  #digestRequestOf(subject: MerkleTreeScope, isWanted: () => boolean = () => true): DigestRequest {
+    return { ...subject, isWanted: () => this.#isInTermOf(subject) && isWanted() };
+  }
+
+  #isInTermOf({ partition, term }: MerkleTreeScope): boolean {
+    const termNow = this.#deps.leadership()?.termOf(partition);
+    return termNow !== undefined && compareTerms(termNow, term) === 0;
+  }
+
   #begin(follower: number, ask: RequestBody & MerkleTreeScope): Promise<PeerReply | NoReplyReason> {
     const isCaughtUp =
       this.#deps.leadership()?.maintenance.caughtUpFollowers(ask.partition).includes(follower) === true;
@@ -159,7 +172,7 @@ export class LeaderMerkleTrees {
 
   async #descend(
     follower: number,
-    { key0, partition, term }: MerkleTreeScope,
+    subject: MerkleTreeScope,
     tree: MerkleTree,
     root: PeerReply | NoReplyReason,
   ): Promise<number[] | undefined> {
@@ -168,11 +181,10 @@ export class LeaderMerkleTrees {
       descent.receiveChildren(reply.nodes);
       const nodes = descent.nodesToExpand;
       if (nodes.length > 0) {
-        reply = await this.#ask(follower, { kind: 'open-tree', key0, nodes }, OPEN_MS);
+        reply = await this.#ask(follower, { kind: 'open-tree', key0: subject.key0, nodes }, OPEN_MS);
         continue;
       }
-      const termNow = this.#deps.leadership()?.termOf(partition);
-      return termNow !== undefined && compareTerms(termNow, term) === 0 ? descent.leaves : undefined;
+      return this.#isInTermOf(subject) ? descent.leaves : undefined;
     }
     return undefined;
   }

@@ -12,7 +12,7 @@
  */
 import { assert } from '@torc/base/assert';
 import type { ReplicationProtocolDeps } from '@torc/cluster/replication/protocol-context';
-import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
+import type { ReplicaComparisonRequest, RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import { decodeReplicationMessage, encodeReplicationMessageInParts } from '@torc/cluster/replication/codec/codec';
 import {
   LEADER_OPTIONS,
@@ -323,8 +323,7 @@ export class ReplicationHost {
       onElection: (cause: string): void => void elections.set(cause, (elections.get(cause) ?? 0) + 1),
       onElected: (partition: number): void => this.#observer?.onElected(partition),
       onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
-      compare: (partition: number, follower: number): RunningReplicaComparison =>
-        this.antiEntropy.compare(partition, follower),
+      compare: (request: ReplicaComparisonRequest): RunningReplicaComparison => this.antiEntropy.compare(request),
       pace: (kind: RateLimitedWorkKind, work: () => void): boolean => node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,
       hasClients: (): boolean => node.pacer.ringLoad().hasClients,

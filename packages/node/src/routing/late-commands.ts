@@ -12,7 +12,7 @@ const RETRY_GRACE_MS = 150;
 
 interface LateCommand {
   readonly body: Uint8Array;
-  readonly onRetry: () => void;
+  readonly resolve: () => void;
   readonly expiry: Timer;
 }
 
@@ -29,14 +29,14 @@ export class LateCommands {
   }
 
   /**
-   * Keeps a command's body, because the retry must use the same array to find the result of this attempt. Resolves
+   * Keeps a command's body, because the result of this attempt is looked up by the array's identity. Resolves
    * shortly after the retry has arrived, or after a timeout.
    */
   add(id: string, body: Uint8Array): Promise<void> {
-    return new Promise((onRetry) => {
+    return new Promise((resolve) => {
       const expiry = this.#clock.setTimer(KEEP_MS, () => this.#byRequestId.delete(id));
-      this.#byRequestId.set(id, { body, onRetry, expiry });
-      this.#clock.setTimer(RETRY_TIMEOUT_MS, onRetry);
+      this.#byRequestId.set(id, { body, resolve, expiry });
+      this.#clock.setTimer(RETRY_TIMEOUT_MS, resolve);
     });
   }
 
@@ -46,7 +46,7 @@ export class LateCommands {
     if (command === undefined) return undefined;
     this.#byRequestId.delete(id);
     command.expiry.cancel();
-    this.#clock.setTimer(RETRY_GRACE_MS, command.onRetry);
+    this.#clock.setTimer(RETRY_GRACE_MS, command.resolve);
     return command.body;
   }
 }

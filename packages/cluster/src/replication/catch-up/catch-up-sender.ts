@@ -337,7 +337,10 @@ export class CatchUpSender implements CatchUpDriver {
         return this.#sendChanged(stream, state, selected, changed);
       }
       this.#context.probe.reached('leader: a follower is compared');
-      return stream.setProgress(partition, { ...progress, comparison: this.#context.compare(partition, stream.to) });
+      const isWanted = (): boolean => !stream.isOver && stream.progressOf(partition) === comparing;
+      const comparison = this.#context.compare({ partition, follower: stream.to, isWanted });
+      const comparing: FollowerProgress = { ...progress, comparison };
+      return stream.setProgress(partition, comparing);
     }
     const { differing } = progress.comparison;
     if (differing === undefined) return;
