@@ -49,11 +49,10 @@ test('after a reconnection, both sides cancel the earlier comparison', async (t)
   assert.deepEqual(await finish(), [false, false, true, true]);
 });
 
-test('after an election, both sides cancel the comparison of the earlier term', async (t) => {
+test('after a restart of the leader, the follower cancels the comparison of the earlier term', async (t) => {
   const { ring, leader, finish } = await ringDuringComparison(t);
-  const cut = ring.cutOff(leader);
-  await ring.world.pass(5000);
-  cut.heal();
+  await ring.stopNode(leader);
+  await ring.startNode(leader);
   const completed = await finish();
   assert.deepEqual([completed.slice(0, 2), completed.slice(-2)].flat(), [false, false, true, true]);
 });
