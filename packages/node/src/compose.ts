@@ -41,7 +41,7 @@ import { resetReplicationState } from './replication/replica-store/reset-state.t
 import { FlushMarkWriter } from './store/flush-mark-writer.ts';
 import { KeyLocks } from './store/key-locks.ts';
 import { RunSizeMeter } from './memory/run-size-meter.ts';
-import { WorkMemory, workMemoryLimitsOf } from './memory/work-memory.ts';
+import { SCARCE_WORK_MEMORY, WorkMemory, workMemoryLimitsOf } from './memory/work-memory.ts';
 import { Keyspace } from './store/keyspace.ts';
 import { TorcNode } from './node.ts';
 import { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
@@ -238,11 +238,9 @@ function withFlushParts(parts: PartsBeforeFlush, role: Role): PartsBeforeFlush &
   return { ...parts, flushCollector, flushMarkWriter: new FlushMarkWriter(parts) };
 }
 
-/** With the simulator's scarce budget, most commands are large, and only one of them fits into a stage. */
 function newWorkMemory({ clock, probe }: NodePorts, options: NodeOptions, writeIntervalMs: () => number): WorkMemory {
-  const scarce = { largeBytes: 32, turnBytes: 64, forwardingBytes: 64, executionBytes: 64 };
   const limits = workMemoryLimitsOf(options.engine.memoryBytes);
-  const changes = options.workMemory ?? (probe.cruel('scarce-work-memory') ? scarce : {});
+  const changes = options.workMemory ?? (probe.cruel('scarce-work-memory') ? SCARCE_WORK_MEMORY : {});
   return new WorkMemory(clock, { ...limits, ...changes }, writeIntervalMs);
 }
 

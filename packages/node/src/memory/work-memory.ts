@@ -48,6 +48,9 @@ export function workMemoryLimitsOf(memoryBytes: number): WorkMemoryLimits {
   };
 }
 
+/** With the simulator's scarce budget, most commands are large, and only one of them fits into a stage. */
+export const SCARCE_WORK_MEMORY = { largeBytes: 32, turnBytes: 64, forwardingBytes: 64, executionBytes: 64 } as const;
+
 /** Polling interval while large writes wait for memtables to be flushed. */
 const FLUSH_CHECK_MS = 10;
 
