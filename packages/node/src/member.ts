@@ -72,7 +72,7 @@ import { TransactionHost } from './transactions/transaction-host.ts';
 const FORMAT_NUMBER = MIN_FORMAT_FOR_TRANSACTIONS;
 
 export interface JoinRingOptions {
-  /** Supplied by the caller, so that a program without a ring never loads the replication code. */
+  /** Supplied by the caller, so that the embedded library loads the replication code only for a cluster. */
   readonly joinRing: typeof joinRing;
   readonly actor: number;
   /** The newest topology known at startup. */

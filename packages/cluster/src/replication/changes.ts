@@ -65,7 +65,7 @@ export interface PartitionKeyRange {
 export interface ReplicaComparisonRequest {
   readonly partition: number;
   readonly follower: number;
-  /** Returns false once the catch-up has been abandoned. It must not be called before `compare` returns. */
+  /** Whether the leader still needs the result. Call it only after the call that starts the comparison has returned. */
   readonly isWanted: () => boolean;
 }
 

@@ -48,7 +48,7 @@ interface DigestOptions extends DigestHashSeed {
 }
 
 export interface DigestRequest extends DigestOptions {
-  /** Checked before each time slice. An abandoned comparison would take slices from the one that replaces it. */
+  /** Returns false to cancel the scan. Called before each time slice. */
   isWanted(): boolean;
 }
 

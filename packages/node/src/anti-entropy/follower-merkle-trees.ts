@@ -101,7 +101,7 @@ export class FollowerMerkleTrees {
     return this.#follows(request) ? { kind: 'range-digests', digests } : NOT_FOLLOWING;
   }
 
-  /** The leader may restart a catch-up within its term, so a request is tied to the current full copy. */
+  /** The scan is cancelled if the leader changes, or restarts this replica's catch-up within the same term. */
   #digestRequestOf(scope: MerkleTreeScope): DigestRequest {
     const currentCopy = (): number | undefined =>
       this.#deps.leadership()?.maintenance.firstAppendOfCopy(scope.partition);

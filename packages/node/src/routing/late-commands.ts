@@ -1,7 +1,7 @@
-/** Commands whose wait at the leader ended after their time limit, and that their senders are about to retry. */
+/** Tracks forwarded commands that timed out while waiting at the leader, until their senders retry them. */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 
-/** How long the work of a late command is kept for its retry. */
+/** Retention time of a timed-out command. A retry within this time can reuse its result. */
 const KEEP_MS = 2000;
 
 /** Maximum wait for a retry, which never arrives if its sender has failed or given up. */

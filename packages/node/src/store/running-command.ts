@@ -150,7 +150,7 @@ export class RunningCommand {
     const { words, end, payloadBytes } = this.#engine.log.open;
     const range = this.#range;
     if (range.words !== words) range.words = words;
-    // `payloadBytes` and `#fromBytes` both include the batch's earlier chunks, and a command never spans two chunks.
+    // Convert an offset in the whole batch to one in its last buffer, which holds all entries of this command.
     range.start = end - payloadBytes + (this.#engine.openBatch === this.#batch ? this.#fromBytes : 0);
     range.end = end;
     this.#batch = this.#engine.openBatch;

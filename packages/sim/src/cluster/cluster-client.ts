@@ -156,8 +156,8 @@ export class ClusterClient {
   #hadToSucceed(at: SimMember, call: CompletedCall): boolean {
     const { level, kind, db, isPlain, answer } = call;
     if (this.#run.plan.shape.isCruel === true) return false;
-    // The guarantee excludes large commands that queue behind failing ones (`docs/reference/limits.md`). These
-    // requests are large only on a node with the simulator's scarce memory budget.
+    // A large command may be rejected if it waits for memory while earlier ones time out (`docs/reference/limits.md`).
+    // This client's small commands count as large only under the simulator's scarce memory budget.
     if (answer.isOverdue === true && at.member?.node.workMemory.largeBytes === SCARCE_WORK_MEMORY.largeBytes)
       return false;
     const reached = this.#run.faults.reachable(at, call.invoked.atMs);

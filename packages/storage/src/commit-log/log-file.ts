@@ -153,10 +153,10 @@ export class LogFile {
     this.#partBytes += length;
   }
 
-  /** Like `append`, for a sealed frame in chunks. After `writeFramePart`, it writes the rest, then the header. */
+  /** Completes a checksummed frame by writing its header and all bytes that `writeFramePart` has not written. */
   finishFrame(chunks: readonly Uint8Array[], mode: AppendMode): void {
     const frameBytes = chunks.reduce((sum, { length }) => sum + length, 0);
-    // The zeros supply the end-of-log marker.
+    // In a reused file, zeros must follow the frame to separate it from the file's old contents.
     this.#writeChunksUpTo([...chunks, ZEROS], frameBytes + this.#markerBytesAfter(frameBytes), mode);
     // The header is not written as an append, because an append may zero the bytes after it.
     if (this.#partBytes > 0) this.#writeAll(chunks[0] as Uint8Array, 0, FRAME_HEADER_BYTES, this.#endBytes, undefined);
