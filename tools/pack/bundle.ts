@@ -15,10 +15,11 @@ import { bundleAwsSdk } from './aws-bundle.ts';
 import { topLevelVariables, withConstants, withOriginalClassNames, withoutMemberComments } from './chunk-edits.ts';
 
 /**
- * The entry points of each kind of thread. Threads share no module instances, so they are bundled separately, which
- * gives fewer chunks. Workers find their modules by `siblingModuleUrl`.
+ * The entry points of the command, the library and each kind of worker thread. They share no module instances, so they
+ * are bundled separately, which gives fewer chunks and a faster start at the cost of a larger package. Workers find
+ * their modules by `siblingModuleUrl`.
  */
-const MAIN_THREAD = ['torc/src/main.ts', 'torc/src/library.ts', 'torc/src/client.ts'];
+const MAIN_THREADS = [['torc/src/main.ts'], ['torc/src/library.ts', 'torc/src/client.ts']];
 const WORKER_THREADS = [
   ['server/src/ports/executor-worker-entry.ts', 'server/src/engine-jobs.ts'],
   ['server/src/scripts/script-thread-entry.ts'],
@@ -35,7 +36,7 @@ const SMALL_COMMANDS = /\.\/commands\/(?!(?:start|dev|bench)\.)[\w-]+\.ts/g;
 /** Writes all files into `folder`, without subfolders. */
 export async function bundle(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
-  await Promise.all([MAIN_THREAD, ...WORKER_THREADS].map((entries) => bundleThread(entries, folder)));
+  await Promise.all([...MAIN_THREADS, ...WORKER_THREADS].map((entries) => bundleThread(entries, folder)));
   const assets = JSON.stringify(assetsFromEsbuildResult(await build(bundleOptions())), null, 2);
   writeFileSync(join(folder, LIVE_PAGE), `export async function loadAssets() {\n  return ${assets};\n}\n`);
   writeFileSync(join(folder, AWS_SDK), bundleAwsSdk());
