@@ -20,13 +20,17 @@ export type ArgumentType = (typeof NAMED_TYPES)[number] | 'pure-token' | 'oneof'
 export interface SyntaxArgument {
   readonly name: string;
   readonly type: ArgumentType;
-  readonly token?: string;
+  readonly token: string | undefined;
   readonly isOptional: boolean;
   readonly isMultiple: boolean;
   readonly arguments: readonly SyntaxArgument[];
 }
 
-const CLOSING: Readonly<Record<string, string>> = { '[': ']', '<': '>', '{': '}' };
+/** The parser completes arguments in place. Copying them is slow, and every start parses all commands. */
+type Draft = { -readonly [Field in keyof SyntaxArgument]: SyntaxArgument[Field] };
+
+const GROUP_STARTS: ReadonlySet<string> = new Set('[<{');
+const SEQUENCE_ENDS: ReadonlySet<string> = new Set('|]>}');
 
 export function parseSyntax(syntax: string): readonly SyntaxArgument[] {
   const parser = new Parser(syntax.match(/\.\.\.|[[\]{}<>|]|[^\s[\]{}<>|]+/g) ?? []);
@@ -56,57 +60,54 @@ class Parser {
     this.#tokens = tokens;
   }
 
-  sequence(): SyntaxArgument[] {
-    const items: SyntaxArgument[] = [];
+  sequence(): Draft[] {
+    const items: Draft[] = [];
     for (;;) {
       const token = this.#tokens[this.#at];
-      if (token === undefined || token === '|' || Object.values(CLOSING).includes(token)) return items;
+      if (token === undefined || SEQUENCE_ENDS.has(token)) return items;
       this.#at += 1;
       const item = this.#item(token);
-      const isMultiple = this.#tokens[this.#at] === '...';
-      if (isMultiple) this.#at += 1;
-      items.push({ ...item, isMultiple });
+      item.isMultiple = this.#tokens[this.#at] === '...';
+      if (item.isMultiple) this.#at += 1;
+      items.push(item);
     }
   }
 
-  #item(token: string): SyntaxArgument {
+  #item(token: string): Draft {
+    if (!isWord(token)) return GROUP_STARTS.has(token) ? this.#group(token) : named(token);
     const next = this.#tokens[this.#at];
-    if (!isWord(token)) return token in CLOSING ? this.#group(token) : named(token);
-    if (next === undefined || next === '[' || !(next in CLOSING || isName(next))) {
-      return { ...PLAIN, name: token.toLowerCase(), type: 'pure-token', token };
-    }
-    this.#at += 1;
-    return { ...(next in CLOSING ? this.#group(next) : named(next)), token };
+    const hasValue = next !== undefined && next !== '[' && (GROUP_STARTS.has(next) || isName(next));
+    if (hasValue) this.#at += 1;
+    const item = hasValue ? this.#item(next) : draft(token.toLowerCase(), 'pure-token');
+    item.token = token;
+    return item;
   }
 
-  #group(open: string): SyntaxArgument {
-    const choices = [this.sequence()];
+  #group(open: string): Draft {
+    const choices = [block(this.sequence())];
     while (this.#tokens[this.#at] === '|') {
       this.#at += 1;
-      choices.push(this.sequence());
+      choices.push(block(this.sequence()));
     }
     this.#at += 1;
-    const isOptional = open === '[';
-    const [first = []] = choices;
-    if (choices.length > 1)
-      return { ...PLAIN, name: 'choice', type: 'oneof', isOptional, arguments: choices.map(block) };
-    const only = block(first);
-    return { ...only, isOptional };
+    const group = choices.length > 1 ? draft('choice', 'oneof', choices) : block(choices);
+    group.isOptional = open === '[';
+    return group;
   }
 }
 
-const PLAIN: Omit<SyntaxArgument, 'name' | 'type'> = { isOptional: false, isMultiple: false, arguments: [] };
-
-function block(items: readonly SyntaxArgument[]): SyntaxArgument {
-  const [only] = items;
-  if (items.length === 1 && only !== undefined) return only;
-  return { ...PLAIN, name: 'group', type: 'block', arguments: items };
+function draft(name: string, type: ArgumentType, parts: readonly SyntaxArgument[] = []): Draft {
+  return { name, type, token: undefined, isOptional: false, isMultiple: false, arguments: parts };
 }
 
-function named(token: string): SyntaxArgument {
-  const type = NAMED_TYPES.find((known) => token.endsWith(`:${known}`));
-  if (type !== undefined) return { ...PLAIN, name: token.slice(0, -type.length - 1), type };
-  return { ...PLAIN, name: token, type: token.startsWith('key') ? 'key' : 'string' };
+function block(items: readonly Draft[]): Draft {
+  return items.length === 1 ? (items[0] as Draft) : draft('group', 'block', items);
+}
+
+function named(token: string): Draft {
+  const type = token.includes(':') ? NAMED_TYPES.find((known) => token.endsWith(`:${known}`)) : undefined;
+  if (type !== undefined) return draft(token.slice(0, -type.length - 1), type);
+  return draft(token, token.startsWith('key') ? 'key' : 'string');
 }
 
 function isWord(token: string): boolean {
