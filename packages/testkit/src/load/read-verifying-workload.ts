@@ -35,7 +35,7 @@ const MAX_KEYS_A_CLIENT = 2000;
 export class ReadVerifyingWorkload {
   /** Wrong replies, and requests that failed twice. */
   readonly violations: string[] = [];
-  /** Counts of retried requests, by the first word of the error. */
+  /** Counts of retried requests, by error message. */
   readonly retried: Map<string, number> = new Map();
   /**
    * `seconds[i]` lists the latencies of the requests that finished in second `i` of the load. Latencies are in ms, and
@@ -125,8 +125,7 @@ export class ReadVerifyingWorkload {
     const first = await line.ask(words);
     if (!(first instanceof Error)) return first;
     failed?.();
-    const [code = ''] = first.message.split(' ');
-    this.retried.set(code, (this.retried.get(code) ?? 0) + 1);
+    this.retried.set(first.message, (this.retried.get(first.message) ?? 0) + 1);
     const second = await line.ask(words);
     if (!(second instanceof Error)) return second;
     const atSecond = ((performance.now() - this.beganMs) / 1000).toFixed(1);
