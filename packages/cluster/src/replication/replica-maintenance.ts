@@ -179,7 +179,7 @@ export class ReplicaMaintenance {
   canInstallTables(partition: number, term: Term, append: number): boolean {
     const replica = this.#context.replicas.get(partition);
     if (replica?.role.kind !== 'follower' || compareTerms(replica.role.term, term) !== 0) return false;
-    return replica.role.copying?.firstAppend === append && ['empty', 'behind'].includes(replica.copy.state);
+    return this.firstAppendOfCopy(partition) === append && ['empty', 'behind'].includes(replica.copy.state);
   }
 
   /** Repairs a caught-up follower whose records were found to differ from the leader's. */
