@@ -48,8 +48,8 @@ function rowsOf(
 ): readonly PhaseRequestOutcomeCounts[] {
   const dcs = new Map(plan.workload.clients.map(({ name, dc }) => [name, dc ?? 'any']));
   const placed = asked.flatMap((row) => {
-    const atMs = row.invoked.atMs - beganMs;
-    const phase = phases.find(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs);
+    const [sentMs, endedMs] = [row.invoked.atMs - beganMs, row.replied.atMs - beganMs];
+    const phase = phases.find(({ fromMs, toMs }) => sentMs >= fromMs && endedMs < toMs);
     const kind: PhaseRequestOutcomeCounts['kind'] = row.kind === 'read' ? 'read' : 'write';
     return phase === undefined || row.client === FINAL_READ_CLIENT_NAME
       ? []

@@ -8,8 +8,9 @@ import type { ClusterPlan } from '../plan.ts';
 export interface ScenarioPhase {
   readonly name: string;
   /**
-   * The start of the phase, in virtual ms since the start of the scenario. The phase covers the requests sent between
-   * `fromMs` and `toMs`. Gaps between phases let the cluster settle.
+   * The start of the phase, in virtual ms since the start of the scenario. The phase covers the requests that begin
+   * and end between `fromMs` and `toMs`, because the next event may decide the outcome of a pending request. Gaps
+   * between phases let the cluster settle.
    */
   readonly fromMs: number;
   readonly toMs: number;
