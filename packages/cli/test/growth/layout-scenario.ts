@@ -32,7 +32,7 @@ export interface StepReport {
   readonly seconds: number;
   readonly requests: number;
   readonly slowestMs: number;
-  /** Counts of the requests that failed and were retried, by error code. */
+  /** Counts of the requests that failed and were retried, by error message. */
   readonly retried: Readonly<Record<string, number>>;
 }
 
