@@ -81,7 +81,7 @@ async function runUnderLoad(
   } finally {
     await load.stop();
   }
-  const retried = [...load.retried].map(([error, times]) => `${times} after ${error}`).join(', ') || 'none';
+  const retried = [...load.retried].map(([error, times]) => `\n  ${times} after ${error}`).join('') || 'none';
   say(`${load.requests} requests on ${load.keys} keys: ${figures(load, 0, load.seconds.length)}; retried: ${retried}`);
   say(
     load.violations.join('\n') ||

@@ -15,7 +15,7 @@ import { bundleAwsSdk } from './aws-bundle.ts';
 import { topLevelVariables, withConstants, withOriginalClassNames, withoutMemberComments } from './chunk-edits.ts';
 
 /**
- * The entry points of the command, the library and each kind of worker thread. They share no module instances, so they
+ * The entry points of the CLI, the library and each kind of worker thread. They share no module instances, so they
  * are bundled separately, which gives fewer chunks and a faster start at the cost of a larger package. Workers find
  * their modules by `siblingModuleUrl`.
  */

@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const build = join(root, 'build');
 
-/** Each bundle takes about 10 MB. A node that outlives this many builds can no longer start workers. */
+/** Each bundle takes about 17 MB. A node that outlives this many builds can no longer start workers. */
 const KEPT_BUNDLES = 20;
 
 /** Returns the path of the bundle's `main.js`. Builds the bundle first if a source has changed. */

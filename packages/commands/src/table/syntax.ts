@@ -26,7 +26,7 @@ export interface SyntaxArgument {
   readonly arguments: readonly SyntaxArgument[];
 }
 
-/** The parser completes arguments in place. Copying them is slow, and every start parses all commands. */
+/** The parser mutates arguments, because copying is slow and every command's syntax is parsed at startup. */
 type Draft = { -readonly [Field in keyof SyntaxArgument]: SyntaxArgument[Field] };
 
 const GROUP_STARTS: ReadonlySet<string> = new Set('[<{');

@@ -71,6 +71,6 @@ function judge(expected: ExpectedRequestOutcome, rows: readonly PhaseRequestOutc
   const share = row === undefined ? 0 : row.applied / row.asked;
   if (share >= minApplied && share <= maxApplied) return [];
   const wanted = minApplied > 0 ? `at least ${minApplied}` : `at most ${maxApplied}`;
-  const was = row === undefined ? 'no request was sent' : `${row.applied} of ${row.asked} succeeded`;
+  const was = row === undefined ? 'no request completed' : `${row.applied} of ${row.asked} succeeded`;
   return [`${phase} the loss, ${kind}s of ${dc} at ${String(level)}: expected a success rate of ${wanted}, but ${was}`];
 }

@@ -34,5 +34,5 @@ test('a simulation scenario reports a violation if a request success rate is out
     violations[0] as string,
     /before the loss, writes of d2 at local_quorum: expected a success rate of at most 0/,
   );
-  assert.match(violations[1] as string, /no request was sent/);
+  assert.match(violations[1] as string, /no request completed/);
 });

@@ -9,8 +9,8 @@ export interface ScenarioPhase {
   readonly name: string;
   /**
    * The start of the phase, in virtual ms since the start of the scenario. The phase covers the requests that begin
-   * and end between `fromMs` and `toMs`, because the next event may decide the outcome of a pending request. Gaps
-   * between phases let the cluster settle.
+   * and end between `fromMs` and `toMs`, because a fault or recovery at `toMs` may change the outcome of a pending
+   * request. Gaps between phases let the cluster settle.
    */
   readonly fromMs: number;
   readonly toMs: number;
@@ -24,7 +24,7 @@ export interface ExpectedRequestOutcome {
   readonly level: Level;
   /**
    * `minApplied` and `maxApplied` are the minimum and maximum fraction of the requests that succeed, from 0 to 1. If
-   * no request was sent, the fraction counts as 0.
+   * no request completed, the fraction counts as 0.
    */
   readonly minApplied?: number;
   readonly maxApplied?: number;
