@@ -4,7 +4,8 @@
  * project.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { isAscii } from 'node:buffer';
+import { readdirSync, readFileSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -203,6 +204,15 @@ describe('the npm package', { timeout: 900_000 }, () => {
     const code = [...chunks].map(read).join('');
     const loaded = ['TorcNode', 'ReplicationHost', 'RespServer'].filter((name) => code.includes(` ${name} = class`));
     assert.deepEqual(loaded, ['TorcNode']);
+  });
+
+  it('has only ASCII in the chunks of a server, so that V8 stores one byte per character', async () => {
+    const directory = await project('ascii');
+    await runOutsideCheckout(directory, 'tar', '-xzf', tarball);
+    const dist = join(directory, 'package/dist/torc');
+    const chunks = readdirSync(dist).filter((name) => /^(chunk|start)-.*\.js$/.test(name));
+    assert.ok(chunks.length > 0);
+    for (const name of chunks) assert.ok(isAscii(readFileSync(join(dist, name))), name);
   });
 
   it('contains the licence of the bundled AWS SDK', async () => {

@@ -9,6 +9,9 @@ import { tomlLine } from './toml-line.ts';
 
 const USUAL = 'a line has the form port = 7379 or memory = "2gb"; torc start --print-config prints a valid file';
 
+/** Escaped, because one non-ASCII character would double the memory that V8 needs for the text of a bundled chunk. */
+const TYPOGRAPHIC_QUOTES = /[\u201c\u201d\u201e\u00ab\u00bb]/g;
+
 /** Maps names from redis.conf to the corresponding Torc settings. */
 const REDIS_NAMES: Readonly<Record<string, string>> = {
   maxclients: 'max-connections',
@@ -35,7 +38,7 @@ export function suggestLineFix(whole: string, settings: readonly Setting[]): str
   const { name = '', value = '' } = LINE.exec(line)?.groups ?? {};
   const meant = settings.find((setting) => setting.name === guessSettingName(name, settings));
   const bare = value.replace(/\s+#.*$/, '').replace(/[;,]\s*$/, '');
-  const text = meant?.normalize(bare.replaceAll(/[“”„«»]/g, '"').replace(/^"(?=[^"]*$)/, '')) ?? '';
+  const text = meant?.normalize(bare.replaceAll(TYPOGRAPHIC_QUOTES, '"').replace(/^"(?=[^"]*$)/, '')) ?? '';
   if (meant === undefined || !isValue(meant, text)) return `${form}${USUAL}`;
   if (meant.isSecret === true) return `${form}write ${meant.name} = "…", with the secret in the quotes`;
   const remedy = tomlLine(meant, meant.tomlType === 'number' ? text.replace(/^0+(?=\d)/, '') : text);
