@@ -16,7 +16,7 @@ import { topLevelVariables, withConstants, withOriginalClassNames, withoutMember
 
 /**
  * The entry points of the CLI, the library and each kind of worker thread. They share no module instances, so they
- * are bundled separately, which gives fewer chunks and a faster start at the cost of a larger package. Workers find
+ * are bundled separately, which gives fewer chunks and a faster import at the cost of a larger package. Workers find
  * their modules by `siblingModuleUrl`.
  */
 const MAIN_THREADS = [['torc/src/main.ts'], ['torc/src/library.ts', 'torc/src/client.ts']];

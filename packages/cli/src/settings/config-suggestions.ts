@@ -9,7 +9,7 @@ import { tomlLine } from './toml-line.ts';
 
 const USUAL = 'a line has the form port = 7379 or memory = "2gb"; torc start --print-config prints a valid file';
 
-/** Escaped, because one non-ASCII character would double the memory that V8 needs for the text of a bundled chunk. */
+/** These quotes are written as escapes. Literal ones would make V8 store the bundled file at two bytes a character. */
 const TYPOGRAPHIC_QUOTES = /[\u201c\u201d\u201e\u00ab\u00bb]/g;
 
 /** Maps names from redis.conf to the corresponding Torc settings. */

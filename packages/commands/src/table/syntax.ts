@@ -26,7 +26,7 @@ export interface SyntaxArgument {
   readonly arguments: readonly SyntaxArgument[];
 }
 
-/** The parser mutates arguments, because copying is slow and every command's syntax is parsed at startup. */
+/** A mutable `SyntaxArgument`. The parser avoids copies, because it runs for every command at startup. */
 type Draft = { -readonly [Field in keyof SyntaxArgument]: SyntaxArgument[Field] };
 
 const GROUP_STARTS: ReadonlySet<string> = new Set('[<{');
