@@ -2,12 +2,15 @@
  * Tracks how long each member has been up or down, as seen by this node.
  *
  * 1. Time counts only while this node sees a majority up. A node that was cut off from the network therefore does not
- *    conclude that the others have been down for a long time.
+ *    conclude that the others have been down for a long time. `timedOut` is the exception.
  * 2. Every status change restarts the count, so a flapping member neither loses replicas nor receives new ones.
  */
 
 /** How long a member must be up before it receives replicas. If `spareAfterMs` is shorter, that is used instead. */
 const STEADY_MS = 30_000;
+
+/** How long a rebalance waits for a receiver that is down. If `spareAfterMs` is shorter, that is used instead. */
+const RECEIVER_TIMEOUT_MS = 60_000;
 
 /**
  * Caps the time that is added to a member's uptime or downtime between two consecutive observations. A longer gap may
@@ -26,6 +29,7 @@ export interface MemberAvailability {
 export class MemberAvailabilityTracker {
   readonly #spareAfterMs: number;
   readonly #seen = new Map<number, { readonly isDown: boolean; forMs: number }>();
+  #downtimesMs: ReadonlyMap<number, number> = new Map();
   #observedMs: number | undefined;
 
   /**
@@ -36,10 +40,20 @@ export class MemberAvailabilityTracker {
     this.#spareAfterMs = spareAfterMs;
   }
 
+  /**
+   * The members that have been down for so long that a rebalance may end without them. Rule 1 does not apply, because
+   * half of the members may stay down after a data centre is fenced.
+   */
+  get timedOut(): ReadonlySet<number> {
+    const timeoutMs = Math.min(this.#spareAfterMs, RECEIVER_TIMEOUT_MS);
+    return new Set([...this.#downtimesMs].flatMap(([actor, downtimeMs]) => (downtimeMs >= timeoutMs ? [actor] : [])));
+  }
+
   observe(members: readonly number[], isDown: (actor: number) => boolean, nowMs: number): MemberAvailability {
     const down = new Set(members.filter(isDown));
     const stepMs = Math.min(nowMs - (this.#observedMs ?? nowMs), MAX_STEP_MS);
     this.#observedMs = nowMs;
+    this.#downtimesMs = new Map([...down].map((actor) => [actor, (this.#downtimesMs.get(actor) ?? 0) + stepMs]));
     if (2 * down.size >= members.length) this.#seen.clear();
     const [away, steady] = [new Set<number>(), new Set<number>()];
     for (const actor of members) {

@@ -11,18 +11,18 @@
 import { awaitsSharding } from '../layout/shard-on-growth.ts';
 import { withNextEpoch, removeMember, setVoters } from '../topology/edits.ts';
 import type { MemberChange } from '../topology/member-change.ts';
-import { holdsReplicas, type Topology } from '../topology/topology.ts';
+import { holdsReplicas, memberOf, type Topology } from '../topology/topology.ts';
 import {
   mergeMemberChanges,
   leavingMemberOf,
   appendToMemberChangeLog,
   unfinishedMemberChanges,
   remainingMovesOf,
+  type UnreachableMembers,
 } from './unfinished-member-changes.ts';
 import { awaitedVoters, chooseVoters, plannedVoters } from './voters.ts';
 
-export interface MemberStatesForChangeCompletion {
-  readonly down: ReadonlySet<number>;
+export interface MemberStatesForChangeCompletion extends UnreachableMembers {
   /** The members that have replied, excluding any that lost its disk or was restored from an outdated copy. */
   readonly up: ReadonlySet<number>;
   /**
@@ -37,11 +37,11 @@ export interface MemberStatesForChangeCompletion {
  * Whether a membership change may be ready for a step that moves no replicas, such as removing a member that holds
  * none. If so, the caller should poll the members and call `nextMemberChangeCompletionStep` to compute the step.
  */
-export function mayHaveMemberChangeToComplete(topology: Topology, down: ReadonlySet<number>): boolean {
+export function mayHaveMemberChangeToComplete(topology: Topology, unreachable: UnreachableMembers): boolean {
   return unfinishedMemberChanges(topology).some((change) => {
     if (change.state === 'paused' || awaitsSharding(topology, change)) return false;
     const leaver = leavingMemberOf(topology, change)?.actor;
-    if (leaver === undefined) return remainingMovesOf(topology, change, down).partitions === 0;
+    if (leaver === undefined) return remainingMovesOf(topology, change, unreachable).partitions === 0;
     return topology.voters.includes(leaver) || !holdsReplicas(topology, leaver);
   });
 }
@@ -67,7 +67,7 @@ export function nextMemberChangeCompletionStep(
 function completionStepOf(
   topology: Topology,
   change: MemberChange,
-  { down, drained, up, wallMs }: MemberStatesForChangeCompletion,
+  { down, drained, timedOut, up, wallMs }: MemberStatesForChangeCompletion,
 ): Topology | undefined {
   const noted = (next: Topology, text: string, state = change.state): Topology => {
     return {
@@ -78,10 +78,16 @@ function completionStepOf(
   const voters = chooseVoters(topology, up);
   const leaver = leavingMemberOf(topology, change);
   if (leaver === undefined) {
-    if (remainingMovesOf(topology, change, down).partitions > 0) return undefined;
+    // A reply overrides the failure detector, which is outdated if this node has just been reconnected.
+    const unreachable = { down, timedOut: new Set([...timedOut].filter((actor) => !up.has(actor))) };
+    if (remainingMovesOf(topology, change, unreachable).partitions > 0) return undefined;
     const state = change.state === 'cancelling' ? 'cancelled' : 'done';
     if (change.kind !== 'replicas' || state === 'cancelled')
-      return noted(withNextEpoch(topology, { voters }), state, state);
+      return noted(
+        withNextEpoch(topology, { voters }),
+        state === 'done' ? completionText(topology, change) : state,
+        state,
+      );
     if (awaitedVoters(topology, (actor) => up.has(actor)).length > 0) return undefined;
     return noted(setVoters(topology, plannedVoters(topology)), state, state);
   }
@@ -93,4 +99,12 @@ function completionStepOf(
   if (drained.get(actor) === change.id) return noted(removeMember(topology, actor), `${id} has left`);
   const isGone = change.isDead && down.has(actor) && !up.has(actor);
   return isGone ? noted(removeMember(topology, actor), `${id} was removed while unreachable`) : undefined;
+}
+
+/** The last log line of a completed change. It names the receivers that a rebalance has skipped. */
+function completionText(topology: Topology, change: MemberChange): string {
+  const skipped = change.kind === 'rebalance' ? [...remainingMovesOf(topology, change).receivers] : [];
+  if (skipped.length === 0) return 'done';
+  const names = skipped.map((actor) => memberOf(topology, actor)?.id).join(', ');
+  return `done, but unreachable members get their replicas only when they return: ${names}`;
 }

@@ -95,7 +95,7 @@ export function startDcEvacuationFenceOrFailback(
   const updated = [begun];
   if (change.reversal !== undefined) {
     const reversed = change.reversal.change;
-    const { replicas, drops } = remainingMovesOf(next, reversed, new Set());
+    const { replicas, drops } = remainingMovesOf(next, reversed);
     const sized = { ...reversed, replicas: replicas + drops, bytes: Math.round(replicas * replicaBytes) };
     const line = `${reversed.state === 'running' ? 'resumed' : 'cancelled'} ${cause}`;
     updated.push(appendToMemberChangeLog(sized, asker.wallMs, line));

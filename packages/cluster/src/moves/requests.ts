@@ -92,7 +92,7 @@ export function startMemberChange(
       appendToMemberChangeLog({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`),
     );
   const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, change]) };
-  const { replicas, drops } = remainingMovesOf(listed, change, new Set());
+  const { replicas, drops } = remainingMovesOf(listed, change);
   const sized = { ...change, replicas: replicas + drops, bytes: Math.round(replicas * replicaBytes) };
   const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy${dropsText(drops)}`;
   let logged: MemberChange = sized;
@@ -153,7 +153,6 @@ export function cancelMemberChange(
   const { replicas, drops } = remainingMovesOf(
     { ...next, changes: mergeMemberChanges(next, [cancelling]) },
     cancelling,
-    new Set(),
   );
   const bytes = Math.round(replicas * replicaBytes);
   const line = `cancelled via ${origin.by}: ${replicas} replicas to copy back${dropsText(drops)}`;

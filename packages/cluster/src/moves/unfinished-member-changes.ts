@@ -4,10 +4,12 @@
  *
  * The topology stores one combined target placement, and does not record which change causes which replica move. A
  * pending move is attributed to a change if it adds or removes a replica on a member that the change names. A
- * change of the replication factor also owns every partition whose replica counts differ from those of its target.
+ * change of the replication factor also owns every partition whose replica counts differ from those of its target, and
+ * a rebalance owns the moves out of an evacuated data centre.
  */
 import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
 import { isMemberChangeUnfinished, type MemberChange } from '../topology/member-change.ts';
+import { outOfServiceDcs } from '../topology/out-of-service.ts';
 import { type Member, memberNamed, memberOf, type Topology } from '../topology/topology.ts';
 
 export function unfinishedMemberChanges({ changes = [] }: Topology): MemberChange[] {
@@ -47,6 +49,14 @@ export function deadLeavingMembers(topology: Topology, down: ReadonlySet<number>
     .filter((actor) => down.has(actor));
 }
 
+export interface UnreachableMembers {
+  readonly down: ReadonlySet<number>;
+  /** The members that have been down for so long that a rebalance may end without them. */
+  readonly timedOut: ReadonlySet<number>;
+}
+
+const ALL_REACHABLE: UnreachableMembers = { down: new Set(), timedOut: new Set() };
+
 export interface RemainingMoves {
   /** The number of partitions that have not reached their target placement. */
   readonly partitions: number;
@@ -60,11 +70,19 @@ export interface RemainingMoves {
 
 /**
  * Returns the partitions and replicas that a membership change still has to move. A partition is not counted if it only
- * lacks replicas on members in `down`, or if another change is moving it. It is always counted if the move involves a
- * member that this change concerns.
+ * lacks replicas on members that are down (in a rebalance: timed out), or if another change is moving it. It is always
+ * counted if the move involves a member that this change concerns.
  */
-export function remainingMovesOf(topology: Topology, change: MemberChange, down: ReadonlySet<number>): RemainingMoves {
-  const own = affectedMembersOf(topology, change);
+export function remainingMovesOf(
+  topology: Topology,
+  change: MemberChange,
+  unreachable: UnreachableMembers = ALL_REACHABLE,
+): RemainingMoves {
+  const isRebalance = change.kind === 'rebalance';
+  const own =
+    isRebalance && change.state !== 'cancelling' ? evacuatedMembersOf(topology) : affectedMembersOf(topology, change);
+  // A rebalance skips a receiver only after the timeout, so that a brief outage does not end it.
+  const skipped = isRebalance ? unreachable.timedOut : unreachable.down;
   const others = unfinishedMemberChanges(topology).flatMap((other) =>
     other.id === change.id ? [] : affectedMembersOf(topology, other),
   );
@@ -82,7 +100,7 @@ export function remainingMovesOf(topology: Topology, change: MemberChange, down:
       const counted = replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
       const missing = home.filter((actor) => !counted.includes(actor));
       const moving = [...missing, ...replicas.map(({ actor }) => actor).filter((actor) => !home.includes(actor))];
-      const isSpared = missing.length > 0 && missing.every((actor) => down.has(actor));
+      const isSpared = missing.length > 0 && missing.every((actor) => skipped.has(actor));
       const isOthers = isSpared || moving.some((actor) => others.includes(actor));
       const hasWrongCounts = change.kind === 'replicas' && dcsOf(counted) !== dcsOf(home);
       if (hasWrongCounts) remainder.drops += Math.max(counted.length - home.length, 0);
@@ -96,6 +114,11 @@ export function remainingMovesOf(topology: Topology, change: MemberChange, down:
     }
   }
   return remainder;
+}
+
+function evacuatedMembersOf(topology: Topology): number[] {
+  const states = outOfServiceDcs(topology);
+  return topology.members.filter(({ dc }) => states.get(dc) === 'evacuated').map(({ actor }) => actor);
 }
 
 /**

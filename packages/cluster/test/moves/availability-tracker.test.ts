@@ -44,6 +44,15 @@ describe('MemberAvailabilityTracker', () => {
     assert.equal(stalled(600, [5], 600_000).away.size, 0);
   });
 
+  it('a member times out after a minute of uninterrupted downtime, even without spares or a majority', () => {
+    const tracker = new MemberAvailabilityTracker(Number.POSITIVE_INFINITY);
+    for (let second = 0; second <= 60; second += 1) {
+      assert.equal(tracker.timedOut.size, 0);
+      tracker.observe(MEMBERS, (actor) => actor > 3 || (actor === 3 && second !== 30), 1000 * second);
+    }
+    assert.deepEqual([...tracker.timedOut], [4, 5]);
+  });
+
   it('with spare nodes disabled, a down member is never replaceable, and running ones can still get replicas', () => {
     const { away, steady } = watching(Number.POSITIVE_INFINITY)(600, [5]);
     assert.deepEqual([away.size, steady.size], [0, 4]);

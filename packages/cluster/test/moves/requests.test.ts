@@ -86,7 +86,7 @@ function stepped(
   const next =
     edits.length > 0
       ? changeReplicas(topology, edits)
-      : nextMemberChangeCompletionStep(topology, { down, up, drained, wallMs: 1 });
+      : nextMemberChangeCompletionStep(topology, { down, timedOut: away, up, drained, wallMs: 1 });
   return { next, adds: edits.filter(({ kind }) => kind === 'add').length };
 }
 
@@ -239,7 +239,7 @@ test('a change plan shows the bytes to copy, the balance and the constraints tha
 test('a leaving member is removed only once it reports its hints delivered, and an outdated report is ignored', () => {
   const first = startMemberChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
   const leaving = startMemberChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
-  const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
+  const facts = { down: new Set<number>(), timedOut: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
   assert.equal(nextMemberChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
   assert.equal(nextMemberChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
 });
@@ -311,6 +311,39 @@ test('removing a node or data centre moves only the replicas on it, and a node r
     new Set(topology.members.map(({ actor }) => actor)),
   );
   assert.equal(startDcEvacuationFenceOrFailback(change, request, ASKER, 0).changes?.at(-1)?.replicas, share);
+});
+
+test('an evacuation waits for a dead receiver while the data centre has replicas', () => {
+  const topology = ringOf(hostsIn('aaab'));
+  const request = { action: 'evacuate', dc: 'b' } as const;
+  const plan = planDcEvacuationFenceOrFailback(topology, request, new Set([1, 2, 3, 4]));
+  const stalled = settled(startDcEvacuationFenceOrFailback(plan, request, ASKER, 0), 500, [3], [3]).topology;
+  assert.equal(outcomeOf(stalled), '3: aab: running');
+  assert.equal(outcomeOf(settled(stalled).topology), '3: aaa: done');
+});
+
+test('a cancelled evacuation ends without a dead receiver, even if its partitions keep their new target', () => {
+  const request = { action: 'evacuate', dc: 'b' } as const;
+  const topology = ringOf(hostsIn('aaabb'), 4, [], 0);
+  const dead = [1, 2, 3].filter((actor) => !countedRows(topology).flat().includes(actor));
+  const plan = planDcEvacuationFenceOrFailback(topology, request, new Set([1, 2, 3, 4, 5]));
+  const cancelled = cancelMemberChange(startDcEvacuationFenceOrFailback(plan, request, ASKER, 0), 1, ASKER) as Topology;
+  assert.equal(outcomeOf(settled(cancelled, 500, dead, dead).topology), '4: aab: cancelled');
+});
+
+test('a rebalance ends without a receiver only if it has timed out and does not reply', () => {
+  const all = new Set([1, 2, 3, 4]);
+  const begin = (topology: Topology, action: 'evacuate' | 'failback'): Topology => {
+    const request = { action, dc: 'b' };
+    return startDcEvacuationFenceOrFailback(planDcEvacuationFenceOrFailback(topology, request, all), request, ASKER, 0);
+  };
+  const failback = begin(settled(begin(ringOf(hostsIn('aaab')), 'evacuate')).topology, 'failback');
+  const facts = { down: new Set([4]), timedOut: new Set([4]), up: new Set([1, 2, 3]), drained: new Map(), wallMs: 0 };
+  assert.equal(nextMemberChangeCompletionStep(failback, { ...facts, timedOut: new Set() }), undefined);
+  assert.equal(nextMemberChangeCompletionStep(failback, { ...facts, up: all }), undefined);
+  const ended = nextMemberChangeCompletionStep(failback, facts)?.changes?.at(-1);
+  assert.equal(ended?.state, 'done');
+  assert.match(ended.log.at(-1)?.text ?? '', /^done, but unreachable members .*: n4$/);
 });
 
 /** Members on hosts of their own, in one data centre for each letter. */

@@ -120,6 +120,11 @@ export class ReplicaMover {
     return topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES ? this.#homePlanOf(topology) : undefined;
   }
 
+  /** The members that have been down for so long that a rebalance may end without them. */
+  get timedOutMembers(): ReadonlySet<number> {
+    return this.#watch.timedOut;
+  }
+
   begin(): void {
     const { clock } = this.#deps;
     const isMoving = clock.monotonicMs() - this.#steppedMs < POLL_MS.movingFor && this.#pace >= FAST_PACE;
@@ -246,10 +251,11 @@ export class ReplicaMover {
 
   async #endChange({ down }: MemberAvailability): Promise<void> {
     const { changes, clock, ring } = this.#deps;
-    if (this.#isClosed || !mayHaveMemberChangeToComplete(ring.topology, down)) return;
+    const { timedOut } = this.#watch;
+    if (this.#isClosed || !mayHaveMemberChangeToComplete(ring.topology, { down, timedOut })) return;
     const diskUsages = await this.queries.queryDiskUsage([]);
     const drained = new Map([...diskUsages].map(([actor, { drainedFor }]) => [actor, drainedFor]));
-    const facts = { down, up: new Set(diskUsages.keys()), drained, wallMs: clock.wallMs() };
+    const facts = { down, timedOut, up: new Set(diskUsages.keys()), drained, wallMs: clock.wallMs() };
     if (this.#isClosed || nextMemberChangeCompletionStep(ring.topology, facts) === undefined) return;
     await changes.propose((now) => nextMemberChangeCompletionStep(now, facts), clock.monotonicMs() + PROPOSE_MS);
   }

@@ -15,7 +15,8 @@ export function membershipChangeStatus(view: View, change: MemberChange): Member
   const { topology } = view.ring;
   const { id, kind, node, replacement, weight, state, by, replicas, bytes, log } = change;
   const down = new Set(topology.members.map(({ actor }) => actor).filter((actor) => view.mover.isDown(actor)));
-  const remainder = isMemberChangeUnfinished(change) ? remainingMovesOf(topology, change, down) : undefined;
+  const unreachable = { down, timedOut: view.mover.timedOutMembers };
+  const remainder = isMemberChangeUnfinished(change) ? remainingMovesOf(topology, change, unreachable) : undefined;
   // Cap the remaining replicas at this change's planned total, because a later change may have added moves.
   const replicasLeft = Math.min(remainder === undefined ? 0 : remainder.replicas + remainder.drops, replicas);
   return {

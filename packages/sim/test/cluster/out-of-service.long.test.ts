@@ -102,6 +102,52 @@ test('an evacuated data centre gives up all replicas under load, and regains the
   for (const key of KEYS) assert.deepEqual([cluster.replicas(key).length, cluster.storedValues('a3', key)], [6, ['b']]);
 });
 
+/** Starts a ring of three replicas whose data centre `b` has one member, and has been evacuated. */
+async function startEvacuated(seed: string): Promise<SimRing> {
+  const cluster = await startRing(seed, { members: [...nodesInDc('a', 3), ...nodesInDc('b', 1)] });
+  await granted(cluster, apisAt(cluster, 'a1').dcs.apply({ action: 'evacuate', dc: 'b' }));
+  await done(cluster, 'a1');
+  return cluster;
+}
+
+test('a failback waits for a receiver that is briefly unreachable', async () => {
+  const cluster = await startEvacuated('interrupted failback');
+  const { dcs, growth } = apisAt(cluster, 'a1');
+  await granted(cluster, dcs.apply({ action: 'failback', dc: 'b' }));
+  const cut = cluster.cutOff('b1');
+  await cluster.world.pass(20_000);
+  const { state, replicasLeft, waitsFor } = growth.list().at(-1) ?? {};
+  assert.deepEqual([state, replicasLeft, waitsFor], ['running', 4, 'b1 to answer and receive replicas']);
+  cut.heal();
+  await done(cluster, 'a1');
+  assert.equal(dcs.list()[1]?.replicas, 4);
+});
+
+test('a failback ends without a receiver that stays down, which gets its replicas when it returns', async () => {
+  const cluster = await startEvacuated('abandoned failback');
+  const { dcs } = apisAt(cluster, 'a1');
+  await granted(cluster, dcs.apply({ action: 'failback', dc: 'b' }));
+  await lose(cluster, 'b1');
+  await done(cluster, 'a1');
+  await start(cluster, 'b1');
+  await cluster.world.until(() => KEYS.every((key) => cluster.storedValues('b1', key)[0] === 'a'), {
+    withinMs: 90_000,
+  });
+});
+
+test('an evacuation does not end while a receiver is down and the data centre still has replicas', async () => {
+  const cluster = await startRing('stalled evacuation', { members: [...nodesInDc('a', 3), ...nodesInDc('b', 1)] });
+  const { dcs, growth } = apisAt(cluster, 'a1');
+  await granted(cluster, dcs.apply({ action: 'evacuate', dc: 'b' }));
+  await lose(cluster, 'a3');
+  await cluster.world.pass(90_000);
+  const { state, waitsFor } = growth.list().at(-1) ?? {};
+  assert.deepEqual([state, waitsFor], ['running', 'a3 to answer and receive replicas']);
+  await start(cluster, 'a3');
+  await done(cluster, 'a1');
+  assert.equal(dcs.list()[1]?.replicas, 0);
+});
+
 /**
  * Fences data centre `a`, which has half of the replicas. Among the survivors only b3 has the latest writes, and its
  * messages are delayed during the election.
