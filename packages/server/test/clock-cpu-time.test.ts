@@ -9,11 +9,20 @@ import { SystemClock } from '../src/ports/clock-system.ts';
 test('without process.threadCpuUsage, as in Node 20, the CPU time omits other threads', {
   skip: process.platform !== 'linux',
 }, async (t) => {
+  const original = Object.getOwnPropertyDescriptor(process, 'threadCpuUsage');
+  if (original !== undefined) t.after(() => Object.defineProperty(process, 'threadCpuUsage', original));
   Reflect.deleteProperty(process, 'threadCpuUsage');
   const clock = new SystemClock();
   t.after(() => clock.close());
+  const jobs: Promise<Buffer>[] = [];
+  const sleeper = new Int32Array(new SharedArrayBuffer(4));
   const [beganMs, usage] = [clock.cpuMs(), process.cpuUsage()];
-  while (process.cpuUsage(usage).user < 300_000) await promisify(pbkdf2)('password', 'salt', 100_000, 32, 'sha256');
+  while (process.cpuUsage(usage).user < 300_000) {
+    jobs.push(promisify(pbkdf2)('password', 'salt', 100_000, 32, 'sha256'));
+    // Block the event loop, or the clock would count the pending work of other tests in this process.
+    Atomics.wait(sleeper, 0, 0, 50);
+  }
   const usedMs = clock.cpuMs() - beganMs;
+  await Promise.all(jobs);
   assert.ok(usedMs > 0 && usedMs < 150, `the clock counted ${usedMs} ms`);
 });
