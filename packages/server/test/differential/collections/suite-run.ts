@@ -35,6 +35,9 @@ export async function runSuite(options: SuiteRunOptions): Promise<void> {
   const subscriber = await open(torcPorts[0] as number);
   await subscriber.send([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', comparesEvents ? 'AEn' : '']]);
   await subscriber.one('PSUBSCRIBE', '__keyevent@*');
+  // Pipelined commands may overtake a script until its node has seen it leave its slot (`docs/using/scripts.md`).
+  const crossingScript: BatchStep = { way: 'script', calls: ALL_KEYS.map((key) => ['TYPE', key]) };
+  if (runs.length > 1) for (const run of runs) await run.compare([crossingScript]);
 
   const random = new SeededRandom(seed + options.stream * 0x9e3779b9);
   const batches = new BatchGenerator(suite, random);
