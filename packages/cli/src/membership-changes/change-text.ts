@@ -26,7 +26,7 @@ export function changeResultText(change: MembershipChangeStatus): string {
   const { id, state, replicas, bytes } = change;
   const head = `Change ${id} (${membershipChangeText(change)})`;
   if (state === 'cancelled') return `${head} was cancelled.`;
-  // If receivers were skipped, the log names them, and the planned totals would be wrong.
+  // A rebalance can end before unreachable members have their replicas. Print that log line instead of the totals.
   const outcome = change.log.at(-1)?.text ?? '';
   if (outcome.startsWith('done, ')) return `${head} is ${outcome}.`;
   return `${head} is done: ${countWithNounText(replicas, 'replica')}, ${sizeText(bytes)}, in ${elapsedText(change)}.`;

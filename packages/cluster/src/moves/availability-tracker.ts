@@ -9,8 +9,8 @@
 /** How long a member must be up before it receives replicas. If `spareAfterMs` is shorter, that is used instead. */
 const STEADY_MS = 30_000;
 
-/** How long a rebalance waits for a receiver that is down. If `spareAfterMs` is shorter, that is used instead. */
-const RECEIVER_TIMEOUT_MS = 60_000;
+/** Downtime after which a rebalance stops waiting to copy replicas to a member. Capped at `spareAfterMs`. */
+const REBALANCE_TIMEOUT_MS = 60_000;
 
 /**
  * Caps the time that is added to a member's uptime or downtime between two consecutive observations. A longer gap may
@@ -41,11 +41,11 @@ export class MemberAvailabilityTracker {
   }
 
   /**
-   * The members that have been down for so long that a rebalance may end without them. Rule 1 does not apply, because
+   * The members whose downtime has reached the rebalance timeout. This downtime counts even without a majority, because
    * half of the members may stay down after a data centre is fenced.
    */
   get timedOut(): ReadonlySet<number> {
-    const timeoutMs = Math.min(this.#spareAfterMs, RECEIVER_TIMEOUT_MS);
+    const timeoutMs = Math.min(this.#spareAfterMs, REBALANCE_TIMEOUT_MS);
     return new Set([...this.#downtimesMs].flatMap(([actor, downtimeMs]) => (downtimeMs >= timeoutMs ? [actor] : [])));
   }
 

@@ -78,7 +78,7 @@ function completionStepOf(
   const voters = chooseVoters(topology, up);
   const leaver = leavingMemberOf(topology, change);
   if (leaver === undefined) {
-    // A reply overrides the failure detector, which is outdated if this node has just been reconnected.
+    // A member that answered the latest poll is reachable, even if the failure detector still reports it as down.
     const unreachable = { down, timedOut: new Set([...timedOut].filter((actor) => !up.has(actor))) };
     if (remainingMovesOf(topology, change, unreachable).partitions > 0) return undefined;
     const state = change.state === 'cancelling' ? 'cancelled' : 'done';
@@ -101,7 +101,10 @@ function completionStepOf(
   return isGone ? noted(removeMember(topology, actor), `${id} was removed while unreachable`) : undefined;
 }
 
-/** The last log line of a completed change. It names the receivers that a rebalance has skipped. */
+/**
+ * Returns the last log line of a completed change. After a rebalance, the line names any members that still lack their
+ * replicas. The CLI recognizes that case by the prefix `done, `.
+ */
 function completionText(topology: Topology, change: MemberChange): string {
   const skipped = change.kind === 'rebalance' ? [...remainingMovesOf(topology, change).receivers] : [];
   if (skipped.length === 0) return 'done';

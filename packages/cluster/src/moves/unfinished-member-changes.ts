@@ -51,7 +51,7 @@ export function deadLeavingMembers(topology: Topology, down: ReadonlySet<number>
 
 export interface UnreachableMembers {
   readonly down: ReadonlySet<number>;
-  /** The members that have been down for so long that a rebalance may end without them. */
+  /** The members whose downtime has reached the rebalance timeout. A rebalance no longer waits for them. */
   readonly timedOut: ReadonlySet<number>;
 }
 
@@ -81,7 +81,7 @@ export function remainingMovesOf(
   const isRebalance = change.kind === 'rebalance';
   const own =
     isRebalance && change.state !== 'cancelling' ? evacuatedMembersOf(topology) : affectedMembersOf(topology, change);
-  // A rebalance skips a receiver only after the timeout, so that a brief outage does not end it.
+  // A rebalance ignores only members that have timed out. Otherwise a brief outage would make it look complete.
   const skipped = isRebalance ? unreachable.timedOut : unreachable.down;
   const others = unfinishedMemberChanges(topology).flatMap((other) =>
     other.id === change.id ? [] : affectedMembersOf(topology, other),

@@ -120,7 +120,7 @@ export class ReplicaMover {
     return topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES ? this.#homePlanOf(topology) : undefined;
   }
 
-  /** The members that have been down for so long that a rebalance may end without them. */
+  /** The members whose downtime has reached the rebalance timeout. A rebalance no longer waits for them. */
   get timedOutMembers(): ReadonlySet<number> {
     return this.#watch.timedOut;
   }
