@@ -20,6 +20,7 @@ export const LONG_REPLY_TIMEOUT_MS = 60_000;
  */
 const REJECTED = /^(UNAVAILABLE|TIMEOUT|STOPPED|SIBLINGS|DISKFULL|EXECABORT|LOADING|OOM) /;
 const UNKNOWN = /^UNKNOWN /;
+const EXEC_ABORT_PREFIX = /^EXECABORT Transaction discarded because of: /;
 
 export type CommandCallOutcome =
   | { readonly kind: 'answered'; readonly reply: Reply }
@@ -33,8 +34,10 @@ export class NemesisClient implements TransactionClient, Disposable {
   via = '';
   /** The number of the database in which this client's subsequent commands run. */
   db = 0;
-  /** Whether this client's commands may run long, or wait for a long script and get `BUSY`. */
+  /** Whether this client's commands may run long. */
   expectsLongRuns = false;
+  /** Whether this client's commands may wait for a long script, and get `BUSY`. */
+  allowsBusy = false;
   /** If false, commands are not sent once the connection is lost, because a new one would lack the watched keys. */
   reconnects = true;
   readonly isStrict: boolean;
@@ -91,7 +94,7 @@ export class NemesisClient implements TransactionClient, Disposable {
       return { kind: 'unknown', code: reply.message };
     }
     if (!(reply instanceof ErrorReply)) return { kind: 'answered', reply };
-    return classifyErrorReply(commands.flat().slice(0, 20).join(' '), reply.message, this.expectsLongRuns);
+    return classifyErrorReply(commands.flat().slice(0, 20).join(' '), reply.message, this.allowsBusy);
   }
 
   async #connected(): Promise<RawRespClient | undefined> {
@@ -113,12 +116,13 @@ export class NemesisClient implements TransactionClient, Disposable {
   }
 }
 
-/** Classifies an error reply to `command`. */
-export function classifyErrorReply(command: string, message: string, mayBeBusy: boolean): CommandCallOutcome {
-  const [code = ''] = message.split(' ');
+/** Classifies an error reply to `command`. An `EXECABORT` that names its cause is classified by that cause. */
+export function classifyErrorReply(command: string, message: string, allowsBusy: boolean): CommandCallOutcome {
+  const cause = message.replace(EXEC_ABORT_PREFIX, '');
+  const [code = ''] = cause.split(' ');
   if (UNKNOWN.test(message)) return { kind: 'unknown', code };
-  if (REJECTED.test(message) || (mayBeBusy && code === 'BUSY')) return { kind: 'rejected', code };
-  return { kind: 'wrong', text: `${command}: ${message}` };
+  if (REJECTED.test(cause) || (allowsBusy && code === 'BUSY')) return { kind: 'rejected', code };
+  return { kind: 'wrong', text: `${command.replaceAll('\n', ' ')}: ${message}` };
 }
 
 /** Sends the commands, and resolves to the reply of the last one. */

@@ -130,6 +130,7 @@ export class LargeCollectionLoad {
   #client(name: string, isStrict: boolean): NemesisClient {
     const client = new NemesisClient(this.#ports, this.#random.fork(name), isStrict);
     client.expectsLongRuns = true;
+    client.allowsBusy = true;
     return client;
   }
 }

@@ -94,6 +94,10 @@ export class TransferLoad {
       session: 0,
       isRenaming: false,
     }));
+    // On a node that has just started, the audit can become a long script. It locks all accounts, and on an overloaded
+    // machine it can exceed `busy-reply-threshold`.
+    this.#auditor.allowsBusy = true;
+    for (const { client } of this.#tellers) client.allowsBusy = true;
   }
 
   get acknowledgedTransfers(): number {
