@@ -61,6 +61,7 @@ export async function runOnFaultyRing<Report extends { readonly isSound: boolean
     keepsData = !report.isSound || options.keeps === true;
     if (!keepsData) return report;
     writeFileSync(join(ring.folder, 'faults.log'), `${trouble.log.join('\n')}\n`);
+    writeFileSync(join(ring.folder, 'report.json'), `${JSON.stringify(report, undefined, 2)}\n`);
     return { ...report, folder: ring.folder };
   } finally {
     await ring.remove(keepsData);

@@ -179,7 +179,7 @@ function busiestPause({ machines }: NemesisRing): string {
     : `${new Date(pause.endMs).toISOString()} ${pause.name} ${formatEventLoopPause(pause)}`;
 }
 
-/** Formats a summary table, followed by any problems. */
+/** Formats any problems, followed by a summary table. */
 export function reportLines(report: NemesisReport): string[] {
   const wrongs = [
     report.failures,
@@ -194,7 +194,10 @@ export function reportLines(report: NemesisReport): string[] {
   return summaryLines(rowsOf(report), wrongs, report.folder);
 }
 
-/** Formats a table, the first few lines of each list of problems, and the folder if it was kept. */
+/**
+ * Formats the first few lines of each list of problems, a table, and the folder if it was kept. The problems come
+ * first, so that a truncated log still shows them.
+ */
 export function summaryLines(
   rows: readonly Row[],
   wrongs: readonly (readonly string[])[],
@@ -202,8 +205,8 @@ export function summaryLines(
 ): string[] {
   const width = Math.max(...rows.map(([name]) => name.length));
   return [
-    ...rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`),
     ...wrongs.flatMap((lines) => lines.slice(0, MAX_LISTED)),
+    ...rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`),
     ...(folder === undefined ? [] : [`data and logs are kept in ${folder}`]),
   ];
 }

@@ -136,7 +136,7 @@ async function leftoversOf(machine: NemesisRing['machines'][number]): Promise<st
   return count === 0 ? undefined : `${machine.name} is not idle after healing: ${JSON.stringify(ring.crossSlot)}`;
 }
 
-/** Formats a summary table, followed by any violations. */
+/** Formats any violations, followed by a summary table. */
 export function transferReportLines(report: TransferReport): string[] {
   const { backups, books, violations } = report;
   const errors = Object.entries(report.errors).map(([code, count]) => `${count} ${code}`);
