@@ -5,7 +5,7 @@ import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cl
 import { awaitedVoters } from '@torc/cluster/moves/voters';
 import { isMemberChangeUnfinished, type MemberChange } from '@torc/cluster/topology/member-change';
 import { formatReplicationFactor } from '@torc/cluster/topology/replication-factor';
-import { holdsReplicas } from '@torc/cluster/topology/topology';
+import { holdsReplicas, type Topology } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
 import type { MembershipChangeStatus } from '../membership/change-results.ts';
 
@@ -64,18 +64,24 @@ function obstacleOf(
   if (partitions === 0 && awaitsSharding(topology, change))
     return 'database 0 to be sharded: see torc db, or keep it unsharded with torc db cancel 0';
   if (down.size === 0) return null;
-  const lacksMajority = topology.classes
-    .flatMap(({ placements }) => placements)
-    .map(({ replicas }) => replicas.filter(({ counted }) => counted))
-    .some((counted) => 2 * counted.filter(({ actor }) => down.has(actor)).length >= counted.length);
   if (partitions === 0) {
     const awaited = change.kind === 'replicas' ? awaitedVoters(topology, (actor) => !down.has(actor)) : [];
     return awaited.length === 0 ? null : `${namesOf(awaited)} to come back up and vote, or to be removed`;
   }
-  if (lacksMajority)
-    return `enough replicas to come back up so that every partition can elect a leader: start ${namesOf(down)}, with an empty data directory if its disk is lost`;
+  const needed = downMembersOfPartitionsWithoutMajority(topology, down);
+  if (needed.length > 0)
+    return `enough replicas to come back up so that every partition can elect a leader: start ${namesOf(needed)}, with an empty data directory if its disk is lost`;
   const holders = [...down].filter((actor) => actor !== leaver?.actor && holdsReplicas(topology, actor));
   return holders.length === 0
     ? null
     : `${namesOf(holders)} to come back up or be removed: a healthy replica is not dropped while another is down`;
+}
+
+function downMembersOfPartitionsWithoutMajority({ classes }: Topology, down: ReadonlySet<number>): number[] {
+  const replicaSets = classes
+    .flatMap(({ placements }) => placements)
+    .map(({ replicas }) => replicas.filter(({ counted }) => counted).map(({ actor }) => actor))
+    .filter((actors) => 2 * actors.filter((actor) => down.has(actor)).length >= actors.length);
+  const members = new Set(replicaSets.flat());
+  return [...down].filter((actor) => members.has(actor));
 }

@@ -135,17 +135,78 @@ test('a failback ends without a receiver that stays down, which gets its replica
   });
 });
 
-test('an evacuation does not end while a receiver is down and the data centre still has replicas', async () => {
-  const cluster = await startRing('stalled evacuation', { members: [...nodesInDc('a', 3), ...nodesInDc('b', 1)] });
+/** Starts an evacuation of data centre `b`, crashes the receiver a3, and waits beyond the timeout of a rebalance. */
+async function stallEvacuation(seed: string, nodesInA = 3): Promise<SimRing> {
+  const cluster = await startRing(seed, { members: [...nodesInDc('a', nodesInA), ...nodesInDc('b', 1)] });
   const { dcs, growth } = apisAt(cluster, 'a1');
   await granted(cluster, dcs.apply({ action: 'evacuate', dc: 'b' }));
   await lose(cluster, 'a3');
   await cluster.world.pass(90_000);
   const { state, waitsFor } = growth.list().at(-1) ?? {};
   assert.deepEqual([state, waitsFor], ['running', 'a3 to answer and receive replicas']);
+  return cluster;
+}
+
+/** Waits until no evacuation or other rebalance is running, and asserts that `b` has no replicas at that moment. */
+async function assertEvacuationCompletes(cluster: SimRing): Promise<void> {
+  const { dcs, growth } = apisAt(cluster, 'a1');
+  const hasEnded = () => !growth.list().some(({ kind, state }) => kind === 'rebalance' && state === 'running');
+  await cluster.world.until(hasEnded, { withinMs: 180_000 });
+  assert.equal(dcs.list()[1]?.replicas, 0);
+  await assertAllKeysRead(cluster, 'a1', 'a');
+}
+
+test('an evacuation does not end while a receiver is down and the data centre still has replicas', async () => {
+  const cluster = await stallEvacuation('stalled evacuation');
+  await start(cluster, 'a3');
+  await assertEvacuationCompletes(cluster);
+  await done(cluster, 'a1');
+});
+
+test('a stalled evacuation completes when its receiver is removed', async () => {
+  const cluster = await stallEvacuation('removed receiver', 4);
+  await granted(cluster, apisAt(cluster, 'a1').growth.apply({ kind: 'remove', node: 'a3' }));
+  await assertEvacuationCompletes(cluster);
+  await done(cluster, 'a1');
+});
+
+test('a stalled evacuation completes when its receiver is replaced', async () => {
+  const cluster = await stallEvacuation('replaced receiver');
+  const by = { id: 'a4', host: 'h-a4', rack: 'r', dc: 'a', weight: 100, address: 'a4:6379' };
+  await granted(cluster, apisAt(cluster, 'a1').growth.apply({ kind: 'replace', node: 'a3', by }));
+  await assertEvacuationCompletes(cluster);
+  await done(cluster, 'a1');
+});
+
+test('a rebalance that supersedes a stalled evacuation also waits for the receiver', async () => {
+  const cluster = await stallEvacuation('superseded evacuation');
+  const { growth } = apisAt(cluster, 'a1');
+  await granted(cluster, growth.apply({ kind: 'rebalance' }));
+  await cluster.world.pass(90_000);
+  assert.equal(
+    growth
+      .list()
+      .map(({ state }) => state)
+      .join(),
+    'cancelled,running',
+  );
+  await start(cluster, 'a3');
+  await assertEvacuationCompletes(cluster);
+});
+
+test('a fence keeps waiting for a receiver without which some partitions have no majority', async () => {
+  const cluster = await startRing('fence without receiver', { members: [...nodesInDc('a', 3), ...nodesInDc('b', 1)] });
+  const { dcs, growth } = apisAt(cluster, 'a1');
+  await lose(cluster, 'b1');
+  await granted(cluster, dcs.apply({ action: 'fence', dc: 'b' }));
+  await lose(cluster, 'a3');
+  await cluster.world.pass(20_000);
+  assert.equal(growth.list().at(-1)?.waitsFor, 'a3 to answer and receive replicas');
+  await cluster.world.pass(70_000);
+  assert.match(growth.list().at(-1)?.waitsFor ?? '', /every partition can elect a leader: start a3, with /);
   await start(cluster, 'a3');
   await done(cluster, 'a1');
-  assert.equal(dcs.list()[1]?.replicas, 0);
+  for (const key of KEYS) assert.deepEqual(cluster.storedValues('a3', key), ['a']);
 });
 
 /**
