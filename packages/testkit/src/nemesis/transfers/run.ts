@@ -120,6 +120,8 @@ async function runFinalChecks(ring: NemesisRing, load: TransferLoad): Promise<En
     const books = await readBooks(ring.ports[0] as number);
     const total = [...books.balances.values()].reduce((sum, balance) => sum + balance, 0);
     violations.push(...checkBooks(books, load.expectFromNow()()));
+    // BUSY is allowed under load, so check that it does not persist.
+    await load.requireAudit();
     return { ...checked, books: { total, entries: books.entries.length }, violations };
   } catch (error) {
     return { ...checked, violations: [...violations, `the last reads failed: ${String(error)}`] };

@@ -115,7 +115,13 @@ export class TransferLoad {
       await until(command.join(' '), SETUP_MS, async () => (await this.#auditor.ask(command)).kind === 'answered');
     }
     this.#auditor.db = 0;
-    await until('the first audit', SETUP_MS, async () => (await this.#auditor.askAll(AUDIT)).kind === 'answered');
+    await this.requireAudit();
+  }
+
+  /** Retries the audit until it is answered, and rejects on a timeout. Call it while no fault is injected. */
+  async requireAudit(): Promise<void> {
+    using auditor = this.#auditor;
+    await until('an audit succeeds', SETUP_MS, async () => (await auditor.askAll(AUDIT)).kind === 'answered');
   }
 
   begin(): void {
