@@ -123,7 +123,10 @@ function validateRequest(
     );
   }
   if (action === 'evacuate' && state !== undefined)
-    throw new MemberChangeRefusal('invalid', `${dc} is already ${state}`);
+    throw new MemberChangeRefusal(
+      'invalid',
+      `${dc} is already ${state}. If that change was cancelled, run torc rebalance to resume it`,
+    );
   if (action !== 'failback') return;
   if (state === undefined)
     throw new MemberChangeRefusal(

@@ -79,6 +79,7 @@ export function remainingMovesOf(
   unreachable: UnreachableMembers = ALL_REACHABLE,
 ): RemainingMoves {
   const isRebalance = change.kind === 'rebalance';
+  // A cancelled evacuation must be able to end while the data centre still has replicas.
   const own =
     isRebalance && change.state !== 'cancelling' ? evacuatedMembersOf(topology) : affectedMembersOf(topology, change);
   // A rebalance ignores only members that have timed out. Otherwise a brief outage would make it look complete.

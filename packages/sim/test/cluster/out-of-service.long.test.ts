@@ -194,7 +194,20 @@ test('a rebalance that supersedes a stalled evacuation also waits for the receiv
   await assertEvacuationCompletes(cluster);
 });
 
-test('a fence keeps waiting for a receiver without which some partitions have no majority', async () => {
+test('a stalled evacuation can be cancelled, and a rebalance resumes it', async () => {
+  const cluster = await stallEvacuation('cancelled evacuation');
+  const { dcs, growth } = apisAt(cluster, 'a1');
+  await granted(cluster, growth.cancel(1));
+  await cluster.world.until(() => growth.list()[0]?.state === 'cancelled');
+  await start(cluster, 'a3');
+  await cluster.world.pass(30_000);
+  assert.notEqual(dcs.list()[1]?.replicas, 0);
+  assert.match(await refusalOf(cluster, dcs.apply({ action: 'evacuate', dc: 'b' })), /run torc rebalance/);
+  await granted(cluster, growth.apply({ kind: 'rebalance' }));
+  await assertEvacuationCompletes(cluster);
+});
+
+test('a fence waits for an unreachable receiver that some partitions need for a majority', async () => {
   const cluster = await startRing('fence without receiver', { members: [...nodesInDc('a', 3), ...nodesInDc('b', 1)] });
   const { dcs, growth } = apisAt(cluster, 'a1');
   await lose(cluster, 'b1');
