@@ -34,9 +34,9 @@ export class NemesisClient implements TransactionClient, Disposable {
   via = '';
   /** The number of the database in which this client's subsequent commands run. */
   db = 0;
-  /** Whether this client's commands may run long. */
+  /** Whether the client waits `LONG_REPLY_TIMEOUT_MS` for a reply, instead of the normal timeout. */
   expectsLongRuns = false;
-  /** Whether this client's commands may wait for a long script, and get `BUSY`. */
+  /** Whether a `BUSY` reply counts as a rejection. Otherwise it is a violation. */
   allowsBusy = false;
   /** If false, commands are not sent once the connection is lost, because a new one would lack the watched keys. */
   reconnects = true;

@@ -120,7 +120,7 @@ async function runFinalChecks(ring: NemesisRing, load: TransferLoad): Promise<En
     const books = await readBooks(ring.ports[0] as number);
     const total = [...books.balances.values()].reduce((sum, balance) => sum + balance, 0);
     violations.push(...checkBooks(books, load.expectFromNow()()));
-    // BUSY is allowed under load, so check that it does not persist.
+    // The workload tolerates BUSY replies, so verify that the accounts can be locked again after healing.
     await load.requireAudit();
     return { ...checked, books: { total, entries: books.entries.length }, violations };
   } catch (error) {

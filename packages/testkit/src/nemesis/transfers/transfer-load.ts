@@ -94,8 +94,8 @@ export class TransferLoad {
       session: 0,
       isRenaming: false,
     }));
-    // On a node that has just started, the audit can become a long script. It locks all accounts, and on an overloaded
-    // machine it can exceed `busy-reply-threshold`.
+    // The audit script locks all accounts. On an overloaded node that has just started, the script can run for longer
+    // than `busy-reply-threshold`, and commands that wait for those locks then get BUSY.
     this.#auditor.allowsBusy = true;
     for (const { client } of this.#tellers) client.allowsBusy = true;
   }
@@ -118,7 +118,7 @@ export class TransferLoad {
     await this.requireAudit();
   }
 
-  /** Retries the audit until it is answered, and rejects on a timeout. Call it while no fault is injected. */
+  /** Retries the atomic read of all accounts until EXEC succeeds, or throws on a timeout. Ignores the total. */
   async requireAudit(): Promise<void> {
     using auditor = this.#auditor;
     await until('an audit succeeds', SETUP_MS, async () => (await auditor.askAll(AUDIT)).kind === 'answered');
