@@ -31,6 +31,7 @@ writeFileSync(join(root, BENCHMARKS_CHART), benchmarkChart(read(BENCHMARKS_PAGE)
 run('tsc', ['-b']);
 for (const { path, text } of apiPages()) writeFileSync(join(root, path), text);
 
-const writers = filesUnder('packages', '.test.ts').filter((path) => /TORC_WRITE_PAGES|generated-page/.test(read(path)));
+const tests = ['packages', 'tests'].flatMap((folder) => filesUnder(folder, '.test.ts'));
+const writers = tests.filter((path) => /TORC_WRITE_PAGES|generated-page/.test(read(path)));
 run('node', ['--conditions=torc-src', '--test', '--test-reporter=dot', ...writers]);
 process.stdout.write('docs: regenerated; review the changes with git diff\n');

@@ -26,7 +26,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'testkit',
     about: 'conformance suites and test helpers; never shipped',
-    imports: ['server', 'dashboard', 'client', 'sim', 'node', 'storage', 'base'],
+    imports: ['server', 'dashboard', 'client', 'sim', 'node', 'storage', 'wire', 'base'],
     testsMay: [],
     pure: false,
   },

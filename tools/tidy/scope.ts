@@ -23,7 +23,7 @@ export function isPureSource(file: SourceFile): boolean {
 }
 
 export function isTest(file: SourceFile): boolean {
-  return isTypeScript(file) && (file.path.includes('/test/') || file.path.endsWith('.test.ts'));
+  return isTypeScript(file) && /^tests\/|\/test\/|\.test\.ts$/.test(file.path);
 }
 
 export function isDocument({ path }: SourceFile): boolean {

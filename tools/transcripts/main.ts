@@ -5,8 +5,11 @@ import { basename, join } from 'node:path';
 import { Argument, Command } from 'commander';
 import { root } from '../root.ts';
 
-const TEST_FOLDER = join(root, 'packages/commands/test');
-const ALL_FAMILIES = readdirSync(join(TEST_FOLDER, 'transcripts')).map((file) => basename(file, '.txt'));
+const ON_TORC = 'tests/simulated/commands/transcripts.test.ts';
+const ON_REDIS = 'tests/process/differential/transcripts.gate.test.ts';
+const ALL_FAMILIES = readdirSync(join(root, 'tests/simulated/commands/transcripts')).map((file) =>
+  basename(file, '.txt'),
+);
 
 const program = new Command('npm run test:commands --')
   .addArgument(new Argument('[family...]', 'the families to test; default: all').choices(ALL_FAMILIES))
@@ -16,7 +19,7 @@ const program = new Command('npm run test:commands --')
 const { redis = false, record = false } = program.opts<{ redis?: boolean; record?: boolean }>();
 
 const families = program.args.length > 0 ? program.args : ALL_FAMILIES;
-const file = join(TEST_FOLDER, redis || record ? 'transcripts.long.test.ts' : 'transcripts.test.ts');
+const file = join(root, redis || record ? ON_REDIS : ON_TORC);
 const { status } = spawnSync(
   process.execPath,
   ['--conditions=torc-src', `--test-name-pattern=^(${families.join('|')}) commands`, file],

@@ -2,7 +2,7 @@
  * Finds the commands, transactions and scripts in an unsharded database that would fail, be slower or lose their
  * atomicity if it were sharded, and adds them to the node's record (`@torc/node/databases/multi-slot-usage-record`). It
  * mirrors the rules by which a ring routes them, and runs on the node that executes them.
- * `packages/server/test/command-table/sharding-verdicts.long.test.ts` compares the two for every command.
+ * `tests/simulated/sharding/verdicts.gate.test.ts` compares the two for every command.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';

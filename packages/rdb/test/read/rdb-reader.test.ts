@@ -1,4 +1,4 @@
-/** Tests the reader with files that are spelled out byte by byte. `servers.long.test.ts` uses those of real servers. */
+/** Tests the reader with files that are spelled out byte by byte. `servers.extended.test.ts` uses real ones. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RdbReader, hasRdbMagic } from '../../src/read/rdb-reader.ts';

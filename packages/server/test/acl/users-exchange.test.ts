@@ -20,7 +20,7 @@ import { mergeUsers, type UsersDocument } from '../../src/acl/users-document.ts'
 import { usersDefinitionOf } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
 import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
-import { SeededRandom } from '../differential/random.ts';
+import { SeededRandom } from '@torc/testkit/random-choices';
 
 const ACTORS = [0, 1, 2, 3, 4];
 

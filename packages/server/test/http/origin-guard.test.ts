@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HttpError } from '../../src/http/http-error.ts';
 import { OriginGuard } from '../../src/http/origin-guard.ts';
-import type { HeaderFields } from './http-client.ts';
+import type { HeaderFields } from '@torc/testkit/clients/http-client';
 
 const guard = new OriginGuard(['db1.example.com']);
 

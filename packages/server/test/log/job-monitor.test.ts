@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BackgroundJobMonitor } from '../../src/log/job-monitor.ts';
-import { LogLines } from '../support/log-lines.ts';
+import { LogLines } from './log-lines.ts';
 
 test('a series of job failures is logged once when it begins and once when it ends', () => {
   const lines = new LogLines();

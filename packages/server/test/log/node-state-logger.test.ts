@@ -8,7 +8,7 @@ import type { RingStats } from '@torc/node/ring-api';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { NodeStateLogger, type NodeStatsSource, type RingStateSource } from '../../src/log/node-state-logger.ts';
-import { LogLines } from '../support/log-lines.ts';
+import { LogLines } from './log-lines.ts';
 
 type EngineFigures = ReturnType<NodeStatsSource['figures']>['engine'];
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { peerRefusalLogger } from '../../src/log/peer-refusals.ts';
-import { LogLines } from '../support/log-lines.ts';
+import { LogLines } from './log-lines.ts';
 
 test('a refused peer is logged once in ten seconds, with the count of suppressed refusals', () => {
   const lines = new LogLines();

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { wrapPage } from '../../../../tools/source/wrap.ts';
 import { fileURLToPath } from 'node:url';
 import { ERROR_CODES } from '../../src/metrics/resp-metrics.ts';
-import { promtool, promtoolMissing } from '../support/promtool.ts';
+import { promtool, promtoolMissing } from '@torc/testkit/processes/promtool';
 import { METRICS, metricsPage, rulesFile } from './metrics-page.ts';
 
 const page = new URL('../../../../docs/reference/metrics.md', import.meta.url);

@@ -17,7 +17,7 @@ import { type CertificatePaths, loadCertificates } from '../../src/tls/certifica
 import { DAY_MS, TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { until } from '@torc/testkit/until';
 import { identityOf } from '../transport/conformance-fixtures.ts';
-import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
+import { helloFrame, RawPeer } from '@torc/testkit/clients/raw-peer';
 
 const LIMIT_MS = 30_000;
 const [authority, foreign] = await Promise.all([TestCertificateAuthority.make(), TestCertificateAuthority.make()]);

@@ -12,7 +12,7 @@ import { PeerPort } from '../../src/ports/transport-tcp.ts';
 import { until } from '@torc/testkit/until';
 import { identityOf, SMALL_LIMITS } from './conformance-fixtures.ts';
 import { openPort } from './peer-port.ts';
-import { frameOf, helloFrame, RawPeer } from './raw-peer.ts';
+import { frameOf, helloFrame, RawPeer } from '@torc/testkit/clients/raw-peer';
 
 const LIMIT_MS = 60_000;
 

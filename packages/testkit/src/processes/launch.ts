@@ -54,7 +54,7 @@ export async function launchCommandFor(
 }
 
 function startArgs(checkout: string): readonly string[] {
-  if (led) return ['--conditions=torc-src', 'packages/server/test/fixtures/led-node.ts'];
+  if (led) return ['--conditions=torc-src', 'tests/support/led-node.ts'];
   if (checkout !== REPOSITORY_ROOT) return ['--conditions=torc-src', 'packages/cli/src/main.ts', 'start'];
   // With these flags, the node need not re-execute itself. Tests that use `TorcShellSandbox` cover that path.
   return [...V8_LAUNCH_FLAGS, ...torcArgs('start')];

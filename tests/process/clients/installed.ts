@@ -1,0 +1,62 @@
+/** Installs the client test programs of one language, with their pinned libraries, on first use. */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
+
+const LIMIT_MS = 600_000;
+
+const LANGUAGES = {
+  node: { needs: 'npm and its registry', steps: ['npm ci --prefix . --ignore-scripts --no-audit --no-fund'] },
+  python: {
+    needs: 'Python 3.10 or newer (Debian: python3-venv) and PyPI',
+    steps: ['python3 -m venv venv', 'venv/bin/python -m pip install --quiet -r requirements.txt'],
+  },
+  go: { needs: 'Go (Debian: golang-go) and its module proxy', steps: ['go build -buildvcs=false -o dbsize .'] },
+  // The current go-redis and valkey-go need a newer Go than Debian has, so only the nightly tests use them.
+  'go-cluster': { needs: 'Go 1.26 or newer and its module proxy', steps: ['go build -buildvcs=false -o probe .'] },
+  'valkey-go': {
+    needs: 'Go 1.26 or newer and its module proxy',
+    steps: ['go build -buildvcs=false -o cached-reads .'],
+  },
+  java: {
+    needs: 'Java 17 or newer, Maven (Debian: default-jdk-headless, maven) and Maven Central',
+    steps: [
+      'mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib',
+      'javac -proc:none -cp lib/* RedissonBloomFilter.java RedissonTransactions.java RestartProbe.java SentinelProbe.java Sessions.java',
+    ],
+  },
+} as const;
+
+/** The arguments of `java` before the name of a class. */
+export const JAVA_ARGUMENTS: readonly string[] = ['-XX:TieredStopAtLevel=1', '-cp', '.:lib/*'];
+
+export interface InstalledPrograms {
+  readonly folder: string;
+  /** The reason why the programs cannot run here, or false. Suitable for a test's `skip` option. */
+  readonly missing: string | false;
+}
+
+export function installPrograms(language: keyof typeof LANGUAGES): InstalledPrograms {
+  const source = fileURLToPath(new URL(language, import.meta.url));
+  const hash = createHash('sha256');
+  for (const name of readdirSync(source).sort()) hash.update(name).update(readFileSync(join(source, name)));
+  const version = hash.digest('hex');
+  const folder = dependencyFolder(`clients-${language}`, version);
+  return { folder, missing: installDependencyOnce(folder, version, () => install(language, source, folder)) };
+}
+
+function install(language: keyof typeof LANGUAGES, source: string, folder: string): string | false {
+  cpSync(source, folder, { recursive: true });
+  const { needs, steps } = LANGUAGES[language];
+  // With cgo disabled, Go needs no C compiler.
+  const env = { ...process.env, CGO_ENABLED: '0' };
+  for (const step of steps) {
+    const [file = '', ...args] = step.split(' ');
+    const { status, error, stderr } = spawnSync(file, args, { cwd: folder, env, encoding: 'utf8', timeout: LIMIT_MS });
+    if (status !== 0) return `needs ${needs}; ${step}: ${error?.message ?? stderr.slice(-500)}`;
+  }
+  return false;
+}

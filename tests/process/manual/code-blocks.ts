@@ -1,0 +1,78 @@
+/** Extracts commands, programs and their expected output from the code blocks of the documentation. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../../../tools/root.ts';
+import { filesUnder } from '../../../tools/source/files.ts';
+
+export interface CodeBlock {
+  /** The location of the code block, such as `README.md:42`. */
+  readonly at: string;
+  readonly language: string;
+  readonly lines: readonly string[];
+}
+
+export interface DocumentedCommand {
+  readonly command: string;
+  /** The expected output, if the command's trailing comment quotes it. */
+  readonly prints: string | undefined;
+}
+
+/**
+ * Pages whose code blocks are skipped. The API pages contain declarations, and the format and protocol pages contain
+ * byte dumps. The checkpoint and upgrade pages are run by `tests/process/backup/checkpoints.extended.test.ts`, and
+ * the backup page by `tests/process/backup/standalone.extended.test.ts`.
+ */
+const NOT_HERE =
+  /^docs\/(api|internals\/formats|internals\/protocols)\/|^docs\/operating\/(backup|checkpoints|upgrade)\.md$/;
+
+/** Returns the code blocks of the README and the manual. */
+export function documentedCodeBlocks(): readonly CodeBlock[] {
+  const pages = filesUnder('docs', '.md').filter((path) => !NOT_HERE.test(path));
+  return ['README.md', ...pages].flatMap((path) => {
+    const text = readFileSync(join(root, path), 'utf8');
+    return [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(({ 1: language = '', 2: body = '', index }) => {
+      const line = text.slice(0, index).split('\n').length;
+      return { at: `${path}:${line}`, language, lines: body.split('\n').filter((one) => one.trim() !== '') };
+    });
+  });
+}
+
+const COMMAND = /^(\$ |[A-Z_]+=\S* ?|torc |npm |npx |node |node_modules\/|redis-cli |curl |docker )/;
+
+/**
+ * Returns the shell commands in a code block. The result is empty for drawings, tables and file contents, and for
+ * blocks marked `bash`, which hold commands for several hosts.
+ */
+export function commandsOf({ language, lines }: CodeBlock): readonly DocumentedCommand[] {
+  if (language !== 'sh' && (language !== '' || !COMMAND.test(lines[0] ?? ''))) return [];
+  const isSession = lines[0]?.startsWith('$ ') === true;
+  const joined = lines
+    .join('\n')
+    .replaceAll(/\\\n */g, '')
+    .split('\n');
+  const typed = isSession ? joined.filter((line) => line.startsWith('$ ')) : joined;
+  const commands: DocumentedCommand[] = [];
+  // A background job and the lines up to its `wait` are joined into one command, so that they run in one shell.
+  let job = '';
+  for (const line of typed) {
+    const [words = '', about = ''] = line.replace(/^\$ /, '').split(/ +# /);
+    const command = job + words.trim();
+    job = command.endsWith('&') || (job !== '' && !words.startsWith('wait')) ? `${command}\n` : '';
+    if (job === '') commands.push({ command, prints: /^"([^"]*)"/.exec(about)?.[1] });
+  }
+  if (job !== '') throw new Error(`no line waits for ${job}`);
+  return commands;
+}
+
+/** A block marked `redis` is one redis-cli connection: commands after `> `, each followed by its reply. */
+export function redisSessionOf({ lines }: CodeBlock): { readonly commands: string[]; readonly replies: string[] } {
+  return {
+    commands: lines.filter((line) => line.startsWith('> ')).map((line) => line.slice(2)),
+    replies: lines.filter((line) => !line.startsWith('> ')),
+  };
+}
+
+/** Returns a program's expected output, taken from the comments that follow its `console.log` calls. */
+export function expectedOutputOf({ lines }: CodeBlock): readonly string[] {
+  return lines.flatMap((line) => /console\.log\(.*\); \/\/ (.*)$/.exec(line)?.[1] ?? []);
+}

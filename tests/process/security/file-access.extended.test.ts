@@ -1,0 +1,53 @@
+/** Files with secrets are private, and a file that Torc rewrites keeps the mode and the owner that it was given. */
+import assert from 'node:assert/strict';
+import { chmodSync, chownSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { test } from 'node:test';
+import { SharedDocument } from '@torc/node/documents/shared-document';
+import { replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import { writeAclFile } from '@torc/server/acl/acl-file';
+import { EMPTY_STORED_USERS } from '@torc/server/acl/settings-import';
+import { usersDefinitionOf } from '@torc/server/acl/users-file';
+import { FsDisk } from '@torc/server/ports/disk-fs';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
+
+const OTHER = { uid: 12_345, gid: 23_456 };
+const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
+
+const WRITERS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
+  users: (folder) =>
+    new SharedDocument(usersDefinitionOf(), { disk: new FsDisk(folder) }).commit(() => ({ ...EMPTY_STORED_USERS })),
+  members: (folder) => replaceSmallFile(new FsDisk(folder), 'members', Buffer.from('text')),
+  'users.acl': (folder) => writeAclFile(join(folder, 'users.acl'), ['user default off']),
+};
+
+for (const [name, write] of Object.entries(WRITERS)) {
+  test(`${name} keeps its mode and owner when it is rewritten`, async () => {
+    using files = new TempSecretFiles();
+    const path = files.write(name, withChecksum('torc users 1\n'));
+    // The usual umask would remove the group's write permission from this mode.
+    chmodSync(path, 0o660);
+    if (process.getuid?.() === 0) chownSync(path, OTHER.uid, OTHER.gid);
+    const before = statSync(path);
+    await write(files.folder);
+    const after = statSync(path);
+    assert.notEqual(after.ino, before.ino);
+    assert.deepEqual([modeOf(path), after.uid, after.gid], ['660', before.uid, before.gid]);
+  });
+}
+
+test('the users file gets a private mode, even if an earlier release left it readable', {
+  skip: skipUnlessTorc,
+}, async () => {
+  using files = new TempSecretFiles();
+  await using node = await TorcProcess.start('--requirepass-file', files.write('password', 'secret'));
+  const path = join(node.folder, 'users');
+  assert.equal(modeOf(path), '600');
+  await node.stop();
+  chmodSync(path, 0o644);
+  await node.restart();
+  assert.equal(modeOf(path), '600');
+});

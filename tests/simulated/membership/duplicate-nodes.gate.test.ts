@@ -1,0 +1,83 @@
+/** A second process starts on a copy of a member's disk, at another address, while the first still runs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { composeNode } from '@torc/node/compose';
+import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import type { SimRing } from '@torc/testkit/sim-ring';
+import { SimClock } from '@torc/sim/clock';
+import { type DiskImage, SimDisk } from '@torc/sim/disk/disk';
+import { createEnginePorts } from '@torc/sim/runs/engine-setup';
+import { assertAllKeysRead, isCaughtUp, restart, startRing, writeAll } from '../recovery/ring.ts';
+
+interface Twin {
+  readonly member: RingMember;
+  /** The errors that stopped the process, if any. */
+  readonly errors: readonly Error[];
+}
+
+/** Starts a copy of a3 on a host of the network. Peers do not dial it. */
+async function startTwin(cluster: SimRing, host: string, image: DiskImage): Promise<Twin> {
+  const { world, probe } = cluster;
+  const original = cluster.sim('a3');
+  const random = cluster.random.fork(host);
+  const clock = new SimClock(world.scheduler, { wallStartMs: original.clock.wallMs() - world.scheduler.nowMs() });
+  const disk = new SimDisk({ clock, random }, { image });
+  const membership: JoinRingOptions = {
+    actor: original.actor,
+    topology: cluster.node('a1').ring.topology,
+    joinRing,
+    transport: (identity) => world.network.open({ host, address: host, clock, identity }),
+  };
+  const errors: Error[] = [];
+  const listener = { durable(): void {}, refused(): void {}, stopped: (error: Error) => void errors.push(error) };
+  const ports = createEnginePorts({ clock, disk, random, probe });
+  const { member } = await world.settle(composeNode(ports, listener, DEFAULT_NODE_OPTIONS, membership));
+  return { member: member ?? assert.fail('it has a membership'), errors };
+}
+
+for (const isCutOff of [true, false]) {
+  test(`${isCutOff ? 'an isolated node stops on reconnecting' : 'a connected node stops'} if a clone of it has joined the ring`, async () => {
+    const cluster = await startRing(`twin ${isCutOff}`);
+    const { epoch } = cluster.node('a1').ring;
+    cluster.world.network.addHost({ name: 'twin' });
+    const cut = isCutOff ? cluster.cutOff('a3') : undefined;
+    const twin = await startTwin(cluster, 'twin', cluster.sim('a3').copyDisk());
+    await cluster.world.until(() => twin.member.recoveryStatus.state === 'sound');
+    if (cut !== undefined) {
+      await cluster.world.pass(15_000);
+      await writeAll(cluster, 'a1', 'a');
+      cut.heal();
+    }
+    await cluster.world.until(() => cluster.sim('a3').member === undefined, { withinMs: 10_000 });
+    await assertAllKeysRead(cluster, 'a1', 'a');
+    assert.deepEqual(twin.errors, []);
+    assert.equal(cluster.node('a1').ring.epoch, epoch, 'no replica was rebuilt');
+  });
+}
+
+test('if two clones of a node join through different peers, at least one stops once the network heals', async () => {
+  const cluster = await startRing('two twins');
+  const { network } = cluster.world;
+  const image = cluster.sim('a3').copyDisk();
+  cluster.sim('a3').crash('process');
+  for (const name of ['left', 'right']) network.addHost({ name });
+  const cuts = [network.cut(['left'], ['h-a2']), network.cut(['right'], ['h-a1'])];
+  const twins = [await startTwin(cluster, 'left', image), await startTwin(cluster, 'right', image)];
+  await cluster.world.until(() => twins.every(({ member }) => member.recoveryStatus.state === 'sound'));
+  for (const cut of cuts) cut.heal();
+  await cluster.world.until(() => twins.some(({ errors }) => errors.length > 0), { withinMs: 30_000 });
+});
+
+test('reconnects, restarts and an outdated disk are not mistaken for a duplicate node', async () => {
+  const cluster = await startRing('no twin');
+  const old = cluster.sim('a2').copyDisk();
+  for (const id of ['a1', 'a2', 'a3']) await restart(cluster, id);
+  const cut = cluster.cutOff('a1');
+  await cluster.world.pass(15_000);
+  cut.heal();
+  cluster.sim('a2').restoreDisk(old);
+  await cluster.world.settle(cluster.sim('a2').start());
+  await cluster.world.pass(5000);
+  await cluster.world.until(() => isCaughtUp(cluster));
+});

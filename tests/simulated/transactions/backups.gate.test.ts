@@ -1,0 +1,65 @@
+/** Joint snapshots and restored directories in a ring that runs commands across slots. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BACKUP_IDLE_TIMEOUT_MS, MAX_JOINT_SNAPSHOTS } from '@torc/node/backup/held-snapshots';
+import { mayHaveRunTransactions } from '@torc/node/backup/transaction-traces';
+import { Partitions } from '@torc/node/replication/partitions';
+import { transactionBucketOf } from '@torc/storage/key';
+import { TransactionRing } from '@torc/sim/workloads/transaction-ring';
+import { incrementAll, runTransactionScenario } from '@torc/sim/workloads/transaction-scenarios';
+
+const SNAPSHOT = 'TORC.BACKUP SNAPSHOT';
+
+for (const name of ['a backup meets an intent', 'the pause of a backup expires'] as const) {
+  test(`no joint snapshot has half a command when ${name}`, async () => {
+    assert.deepEqual(await runTransactionScenario(name, 0, []), []);
+  });
+}
+
+test('a key in doubt fails a joint snapshot with its cause, and leaves no partition paused', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x, y, z } = ring.keys;
+  ring.hold('resolve', y);
+  await ring.begin(ring.bystander, ...incrementAll(x, y));
+  await ring.world.pass(1300);
+  assert.match(await ring.ask(ring.bystander, SNAPSHOT), /TRYAGAIN cannot take a snapshot of database 0 .* in doubt/);
+  assert.equal((await ring.begin(ring.bystander, ...incrementAll(x, z))).text, '2 1');
+});
+
+test('a single partition gets no snapshot, even if its leader does not know the new format yet', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x, y } = ring.keys;
+  assert.match(await ring.ask(ring.bystander, 'TORC.BACKUP OPEN 0 0'), /ERR .* use release 0\.4 or later/);
+  const outdated = new Partitions({ ...ring.world.topology, formatNumber: 7 });
+  const { engine } = ring.leaderOf(y).running.node;
+  const hasTraces = (): boolean =>
+    [...outdated.all()].some(({ partition }) => mayHaveRunTransactions(engine, outdated, partition));
+  assert.equal(hasTraces(), false);
+  assert.equal(await ring.ask(ring.bystander, ...incrementAll(x, y)), '1 1');
+  assert.equal(hasTraces(), true);
+});
+
+test('the snapshots of backups that have died are limited in number, and expire', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { heldSnapshots } = ring.leaderOf(ring.keys.x).running.transactions;
+  for (let count = 0; count < MAX_JOINT_SNAPSHOTS + 2; count += 1) await ring.ask(ring.bystander, SNAPSHOT);
+  assert.equal(heldSnapshots.count, MAX_JOINT_SNAPSHOTS);
+  await ring.world.pass(BACKUP_IDLE_TIMEOUT_MS);
+  assert.equal(heldSnapshots.count, 0);
+});
+
+test('restored directories drop their intents and commit records', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { world, keys } = ring;
+  const recordCounts = (): number[] =>
+    world.members.map(({ running }) => running.node.engine.valueCount(transactionBucketOf(0)));
+  ring.hold('resolve', keys.y);
+  await ring.begin(ring.bystander, ...incrementAll(keys.x, keys.y));
+  assert.ok(recordCounts().every((count) => count > 0));
+  ring.markRestored();
+  await world.start();
+  await world.pass(5000);
+  assert.deepEqual(recordCounts(), [0, 0, 0, 0, 0]);
+  assert.equal(await ring.read(keys.x, keys.y), '1 null');
+  assert.equal(await ring.ask(ring.bystander, ...incrementAll(keys.x, keys.y)), '2 1');
+});

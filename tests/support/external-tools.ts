@@ -1,0 +1,73 @@
+/**
+ * Provides the tools that Torc's users may have: other Node versions, other package managers and an older compiler.
+ * They are fetched from npm once.
+ */
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { delimiter, join, sep } from 'node:path';
+import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
+import { binFolder } from '../../tools/root.ts';
+
+const LIMIT_MS = 300_000;
+const OUTPUT_BYTES = 64 * 1024 * 1024;
+const nodes = `npm:node-${process.platform}-${process.arch}`;
+
+const manifest = JSON.stringify({
+  private: true,
+  dependencies: {
+    'node-oldest': `${nodes}@20.11.0`,
+    'node-22': `${nodes}@22.21.1`,
+    'node-24': `${nodes}@24.11.1`,
+    pnpm: '10.20.0',
+    'typescript-5': 'npm:typescript@5.9.3',
+    yarn: '1.22.22',
+  },
+});
+const folder = dependencyFolder('external-tools', manifest);
+
+/** Paths of supported Node.js binaries, from the oldest version to the one that the repository pins. */
+export const NODE_JS_BINARIES: readonly string[] = [
+  ...['node-oldest', 'node-22', 'node-24'].map((name) => join(folder, 'node_modules', name, 'bin', 'node')),
+  join(binFolder, 'node'),
+];
+export const COMPILERS: readonly string[] = [
+  join(folder, 'node_modules', 'typescript-5', 'bin', 'tsc'),
+  join(binFolder, 'tsc'),
+];
+export const PNPM: string = join(folder, 'node_modules', 'pnpm', 'bin', 'pnpm.cjs');
+export const YARN: string = join(folder, 'node_modules', 'yarn', 'bin', 'yarn.js');
+
+/** Downloads the tools that are not cached yet. */
+export function installExternalTools(): void {
+  installDependencyOnce(folder, manifest, () => {
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'package.json'), manifest);
+    const args = ['install', '--prefer-offline', '--no-package-lock', '--loglevel=error'];
+    execFileSync('npm', args, { cwd: folder, env: environment(), timeout: LIMIT_MS });
+    return false;
+  });
+}
+
+/** Runs a command in the environment of a user without a checkout, and returns its output. */
+export async function runOutsideCheckout(cwd: string, file: string, ...args: readonly string[]): Promise<string> {
+  const options = { cwd, env: environment(), timeout: LIMIT_MS, maxBuffer: OUTPUT_BYTES };
+  return new Promise((resolve, reject) => {
+    execFile(file, args, options, (error, stdout, stderr) => {
+      if (error === null) resolve(stdout);
+      else reject(new Error(`${error.message}\n${stdout}${stderr}`));
+    });
+  });
+}
+
+/** The environment without npm's script variables and without this checkout's commands. */
+function environment(): NodeJS.ProcessEnv {
+  const told = /^(npm_(?!config_)|npm_config_.*prefix$|TORC_)/i;
+  const own = Object.entries(process.env).filter(([name]) => !told.test(name));
+  const path = (process.env['PATH'] ?? '').split(delimiter).filter((part) => !part.endsWith(`node_modules${sep}.bin`));
+  return {
+    ...Object.fromEntries(own),
+    PATH: path.join(delimiter),
+    npm_config_audit: 'false',
+    npm_config_fund: 'false',
+  };
+}
