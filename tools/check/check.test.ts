@@ -5,16 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
+import { budgetLines, CALIBRATION_STEP, REFERENCE_CPU_SECONDS } from './budget.ts';
 import { loadFailures, saveFailures, stepsToRepeat } from './failures.ts';
-import { needsOwnProcess } from './own-process.ts';
 import { reporter } from './reporter.ts';
-import { schedule } from './schedule.ts';
-import { selectSteps, type Step, stepsUpToTier } from './step.ts';
-import { allSteps } from './steps.ts';
+import { type FinishedStep, schedule } from './schedule.ts';
+import { selectByFeature, selectByFile, selectByName, selectShard, withPrerequisites } from './select.ts';
+import type { Step } from './step.ts';
+import { allSteps, traitsOf } from './steps.ts';
+import { repeated } from './stress.ts';
 import { emptyTestCounts, addTestCounts, summaryLine } from './tally.ts';
 import { readTestLines, type TestLine } from './test-lines.ts';
 import { runTests } from './test-run.ts';
-import { longestFirst } from './times.ts';
+import { inStartOrder, loadTimes, saveTimes } from './times.ts';
 
 function step(name: string, needs: readonly string[] = [], ok = true, log: string[] = []): Step {
   const run = async (): Promise<{ ok: boolean; output: string }> => {
@@ -23,47 +25,89 @@ function step(name: string, needs: readonly string[] = [], ok = true, log: strin
     log.push(`-${name}`);
     return { ok, output: '' };
   };
-  return { name, about: '', kind: 'background', tier: 'short', needs, run };
+  return { name, about: '', kind: 'background', tier: 'quick', needs, run };
 }
 
 const names = (steps: readonly Step[]): readonly string[] => steps.map(({ name }) => name);
+const lasting = (seconds: number) => ({ seconds, cpuSeconds: seconds });
 const options = { cores: 2, nowMs: () => 0, onFinished: () => undefined };
 
 describe('selecting steps', () => {
-  const all = [step('build'), step('lint'), step('tests:pure'), step('tests:shell', ['build'])];
+  const real = allSteps({ seed: '1', compatibilityChecks: [] });
 
-  it('a name prefix selects its steps and their prerequisites, in the defined order', () => {
-    assert.deepEqual(names(selectSteps(all, ['tests'])), ['build', 'tests:pure', 'tests:shell']);
-  });
-
-  it('selecting the long or deep test tier also selects the steps of all faster tiers', () => {
-    const tiered: Step[] = [step('a'), { ...step('b'), tier: 'long' }, { ...step('c'), tier: 'deep' }];
-    const chosen = (['short', 'long', 'deep'] as const).map((tier) => names(stepsUpToTier(tiered, tier)).join(''));
-    assert.deepEqual(chosen, ['a', 'ab', 'abc']);
+  it('a name prefix selects its steps, and their prerequisites follow in the defined order', () => {
+    const all = [step('bundle'), step('build', ['bundle']), step('lint'), step('quick:a'), step('quick:b', ['build'])];
+    const chosen = withPrerequisites(all, selectByName(all, ['quick']));
+    assert.deepEqual(names(chosen), ['bundle', 'build', 'quick:a', 'quick:b']);
+    assert.throws(() => selectByName(all, ['quic']), /unknown step "quic"/);
   });
 
   it('a folder selects the steps of its files, but not those of a longer name', () => {
-    const files = ['long:cli/backup/ring', 'long:cli/backups', 'long:cli/backup'].map((name) => step(name));
-    assert.deepEqual(names(selectSteps(files, ['long:cli/backup'])), ['long:cli/backup/ring', 'long:cli/backup']);
+    const all = ['gate:process/backup/ring', 'gate:process/backups'].map((name) => step(name));
+    assert.deepEqual(names(selectByName(all, ['gate:process/backup'])), ['gate:process/backup/ring']);
   });
 
-  it('the gate has the same steps for every seed, each with a name of its own', () => {
-    const gate = (seed: string): readonly Step[] => stepsUpToTier(allSteps({ seed, compatibilityChecks: [] }), 'long');
-    const described = (seed: string): readonly string[] => gate(seed).map(({ name, about }) => `${name} ${about}`);
+  it('accepts the step names that the manual of 0.4 shows', () => {
+    assert.deepEqual(names(selectByName(real, ['deep:kubernetes'])), ['nightly:kubernetes']);
+    assert.ok(names(selectByName(real, ['long:cli/backup'])).includes('gate:process/backup/ring'));
+    assert.ok(selectByName(real, ['deep:cli']).every(({ tier }) => tier === 'nightly'));
+  });
+
+  it('a feature or a file limits steps to the matching files', () => {
+    const files = ['tests/simulated/backup/a.test.ts', 'tests/simulated/hints/b.test.ts'];
+    const all = [
+      step('lint'),
+      { ...step('shared'), files },
+      { ...step('unit'), files: ['packages/rdb/test/c.test.ts'] },
+    ];
+    const filesOf = (steps: readonly Step[]) => steps.map((one) => one.files);
+    assert.deepEqual(filesOf(selectByFeature(all, ['hints', 'rdb'])), [[files[1]], all[2]?.files]);
+    assert.deepEqual(filesOf(selectByFile(all, files.slice(0, 1))), [[files[0]]]);
+    assert.throws(() => selectByFeature(all, ['hint']), /no feature "hint", only: backup, hints, rdb/);
+    assert.throws(() => selectByFile(all, ['tests/simulated']), /not a test file/);
+  });
+
+  it('the shards have each step once, and similar durations', () => {
+    const shards = ['1/3', '2/3', '3/3'].flatMap((shard) => names(selectShard(real, shard, {})));
+    assert.deepEqual(shards.toSorted(), names(real).toSorted());
+    const times = { a: lasting(10), b: lasting(30), c: lasting(20) };
+    assert.deepEqual(names(selectShard([step('a'), step('b'), step('c')], '2/2', times)), ['a', 'c']);
+    for (const shard of ['0/2', '3/2', '2', '1/0']) assert.throws(() => selectShard(real, shard, {}), /needs K\/N/);
+  });
+
+  it('only nightly steps depend on the seed, and each step has a name of its own', () => {
+    const described = (seed: string): readonly string[] =>
+      allSteps({ seed, compatibilityChecks: [] })
+        .filter(({ tier }) => tier !== 'nightly')
+        .map(({ name, about }) => `${name} ${about}`);
     assert.deepEqual(described('7'), described('8'));
-    const all = names(allSteps({ seed: '1', compatibilityChecks: [] }));
-    assert.equal(new Set(all).size, all.length);
+    assert.equal(new Set(names(real)).size, real.length);
   });
 
-  it('rejects a name that matches no step', () => {
-    assert.throws(() => selectSteps(all, ['test']), /unknown step "test"/);
+  it("a test file's path determines its step", () => {
+    for (const [file, expected] of Object.entries({
+      'packages/storage/test/read/a.test.ts': 'quick:storage background',
+      'packages/server/test/net/a.test.ts': 'quick:server processes',
+      'packages/server/test/net/a.gate.test.ts': 'gate:server/net/a processes',
+      'tests/simulated/hints/a.test.ts': 'quick:simulated background',
+      'tests/simulated/hints/a.extended.test.ts': 'extended:simulated/hints background',
+      'tests/process/backup/a.test.ts': 'quick:process/backup processes',
+      'tests/process/backup/s3/a.nightly.test.ts': 'nightly:process/backup/s3/a exclusive',
+      'tests/process/http/a-page.test.ts': 'docs static',
+    })) {
+      const { name, kind } = traitsOf(file);
+      assert.equal(`${name} ${kind}`, expected);
+    }
+    assert.throws(() => traitsOf('tests/support/a.test.ts'), /must be in tests\/simulated or tests\/process/);
   });
 });
 
 describe('scheduling steps', () => {
-  it('runs no more steps at once than the concurrency limit', async () => {
+  it('runs one step for each core, whatever their kinds', async () => {
     const log: string[] = [];
-    await schedule([step('a', [], true, log), step('b', [], true, log), step('c', [], true, log)], options);
+    const kinds = ['processes', 'processes', 'background', 'background'] as const;
+    const steps = kinds.map((kind, index) => ({ ...step(String(index), [], true, log), kind }));
+    await schedule(steps, options);
     let active = 0;
     let maxActive = 0;
     for (const entry of log) {
@@ -73,24 +117,32 @@ describe('scheduling steps', () => {
     assert.equal(maxActive, 2);
   });
 
-  it('runs no other step at the same time as an exclusive step', async () => {
+  it('runs no step beside an exclusive step, and lets none overtake it', async () => {
     const log: string[] = [];
     const of = (kind: Step['kind'], name: string): Step => ({ ...step(name, [], true, log), kind });
     await schedule([of('exclusive', 'a'), of('processes', 'b'), of('exclusive', 'c'), of('background', 'd')], options);
-    assert.deepEqual(log, ['+a', '-a', '+b', '+d', '-b', '-d', '+c', '-c']);
+    assert.deepEqual(log, ['+a', '-a', '+b', '-b', '+c', '-c', '+d', '-d']);
   });
 
   it('runs parallel steps one at a time, before the steps with processes and beside background steps', async () => {
     const log: string[] = [];
     const of = (kind: Step['kind'], name: string): Step => ({ ...step(name, [], true, log), kind });
     const steps = [of('processes', 'a'), of('parallel', 'b'), of('parallel', 'c'), of('background', 'd')];
-    await schedule(longestFirst(steps, { a: 90 }), options);
+    await schedule(inStartOrder(steps, { a: lasting(90) }), options);
     assert.deepEqual(log, ['+b', '+d', '-b', '-d', '+c', '-c', '+a', '-a']);
   });
 
-  it('orders exclusive steps first, and the others by their recorded times', () => {
-    const steps: Step[] = [step('unknown'), step('quick'), step('slow'), { ...step('alone'), kind: 'exclusive' }];
-    assert.deepEqual(names(longestFirst(steps, { quick: 20, slow: 90 })), ['alone', 'slow', 'quick', 'unknown']);
+  it('orders prerequisites first, then by tier, and within a tier exclusive and long steps first', () => {
+    const steps: Step[] = [
+      { ...step('gate'), tier: 'gate', kind: 'exclusive', needs: ['needed'] },
+      step('unknown'),
+      step('short'),
+      step('long'),
+      { ...step('alone'), kind: 'exclusive' },
+      step('needed'),
+    ];
+    const ordered = inStartOrder(steps, { short: lasting(1), long: lasting(90) });
+    assert.deepEqual(names(ordered), ['needed', 'alone', 'long', 'unknown', 'short', 'gate']);
   });
 
   it('starts a step only after its prerequisites have finished', async () => {
@@ -121,9 +173,9 @@ describe('scheduling steps', () => {
     const all = [step('build'), step('lint'), { ...step('tests', ['build']), run }];
     saveFailures(path, ['--long'], all, await schedule(all, options));
 
-    const repeated = stepsToRepeat(all, loadFailures(path));
-    await schedule(repeated, options);
-    assert.deepEqual(names(repeated), ['build', 'tests']);
+    const again = withPrerequisites(all, stepsToRepeat(all, loadFailures(path)));
+    await schedule(again, options);
+    assert.deepEqual(names(again), ['build', 'tests']);
     assert.deepEqual(run.mock.calls[1]?.arguments, [['x.test.ts']]);
   });
 
@@ -209,14 +261,36 @@ it('a test file fails if it throws while loading, after it has registered a test
   assert.match(output, /half loaded/);
 });
 
-describe('process isolation', () => {
-  it('a test file gets its own process if it spawns processes or changes runtime settings', () => {
-    const needs = (file: string): boolean => needsOwnProcess(`packages/server/test/${file}.test.ts`);
-    assert.deepEqual(
-      ['e2e/info', 'directory-lock', 'heap-flags.long', 'command-table/command-table', 'simulated-server/turns'].map(
-        needs,
-      ),
-      [true, true, true, false, false],
-    );
+it('a step under stress runs the given number of times, or until it fails', async () => {
+  let runs = 0;
+  const flaky: Step = { ...step('a'), run: async () => ({ ok: (runs += 1) !== 5, output: 'race' }) };
+  assert.equal((await repeated(flaky, 3).run()).ok, true);
+  const { ok, output } = await repeated(flaky, 3).run();
+  assert.deepEqual([ok, output, runs], [false, 'run 2 of 3 failed\nrace', 5]);
+});
+
+describe('CPU time', () => {
+  const finished = (one: Step, cpuSeconds: number, ok = true): FinishedStep => ({
+    step: one,
+    result: { ok, output: '', cpuSeconds },
+    seconds: 2 * cpuSeconds,
+  });
+
+  it("a group's budget follows the calibration step, and exceeding it prints a warning", () => {
+    const group = ['a', 'b'].map((name) => finished({ ...step(name), budget: 'simulated' }, 300));
+    const report = (scale: number): string =>
+      budgetLines([finished(step(CALIBRATION_STEP), scale * REFERENCE_CPU_SECONDS), ...group]).join('\n');
+    assert.match(report(1), /warning: "simulated" is 60 s over budget/);
+    assert.match(report(2), /simulated +600 of +1080$/);
+  });
+
+  it('is recorded for the steps that passed with all their files', (t) => {
+    const path = join(tmpdir(), `torc-times-${process.pid}.json`);
+    t.after(() => rmSync(path));
+    writeFileSync(path, JSON.stringify({ deleted: lasting(1), partial: lasting(9) }));
+    const [passed, failed, partial] = [step('passed'), step('failed'), { ...step('partial'), files: ['a', 'b'] }];
+    const run = [finished(passed, 3), finished(failed, 1, false), finished({ ...partial, files: ['a'] }, 1)];
+    saveTimes(path, [passed, failed, partial], run);
+    assert.deepEqual(loadTimes(path), { passed: { seconds: 6, cpuSeconds: 3 }, partial: lasting(9) });
   });
 });

@@ -26,7 +26,7 @@ export interface CommandOptions {
   readonly yields: boolean;
 }
 
-/** Leaves a sixth of a busy machine to these commands, which is enough for the few that have real timeouts. */
+/** Leaves a sixth of a contended core to these commands, which is enough for the few that have real timeouts. */
 const NICE = '7';
 
 /** Runs its arguments, and writes their CPU time to file descriptor 3. Node.js does not report that for a child. */

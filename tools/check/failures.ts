@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { FinishedStep } from './schedule.ts';
-import { selectSteps, type Step } from './step.ts';
+import type { Step } from './step.ts';
 
 export interface Failures {
   /** The command line of the run, which determines the seed and the size of the tests. */
@@ -20,7 +20,7 @@ export function saveFailures(
 ): void {
   const results = new Map(finished.map(({ step, result }) => [step.name, result]));
   const failed = chosen.filter(({ name }) => results.get(name)?.ok !== true);
-  const steps = failed.map(({ name }) => ({ name, files: results.get(name)?.failedFiles }));
+  const steps = failed.map(({ name, files }) => ({ name, files: results.get(name)?.failedFiles ?? files }));
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, JSON.stringify({ args, steps } satisfies Failures));
 }
@@ -29,8 +29,7 @@ export function loadFailures(path: string): Failures {
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Failures) : { args: [], steps: [] };
 }
 
-/** Returns the failed steps, limited to their failed files, and their prerequisites. */
+/** Returns the failed steps, limited to their failed files. */
 export function stepsToRepeat(all: readonly Step[], { steps }: Failures): readonly Step[] {
-  const files = new Map(steps.map((step) => [step.name, step.files]));
-  return selectSteps(all, [...files.keys()]).map((step) => ({ ...step, run: () => step.run(files.get(step.name)) }));
+  return all.flatMap((step) => steps.filter(({ name }) => name === step.name).map(({ files }) => ({ ...step, files })));
 }

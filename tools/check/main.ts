@@ -3,35 +3,53 @@
  * totals. With CI=true a skipped test is a failure, because a skip in CI would go unnoticed.
  */
 import { availableParallelism } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../root.ts';
 import { freshSeed } from '../sim/fresh-seed.ts';
+import { budgetLines, CALIBRATION_STEP } from './budget.ts';
 import { stopAll } from './command.ts';
 import { loadFailures, saveFailures, stepsToRepeat } from './failures.ts';
 import { schedule, type FinishedStep } from './schedule.ts';
-import { selectSteps, UnknownStep, stepsUpToTier } from './step.ts';
+import { selectByFeature, selectByFile, selectByName, selectShard, UsageError, withPrerequisites } from './select.ts';
+import { type Step, type Tier, TIERS } from './step.ts';
 import { allSteps } from './steps.ts';
+import { occupyCores, repeated } from './stress.ts';
 import { emptyTestCounts, addTestCounts, summaryLine, type TestCounts } from './tally.ts';
-import { loadTimes, longestFirst, saveTimes } from './times.ts';
+import { inStartOrder, loadTimes, saveTimes, type TimesByStep } from './times.ts';
 
-const HELP = `npm test                         run the short steps
-npm test -- --long               also run the long steps: the gate
-npm run test:deep                run all steps with a fresh seed: the nightly run
+const HELP = `npm test                       run the quick tests
+npm run check                  run the static checks
+npm test -- --gate             run the gate: both of these, and the gate's own tests
+npm run test:extended          run the extended tier
+npm run test:nightly           run all four tiers, with a fresh seed
+npm test -- FILE...            run these test files, of any tier
 
-  --only tidy,long:cli/backup    run only these steps and their prerequisites
-  --failed                       repeat the steps and test files that failed in the last run
-  --seed N                       use this seed in randomized tests (default: 1, or a fresh one for test:deep)
-  --compat FILE                  also run this compatibility check; can be repeated
-  --verbose                      also print the output of steps that passed, and the times of their files or tests
-  --record-times                 store the times of this run, by which later runs start the slowest steps first
-  --list                         list the steps
+  --feature backup,import      run only the tests of these features or packages
+  --only tidy,gate:process     run only these steps, of any tier
+  --shard K/N                  run only part K of N parts of similar duration
+  --failed                     repeat the steps and test files that failed in the last run
+  --stress N                   repeat each selected step N times while all cores are busy
+  --seed N                     use this seed in randomized tests (default: 1, or a fresh one in the nightly run)
+  --compat FILE                add this compatibility check to the gate; can be repeated
+  --verbose                    also print the output of steps that passed, and the times of their files or tests
+  --record-times               store each step's duration and CPU time in tools/check/times.json
+  --list                       list the steps of all tiers
+
+--long is the same as --gate, and --deep the same as --nightly.
 `;
 
 const OPTIONS = {
+  static: { type: 'boolean' },
+  gate: { type: 'boolean' },
   long: { type: 'boolean' },
+  extended: { type: 'boolean' },
+  nightly: { type: 'boolean' },
   deep: { type: 'boolean' },
+  feature: { type: 'string' },
   only: { type: 'string' },
+  shard: { type: 'string' },
+  stress: { type: 'string' },
   seed: { type: 'string' },
   compat: { type: 'string', multiple: true },
   verbose: { type: 'boolean' },
@@ -41,37 +59,76 @@ const OPTIONS = {
 } as const;
 
 const FAILURES_FILE = join(root, 'build/failures.json');
+const TIMES_FILE = join(import.meta.dirname, 'times.json');
+
+type CommandLine = ReturnType<typeof parseArgs<{ options: typeof OPTIONS; allowPositionals: true }>>;
 
 async function main(): Promise<number> {
   const typed = process.argv.slice(2);
   const failures = typed.includes('--failed') ? loadFailures(FAILURES_FILE) : undefined;
   if (failures?.steps.length === 0) return print('no step failed in the last run that finished\n');
   const args = [...(failures?.args ?? []), ...typed.filter((arg) => arg !== '--failed')];
-  const { values } = parseArgs({ args, options: OPTIONS });
+  const commandLine = parseArgs({ args, options: OPTIONS, allowPositionals: true });
+  const { values } = commandLine;
   if (values.help) return print(HELP);
-  const tier = values.deep ? 'deep' : values.long ? 'long' : 'short';
+  const tiers = tiersOf(commandLine);
   // With a fixed seed, a new failure comes from the change that is tested.
-  const seed = values.seed ?? process.env['TORC_SEED'] ?? String(tier === 'deep' ? freshSeed() : 1);
-  const steps = allSteps({ seed, compatibilityChecks: (values.compat ?? []).map((file) => resolve(file)) });
+  const seed = values.seed ?? process.env['TORC_SEED'] ?? String(tiers.includes('nightly') ? freshSeed() : 1);
+  const all = allSteps({ seed, compatibilityChecks: (values.compat ?? []).map((file) => resolve(file)) });
   if (values.list)
-    return print(steps.map((step) => `${step.name.padEnd(48)} ${step.tier.padEnd(6)} ${step.about}\n`).join(''));
+    return print(all.map((step) => `${step.name.padEnd(56)} ${step.tier.padEnd(8)} ${step.about}\n`).join(''));
 
   process.env['TORC_SEED'] = seed;
-  if (tier !== 'short') process.env['TORC_ROUNDS'] ??= '4';
-  if (tier === 'deep') print(`seed ${seed} (npm run test:deep -- --seed ${seed} repeats it)\n`);
-  const selected = values.only === undefined ? stepsUpToTier(steps, tier) : selectSteps(steps, values.only.split(','));
-  const chosen = failures === undefined ? selected : stepsToRepeat(selected, failures);
+  if (tiers.includes('extended')) process.env['TORC_ROUNDS'] ??= '4';
+  if (tiers.includes('nightly')) print(`seed ${seed} (npm run test:nightly -- --seed ${seed} repeats it)\n`);
+  const times = loadTimes(TIMES_FILE);
+  const selected = failures === undefined ? select(all, commandLine, times) : stepsToRepeat(all, failures);
+  const chosen = withPrerequisites(all, values.stress === undefined ? selected : underStress(selected, values.stress));
 
   process.on('SIGINT', () => interrupted(130));
   process.on('SIGTERM', () => interrupted(143));
-  const finished = await schedule(longestFirst(chosen, loadTimes()), {
+  const finished = await schedule(inStartOrder(chosen, times), {
     cores: availableParallelism(),
     nowMs: () => performance.now(),
     onFinished: (step) => show(step, values.verbose === true),
   });
   saveFailures(FAILURES_FILE, [...args, '--seed', seed], chosen, finished);
-  if (values['record-times']) saveTimes(steps, finished);
+  if (values['record-times']) saveTimes(TIMES_FILE, all, finished);
+  // The nightly run repeats the gate's tests with more rounds, for which the budgets are not meant.
+  if (!tiers.includes('nightly')) for (const line of budgetLines(finished)) print(`${line}\n`);
   return summarize(finished, chosen.length - finished.length);
+}
+
+function tiersOf({ values }: CommandLine): readonly Tier[] {
+  if (values.nightly || values.deep) return TIERS;
+  const gate: readonly Tier[] = values.gate || values.long || values.static ? ['quick', 'gate'] : [];
+  if (values.extended) return [...gate, 'extended'];
+  return gate.length > 0 ? gate : ['quick'];
+}
+
+function select(all: readonly Step[], commandLine: CommandLine, times: TimesByStep): readonly Step[] {
+  const { values, positionals } = commandLine;
+  const tiers = tiersOf(commandLine);
+  let steps: readonly Step[] = all.filter(
+    ({ name, tier }) => tiers.includes(tier) || (name === CALIBRATION_STEP && tiers.includes('extended')),
+  );
+  if (values.static) steps = steps.filter(({ kind }) => kind === 'static');
+  if (values.only !== undefined) steps = selectByName(all, values.only.split(','));
+  if (positionals.length > 0) steps = selectByFile(all, positionals.map(fromRoot));
+  if (values.feature !== undefined) steps = selectByFeature(steps, values.feature.split(','));
+  return values.shard === undefined ? steps : selectShard(steps, values.shard, times);
+}
+
+/** npm runs scripts in the root, and passes the caller's directory in INIT_CWD. */
+function fromRoot(file: string): string {
+  const caller = process.env['INIT_CWD'] ?? root;
+  return relative(root, resolve(caller.startsWith(root) ? caller : root, file));
+}
+
+function underStress(steps: readonly Step[], count: string): readonly Step[] {
+  if (!/^[1-9]\d*$/.test(count)) throw new UsageError(`--stress needs a number of runs, not "${count}"`);
+  occupyCores(availableParallelism());
+  return steps.map((step) => repeated(step, Number(count)));
 }
 
 /** Prints the totals, and returns the exit code. */
@@ -115,7 +172,7 @@ function print(text: string): number {
 try {
   process.exitCode = await main();
 } catch (error) {
-  const isUsageError = error instanceof UnknownStep || (error instanceof TypeError && 'code' in error);
+  const isUsageError = error instanceof UsageError || (error instanceof TypeError && 'code' in error);
   if (!isUsageError) throw error;
   process.stderr.write(`${error.message}\n${HELP}`);
   process.exitCode = 2;

@@ -1,6 +1,7 @@
 /**
- * Runs steps in parallel, in the given order. A step starts once its prerequisites have passed and its kind has a free
- * lane. If a prerequisite fails, the step is not run and counts as failed.
+ * Runs at most one step for each core, in the given order. A step starts once its prerequisites have passed, and may
+ * overtake earlier steps only if it could also run beside them. If a prerequisite fails, the step is not run and counts
+ * as failed.
  */
 import type { Step, StepKind, StepResult } from './step.ts';
 
@@ -30,9 +31,10 @@ export async function schedule(steps: readonly Step[], options: ScheduleOptions)
 async function runAll(steps: readonly Step[], finished: FinishedStep[], options: ScheduleOptions): Promise<void> {
   const waiting = new Set(steps);
   const active = new Map<Step, Promise<void>>();
-  const mayStart = ({ kind, needs }: Step): boolean =>
-    hasFreeLane(kind, [...active.keys()], options.cores) &&
-    ![...waiting, ...active.keys()].some(({ name }) => needs.includes(name));
+  const mayStart = (step: Step, index: number, queue: readonly Step[]): boolean =>
+    active.size < options.cores &&
+    [...active.keys(), ...queue.slice(0, index)].every((other) => mayOverlap(step.kind, other.kind)) &&
+    ![...active.keys(), ...queue].some(({ name }) => step.needs.includes(name));
 
   while (waiting.size > 0 || active.size > 0) {
     const step = [...waiting].find(mayStart);
@@ -53,19 +55,16 @@ async function runAll(steps: readonly Step[], finished: FinishedStep[], options:
   }
 }
 
-/** Each kind has a lane for each core. A step with processes keeps about one core busy, and times out with less. */
-function hasFreeLane(kind: StepKind, active: readonly Step[], cores: number): boolean {
-  if (kind === 'exclusive' || active[0]?.kind === 'exclusive') return active.length === 0;
-  if (kind === 'parallel') return active.every((step) => step.kind === 'background');
-  if (kind === 'processes' && active.some((step) => step.kind === 'parallel')) return false;
-  return active.filter((step) => step.kind === kind).length < cores;
+function mayOverlap(a: StepKind, b: StepKind): boolean {
+  const kinds = [a, b];
+  return !kinds.includes('exclusive') && (!kinds.includes('parallel') || kinds.includes('background'));
 }
 
 async function runStep(step: Step, finished: readonly FinishedStep[]): Promise<StepResult> {
   const failed = finished.find((other) => !other.result.ok && step.needs.includes(other.step.name));
   if (failed !== undefined) return { ok: false, output: `not run: ${failed.step.name} failed\n` };
   try {
-    return await step.run();
+    return await step.run(step.files);
   } catch (error) {
     const output = error instanceof Error ? (error.stack ?? error.message) : String(error);
     return { ok: false, output: `the step threw an exception: ${output}\n` };

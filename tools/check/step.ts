@@ -1,4 +1,5 @@
-/** One step of `npm test`, and the selection of steps. */
+/** One step of `npm test`, and the tiers and kinds of steps. */
+import type { BudgetGroup } from './budget.ts';
 import type { TestCounts } from './tally.ts';
 
 export interface StepResult {
@@ -14,14 +15,14 @@ export interface StepResult {
   readonly failedFiles?: readonly string[] | undefined;
 }
 
-/** `npm test` runs `short`, the gate also runs `long`, and the nightly run all three. */
-const TIERS = ['short', 'long', 'deep'] as const;
+/** In order of cost. `npm test` runs the first tier, the gate the first two, and the nightly run all four. */
+export const TIERS = ['quick', 'gate', 'extended', 'nightly'] as const;
 export type Tier = (typeof TIERS)[number];
 
 /**
  * How a step shares the machine:
  * - `static`: runs before all other kinds, which are not run if it fails.
- * - `background`: uses virtual time, so it can run at low priority on the CPU time that the others leave.
+ * - `background`: uses virtual time, so it runs at low priority.
  * - `processes`: has real timeouts.
  * - `parallel`: runs many programs at once, which would starve a `processes` step. Only background steps run beside it.
  * - `exclusive`: fails on a busy machine, so no other step runs beside it.
@@ -35,35 +36,11 @@ export interface Step {
   readonly about: string;
   readonly kind: StepKind;
   readonly tier: Tier;
+  /** The budget against which the step's CPU time counts, if any. */
+  readonly budget?: BudgetGroup | undefined;
   /** Names of prerequisite steps. They run first, even if only this step was selected. */
   readonly needs: readonly string[];
-  /** `files` limits a step that runs tests to these files. */
+  /** The test files. Absent if the step runs another program. */
+  readonly files?: readonly string[] | undefined;
   run(files?: readonly string[]): Promise<StepResult>;
-}
-
-/** The steps of this tier and of the quicker ones. */
-export function stepsUpToTier(all: readonly Step[], last: Tier): readonly Step[] {
-  return all.filter(({ tier }) => TIERS.indexOf(tier) <= TIERS.indexOf(last));
-}
-
-/** Returns the named steps and their prerequisites, in the order of `all`. Throws if a name matches no step. */
-export function selectSteps(all: readonly Step[], names: readonly string[]): readonly Step[] {
-  const chosen = new Set<string>();
-  const add = (step: Step): void => {
-    if (chosen.has(step.name)) return;
-    chosen.add(step.name);
-    for (const other of all) if (step.needs.includes(other.name)) add(other);
-  };
-  for (const name of names) {
-    const matches = all.filter((step) => step.name.startsWith(name) && /^($|[:/])/.test(step.name.slice(name.length)));
-    if (matches.length === 0) throw new UnknownStep(name);
-    for (const match of matches) add(match);
-  }
-  return all.filter((step) => chosen.has(step.name));
-}
-
-export class UnknownStep extends Error {
-  constructor(name: string) {
-    super(`unknown step "${name}"; \`npm test -- --list\` lists them`);
-  }
 }

@@ -1,37 +1,49 @@
 /**
- * The recorded durations of the slow steps, in `times.json`. Steps start longest first, so that no slow step is left
- * running alone at the end. An outdated or missing entry only makes the run longer.
+ * The recorded duration and CPU time of every step, in `times.json`. They determine the order of the steps and the
+ * shards, so an outdated or missing entry only makes a run longer.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { FinishedStep } from './schedule.ts';
-import type { Step } from './step.ts';
+import { type Step, type Tier, TIERS } from './step.ts';
 
-const TIMES_FILE = join(import.meta.dirname, 'times.json');
+export type TimesByStep = Readonly<Record<string, { readonly seconds: number; readonly cpuSeconds: number }>>;
 
-const MIN_RECORDED_SECONDS = 20;
+/** The assumed duration of a step without an entry. */
+const DEFAULT_SECONDS: Readonly<Record<Tier, number>> = { quick: 5, gate: 20, extended: 20, nightly: 300 };
 
-export type SecondsByStep = Readonly<Record<string, number>>;
-
-export function loadTimes(): SecondsByStep {
-  return JSON.parse(readFileSync(TIMES_FILE, 'utf8')) as SecondsByStep;
+export function loadTimes(path: string): TimesByStep {
+  return JSON.parse(readFileSync(path, 'utf8')) as TimesByStep;
 }
 
-/** Updates the times of the finished steps, and drops those of steps that are not in `all`. */
-export function saveTimes(all: readonly Step[], finished: readonly FinishedStep[]): void {
-  const known = { ...loadTimes(), ...Object.fromEntries(finished.map((one) => [one.step.name, secondsOf(one)])) };
-  const entries = all.map(({ name }) => [name, Math.round(known[name] ?? 0)] as const);
-  const times = Object.fromEntries(entries.filter(([, seconds]) => seconds >= MIN_RECORDED_SECONDS));
-  writeFileSync(TIMES_FILE, `${JSON.stringify(times, undefined, 2)}\n`);
+/** Updates the times of the steps that passed with all their files, and drops those of steps that are not in `all`. */
+export function saveTimes(path: string, all: readonly Step[], finished: readonly FinishedStep[]): void {
+  const times = { ...loadTimes(path) };
+  for (const { step, result, seconds } of finished) {
+    const isWhole = all.some(({ name, files }) => name === step.name && files?.length === step.files?.length);
+    if (result.ok && isWhole) times[step.name] = { seconds, cpuSeconds: result.cpuSeconds ?? 0 };
+  }
+  const lines = all.flatMap(({ name }) => {
+    const entry = times[name];
+    if (entry === undefined) return [];
+    return `  "${name}": { "seconds": ${Math.ceil(entry.seconds)}, "cpuSeconds": ${Math.ceil(entry.cpuSeconds)} }`;
+  });
+  writeFileSync(path, `{\n${lines.join(',\n')}\n}\n`);
 }
 
-/** The duration of a background step depends on the steps beside it, so its CPU time is recorded instead. */
-function secondsOf({ step, result, seconds }: FinishedStep): number {
-  return step.kind === 'background' ? (result.cpuSeconds ?? seconds) : seconds;
+export function expectedSeconds({ name, tier }: Step, times: TimesByStep): number {
+  return times[name]?.seconds ?? DEFAULT_SECONDS[tier];
 }
 
-/** Exclusive and parallel steps come first, because later they would wait for the lanes to drain. */
-export function longestFirst(steps: readonly Step[], times: SecondsByStep): readonly Step[] {
+/**
+ * Orders steps for `schedule`. Prerequisites and cheap tiers come first, so that most failures show within minutes.
+ * Each tier begins with the steps that need the machine to themselves, which would later wait for it to drain, and
+ * continues with the longest, so that none is left running alone at the end.
+ */
+export function inStartOrder(steps: readonly Step[], times: TimesByStep): readonly Step[] {
+  const needed = new Set(steps.flatMap(({ needs }) => needs));
+  const phase = ({ name, tier }: Step): number => (needed.has(name) ? -1 : TIERS.indexOf(tier));
   const priority = ({ kind }: Step): number => ['parallel', 'exclusive'].indexOf(kind);
-  return steps.toSorted((a, b) => priority(b) - priority(a) || (times[b.name] ?? 0) - (times[a.name] ?? 0));
+  return steps.toSorted(
+    (a, b) => phase(a) - phase(b) || priority(b) - priority(a) || expectedSeconds(b, times) - expectedSeconds(a, times),
+  );
 }

@@ -1,5 +1,5 @@
 /**
- * The `kubernetes` step of `npm run test:deep`. It runs `scenario.ts` in its own network and mount namespaces, with
+ * The `kubernetes` step of `npm run test:nightly`. It runs `scenario.ts` in its own network and mount namespaces, with
  * only a loopback interface. If that is not possible, it prints the reason for skipping and exits with 0.
  */
 import { spawnSync } from 'node:child_process';

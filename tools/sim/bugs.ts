@@ -4,8 +4,8 @@
  * checker also fails without the bug.
  *
  * Finding a rare bug takes hundreds of runs. To speed that up, `--remember` stores the seeds that exposed each bug, and
- * `--known` tries the stored seeds first, which usually finds the bug in one run. `npm test` uses `--known`. If a
- * stored seed no longer exposes its bug, the search continues with other seeds.
+ * `--known` tries the stored seeds first, which usually finds the bug in one run. The extended tier uses `--known`.
+ * If a stored seed no longer exposes its bug, the search continues with other seeds.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
