@@ -1,11 +1,19 @@
-/** Generates the command-line reference: one table of exit codes, and the help of every command. */
-import type { Command } from 'commander';
-import { EXIT_CODES } from '../../src/exit-codes.ts';
+/**
+ * Generates the command-line reference from the help of every command. Options that several commands share, settings
+ * and exit codes are described once, and each command links to them.
+ */
+import assert from 'node:assert/strict';
+import type { Command, Option } from 'commander';
+import { HELP_STYLE, wrapText } from '../../src/command-help.ts';
+import { EXIT_CODES, exitCodeHelp } from '../../src/exit-codes.ts';
+import { optionsOf } from '../../src/settings/setting-flags.ts';
+import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
 
 const BEGIN = `# The command line
 
-This page shows the help and the exit codes of every command. It is generated from the commands themselves. In a
-checkout, run \`torc\` through npm: \`npm run torc -- get greeting\`.
+This page is generated from the commands' help. Every command accepts \`-h\` or \`--help\`, which also prints its
+[shared options](#shared-options) and [exit codes](#exit-codes). In a checkout, run \`torc\` through npm:
+\`npm run torc -- get greeting\`.
 
 Commands connect to port 7379 on this machine unless you set \`--host\`, \`--port\` or \`TORC_PORT\`. You can connect to any
 node of a ring: requests are routed to the leader of each key.
@@ -18,26 +26,84 @@ concatenated values could not be separated again.
 **Colours** are only used on terminals. Set \`NO_COLOR\` to turn them off.
 
 **Shell completion** is available for bash, zsh and fish: see \`torc completion --help\`.
-
-## Exit codes
 `;
 
-export function commandLinePage(program: Command): string {
-  const rows = EXIT_CODES.map(({ commands, means }) => {
-    return `| ${commands.map((name) => `\`${name}\``).join(', ')} | ${means.join(' | ')} |\n`;
-  });
-  const table = `\n| command | 0 | 1 | 2 |\n|---|---|---|---|\n${rows.join('')}`;
-  const parts = program.commands.map(
-    (command) => `\n## torc ${command.name()}\n\n\`\`\`text\n${helpOf(command)}\n\`\`\`\n`,
-  );
-  return `${BEGIN}${table}${parts.join('')}`;
+const USUAL_EXIT_2 = 'invalid usage, or no node was reachable';
+
+/** Sets of shared options, each named by a command that has it. A command links to a set only if it has all of it. */
+const SHARED_OPTIONS = [
+  {
+    title: 'Connection options',
+    command: 'status',
+    flags: '--host --port --url --user --password-file --tls --tls-ca --tls-cert --tls-key --tls-server-name',
+  },
+  { title: 'Data options', command: 'get', flags: '--db --json' },
+  { title: 'Level option', command: 'get', flags: '--level' },
+  { title: 'Change options', command: 'add', flags: '--yes --dry-run --no-wait --json' },
+];
+
+const SETTING_OPTIONS = ALL_SETTINGS.flatMap(optionsOf);
+
+interface OptionSet {
+  readonly title: string;
+  readonly options: readonly Option[];
 }
 
-/** Renders the help at 80 columns, without colours. */
-function helpOf(command: Command): string {
+export function commandLinePage(program: Command): string {
+  const sets = SHARED_OPTIONS.map(({ title, command, flags }): OptionSet => {
+    const { options } = program.commands.find((one) => one.name() === command) ?? assert.fail(`no command ${command}`);
+    const find = (flag: string): Option =>
+      options.find(({ long }) => long === flag) ?? assert.fail(`torc ${command} has no ${flag}`);
+    return { title, options: flags.split(' ').map(find) };
+  });
+  const commands = program.commands.map((command) => commandSection(command, sets));
+  return [BEGIN, exitCodeSection(), '## Shared options\n', ...sets.map(optionSetSection), ...commands].join('\n');
+}
+
+function exitCodeSection(): string {
+  const rows = EXIT_CODES.map(({ commands, means: [done, failed, notTried] }) => {
+    const names = commands.map((name) => `\`${name}\``).join(', ');
+    return `| ${names} | ${done} | ${failed} |${notTried === USUAL_EXIT_2 ? '' : ` ${notTried} `}|\n`;
+  });
+  const table = `| command | 0 | 1 | 2 |\n|---|---|---|---|\n${rows.join('')}`;
+  return `## Exit codes\n\nWhere the last column is empty, 2 means: ${USUAL_EXIT_2}.\n\n${table}`;
+}
+
+function optionSetSection({ title, options }: OptionSet): string {
+  const rows = options.map((option) => `| \`${option.flags}\` | ${descriptionOf(option)} |\n`);
+  return `### ${title}\n\n| option | description |\n|---|---|\n${rows.join('')}`;
+}
+
+function commandSection(command: Command, sets: readonly OptionSet[]): string {
+  const all = command.options.filter(({ hidden }) => !hidden);
+  const used = sets.filter(({ options }) => options.every((option) => isAmong(option, all)));
+  const settings = all.filter((option) => isAmong(option, SETTING_OPTIONS));
+  const linked = [...used.flatMap(({ options }) => options), ...settings];
+  const own = all.filter((option) => !isAmong(option, linked));
+
+  const parts = [`## torc ${command.name()}`, `\`\`\`text\n${helpOf(command, own)}\n\`\`\``];
+  const links = used.map(({ title }) => title.toLowerCase()).map((name) => `[${name}](#${name.replace(' ', '-')})`);
+  if (links.length > 0) parts.push(`Also: ${links.join(', ')}.`);
+  const flags = settings.map((option) => `\`${option.flags}\``);
+  if (flags.length > 0) parts.push(`[Configuration](configuration.md) describes its other flags: ${flags.join(', ')}.`);
+  return `${parts.join('\n\n')}\n`;
+}
+
+/** An option with the same flag but another description or default is a different one. */
+function isAmong(option: Option, others: readonly Option[]): boolean {
+  return others.some((other) => other.flags === option.flags && descriptionOf(other) === descriptionOf(option));
+}
+
+function descriptionOf(option: Option): string {
+  return HELP_STYLE.optionDescription?.(option) ?? option.description;
+}
+
+/** Renders the help at 80 columns, without colours and exit codes, and with only these options. */
+function helpOf(command: Command, options: readonly Option[]): string {
   let help = '';
   command
+    .configureHelp({ ...HELP_STYLE, visibleOptions: () => [...options] })
     .configureOutput({ writeOut: (text) => (help += text), getOutHelpWidth: () => 80, getOutHasColors: () => false })
     .outputHelp();
-  return help.trimEnd();
+  return help.replace(wrapText(exitCodeHelp(command.name())), '').trimEnd();
 }
