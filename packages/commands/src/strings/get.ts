@@ -146,7 +146,7 @@ const mget: CommandTableRow = {
   keySpecs: [{ flags: ['RO', 'access'], last: -1 }],
   tips: ['request_policy:multi_shard'],
   since: '1.0.0',
-  summary: 'Returns the values of several keys. Atomic on a standalone node, and within one slot on a ring.',
+  summary: 'Returns the values of several keys. Atomic, except across slots of a sharded database.',
   complexity: 'O(N)',
   syntax: 'key ...',
   acrossSlots: 'list',

@@ -22,7 +22,7 @@ const mset: CommandTableRow = {
   keySpecs: [{ flags: ['OW', 'update'], last: -1, step: 2 }],
   tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
   since: '1.0.1',
-  summary: 'Sets several keys. Atomic on a standalone node, and within one slot on a ring.',
+  summary: 'Sets several keys. Atomic, except across slots of a sharded database.',
   complexity: 'O(N)',
   syntax: '{key value} ...',
   isBlind: true,

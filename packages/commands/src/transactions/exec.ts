@@ -54,7 +54,8 @@ const exec: CommandTableRow = {
   name: 'exec',
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
   since: '1.2.0',
-  summary: 'Runs the queued commands atomically, unless a watched key has changed.',
+  summary:
+    'Runs the queued commands, unless a watched key has changed. Atomic, except that by default a ring splits a simple transaction across databases, or across slots of a sharded one.',
   complexity: 'Depends on commands in the transaction',
   skipsQueue: true,
   runsQueue: true,
