@@ -1,17 +1,19 @@
 /**
  * The entry point of every npm script. It installs the locked dependencies if necessary, then runs the command on the
- * Node version that the repository pins (`node_modules/.bin/node`).
+ * Node version that the repository pins (`node_modules/.bin/node`). `start` and `torc` install only the packages that
+ * build and run the bundle. Progress goes to stderr, because scripts read the command's stdout (`torc ready ...`).
  *
  * It is plain JavaScript without dependencies, because in a fresh clone it runs on the system's Node 20. It spawns the
  * pinned Node by path: in `npm ci && node x.ts`, the shell would resolve `node` before the install had provided the
  * newer one.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
-import { delimiter, dirname, join, sep } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { checkoutBundle } from './pack/checkout-bundle.mjs';
+import { checkoutBundle, copyToDist } from './pack/checkout-bundle.mjs';
+import { install, InstallError, machinePath } from './pack/install.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = join(root, 'node_modules', '.bin');
@@ -20,18 +22,25 @@ const fromSource = ['--conditions=torc-src'];
 const commands = {
   start: (args) => {
     process.env.TORC_HINTS ??= '1';
-    return torc(['dev', '--data', './data', ...args]);
+    const main = checkoutBundle(reportBuild);
+    copyToDist(main);
+    return torc(main, ['dev', '--data', './data', ...args]);
   },
-  torc,
+  // Scripts read the errors of `torc` from stderr, so only a person is told of a build.
+  torc: (args) => torc(checkoutBundle(process.stderr.isTTY ? reportBuild : undefined), args),
   test: (args) => onPinnedNode(join('tools', 'check', 'main.ts'), args),
   build: (args) => [join(bin, 'tsc'), ['-b', ...args]],
+  format: (args) => [join(bin, 'biome'), ['format', '--write', '.', ...args]],
   run: ([file, ...args]) => onPinnedNode(file, args),
   example: ([name, ...args]) => onPinnedNode(join('examples', `${name}.ts`), args),
   prepare: () => onPinnedNode(join('tools', 'pack', 'prepare.ts'), []),
 };
 
-function torc(args) {
-  const main = checkoutBundle();
+function reportBuild() {
+  process.stderr.write('torc: bundling the sources (again only after they change)\n');
+}
+
+function torc(main, args) {
   // The cache is then deleted with its bundle.
   process.env.NODE_COMPILE_CACHE ??= join(dirname(main), 'compile-cache');
   return [join(bin, 'node'), [main, ...args]];
@@ -41,50 +50,14 @@ function onPinnedNode(file, args) {
   return [join(bin, 'node'), [...fromSource, file, ...args]];
 }
 
-/**
- * Returns how the installed packages differ from the lockfile, or undefined if they match. Optional packages may be
- * absent.
- */
-function reasonToInstall() {
-  const installedFile = join(root, 'node_modules', '.package-lock.json');
-  if (!existsSync(installedFile) || !existsSync(join(bin, 'node'))) return 'no installed dependencies';
-  const locked = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages;
-  const installed = JSON.parse(readFileSync(installedFile, 'utf8')).packages;
-  for (const [path, want] of Object.entries(locked)) {
-    if (!path.startsWith('node_modules/') && !path.includes('/node_modules/')) continue;
-    const have = installed[path];
-    if (want.link) {
-      // A workspace package has no version to compare.
-      if (!existsSync(join(root, path))) return `${path} is in package-lock.json but not linked`;
-    } else if (have === undefined) {
-      if (!want.optional) return `${path} is in package-lock.json but not installed`;
-    } else if (have.version !== want.version || have.integrity !== want.integrity || have.link) {
-      return `${path} is installed as ${have.version}, but package-lock.json has ${want.version}`;
-    }
+async function installOrExit(scope) {
+  try {
+    await install(scope);
+  } catch (error) {
+    if (!(error instanceof InstallError)) throw error;
+    process.stderr.write(`torc: ${error.message}\n`);
+    process.exit(1);
   }
-  return undefined;
-}
-
-/**
- * Returns PATH without `node_modules/.bin`, so that npm runs on the system's Node and not on one that it is about to
- * replace.
- */
-function machinePath() {
-  const parts = (process.env.PATH ?? '').split(delimiter);
-  return parts.filter((part) => !part.endsWith(`node_modules${sep}.bin`)).join(delimiter);
-}
-
-function install(reason) {
-  process.stderr.write(`torc: ${reason}; running npm ci once\n`);
-  const env = { ...process.env, PATH: machinePath(), TORC_INSTALLS: '1' };
-  // npm's output goes to stderr, because scripts read the command's stdout (`torc ready ...`). Warnings are suppressed:
-  // npm warns about packages that need a newer Node, but those will run on the pinned one.
-  const options = ['--no-audit', '--no-fund', '--loglevel=error'];
-  const done = spawnSync('npm', ['ci', ...options], { cwd: root, stdio: ['ignore', 2, 2], env });
-  if (done.status === 0) return;
-  const cause = done.error ? done.error.message : `exit code ${done.status}`;
-  process.stderr.write(`torc: npm ci failed (${cause}); its output above says why. Then run the same command again.\n`);
-  process.exit(1);
 }
 
 function run([file, args]) {
@@ -115,19 +88,16 @@ const [name = '', ...args] = process.argv.slice(2);
 const lacksArgument = ['run', 'example'].includes(name) && args.length === 0;
 if (lacksArgument || !(name === 'bundle' || Object.hasOwn(commands, name))) {
   process.stderr.write(
-    'usage: node tools/with-install.mjs start|torc|test|build [ARGS], run FILE [ARGS], example NAME, bundle, or prepare\n',
+    'usage: node tools/with-install.mjs start|torc|test|build|format [ARGS], run FILE [ARGS], example NAME, bundle, ' +
+      'or prepare\n',
   );
   process.exit(2);
 }
 if (name === 'prepare') {
-  // npm runs `prepare` after every install. Skip it for our own install, which needs no `dist`, and if there is no
-  // compiler.
-  if (process.env.TORC_INSTALLS !== '1' && existsSync(join(bin, 'tsc')) && existsSync(join(bin, 'node'))) {
-    run(commands.prepare());
-  }
+  // npm runs `prepare` after every install, also after one without the compiler.
+  if (existsSync(join(bin, 'tsc')) && existsSync(join(bin, 'node'))) run(commands.prepare());
 } else {
-  const reason = reasonToInstall();
-  if (reason !== undefined) install(reason);
+  await installOrExit(name === 'start' || name === 'torc' ? 'start' : 'all');
   if (name === 'bundle') process.stdout.write(`${checkoutBundle()}\n`);
   else run(commands[name](args));
 }

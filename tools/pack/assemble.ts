@@ -3,21 +3,24 @@
  * @torc packages are not published separately, so their imports in the declarations are rewritten to relative paths.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { binFolder, root } from '../root.ts';
 import { torcDependenciesOf, type Manifest } from './manifest.ts';
-
-export function build(): void {
-  execFileSync(join(binFolder, 'tsc'), ['-b'], { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] });
-}
 
 /** Empties and fills `folder`. Programs import `torc/library.js`. */
 export function assemble(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
   const args = ['--conditions=torc-src', join(root, 'tools/pack/bundle-into.ts'), join(folder, 'torc')];
   execFileSync(join(binFolder, 'node'), args, { stdio: ['ignore', 'inherit', 'inherit'] });
-  copyDeclarations(folder);
+  mkdirSync(join(root, 'build'), { recursive: true });
+  const emitted = mkdtempSync(join(root, 'build', 'declarations-'));
+  try {
+    emitDeclarations(emitted);
+    copyDeclarations(emitted, folder);
+  } finally {
+    rmSync(emitted, { recursive: true });
+  }
 }
 
 /** `torc` and every @torc package that it needs. */
@@ -42,11 +45,33 @@ const ENTRY_DECLARATIONS = ['torc/library.d.ts', 'torc/client.d.ts'];
 /** The declarations use `Symbol.asyncDispose`, which a project without this library or Node's types does not know. */
 const DISPOSABLE_LIBRARY = '/// <reference lib="esnext.disposable" />\n';
 
-function copyDeclarations(folder: string): void {
+/**
+ * Emits declarations without checking the types, which is the gate's job. As one project, the compiler parses each file
+ * once, and leaves the state of `tsc -b` alone. `folder` must be in the checkout, so that Node's types are found.
+ */
+function emitDeclarations(folder: string): void {
+  const packages = join(root, 'packages');
+  // The compiler emits nothing for a file that it finds through `node_modules`.
+  const paths = Object.fromEntries(
+    bundledPackages()
+      .filter(({ name }) => name !== 'torc')
+      .map(({ name }) => [`${name}/*`, [join(packages, name.replace('@torc/', ''), 'src/*.ts')]]),
+  );
+  const emitOnly = { composite: false, noCheck: true, emitDeclarationOnly: true };
+  const project = {
+    extends: join(root, 'tsconfig.base.json'),
+    files: ENTRY_DECLARATIONS.map((path) => join(packages, path.replace('/', '/src/').replace('.d.ts', '.ts'))),
+    compilerOptions: { ...emitOnly, types: ['node'], rootDir: packages, outDir: '.', paths },
+  };
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(project));
+  execFileSync(join(binFolder, 'tsc'), ['-p', folder], { stdio: ['ignore', 'inherit', 'inherit'] });
+}
+
+function copyDeclarations(emitted: string, folder: string): void {
   // The loop also visits the paths that it adds.
   const paths = new Set(ENTRY_DECLARATIONS);
   for (const path of paths) {
-    const text = withRelativeImports(readFileSync(join(root, 'packages', path.replace('/', '/dist/')), 'utf8'), path);
+    const text = withRelativeImports(readFileSync(join(emitted, path.replace('/', '/src/')), 'utf8'), path);
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), ENTRY_DECLARATIONS.includes(path) ? DISPOSABLE_LIBRARY + text : text);
     for (const [, stem] of text.matchAll(/(?:from |import[ (])['"](\.[^'"]+)\.[jt]s['"]/g)) {

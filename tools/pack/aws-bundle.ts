@@ -4,14 +4,14 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { buildSync } from 'esbuild';
+import { build } from 'esbuild';
 import { root } from '../root.ts';
 
 const SOURCE = 'packages/cli/src/backup/s3/aws-sdk.ts';
 
 /** Returns the code of the module that imports the SDK, with the SDK and its licences. */
-export function bundleAwsSdk(): string {
-  const { outputFiles, metafile } = buildSync({
+export async function bundleAwsSdk(): Promise<string> {
+  const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints: [SOURCE],
     bundle: true,

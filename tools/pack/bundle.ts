@@ -36,10 +36,11 @@ const SMALL_COMMANDS = /\.\/commands\/(?!(?:start|dev|bench)\.)[\w-]+\.ts/g;
 /** Writes all files into `folder`, without subfolders. */
 export async function bundle(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
-  await Promise.all([...MAIN_THREADS, ...WORKER_THREADS].map((entries) => bundleThread(entries, folder)));
-  const assets = JSON.stringify(assetsFromEsbuildResult(await build(bundleOptions())), null, 2);
+  const threads = [...MAIN_THREADS, ...WORKER_THREADS].map((entries) => bundleThread(entries, folder));
+  const [page, awsSdk] = await Promise.all([build(bundleOptions()), bundleAwsSdk(), ...threads]);
+  const assets = JSON.stringify(assetsFromEsbuildResult(page), null, 2);
   writeFileSync(join(folder, LIVE_PAGE), `export async function loadAssets() {\n  return ${assets};\n}\n`);
-  writeFileSync(join(folder, AWS_SDK), bundleAwsSdk());
+  writeFileSync(join(folder, AWS_SDK), awsSdk);
 }
 
 async function bundleThread(entries: readonly string[], folder: string): Promise<void> {

@@ -7,8 +7,18 @@
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -17,14 +27,31 @@ const build = join(root, 'build');
 /** Each bundle takes about 17 MB. A node that outlives this many builds can no longer start workers. */
 const KEPT_BUNDLES = 20;
 
-/** Returns the path of the bundle's `main.js`. Builds the bundle first if a source has changed. */
-export function checkoutBundle() {
+/** Returns the path of the bundle's `main.js`. If a source has changed, calls `beforeBuild` and builds it first. */
+export function checkoutBundle(beforeBuild) {
   const folder = join(build, `bundle-${fingerprint()}`);
   if (!existsSync(folder)) {
+    beforeBuild?.();
     buildInto(folder);
     deleteOldBundles();
   }
   return join(folder, 'main.js');
+}
+
+/**
+ * Copies the bundle of `main` to the folder that package.json exports, so that a program in the checkout can import
+ * `torc`. Type declarations need the compiler: `npm install` writes them, and they are kept.
+ */
+export function copyToDist(main) {
+  const [source, dist] = [dirname(main), join(root, 'dist', 'torc')];
+  const stamp = join(dist, '.bundle');
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === basename(source)) return;
+  mkdirSync(dist, { recursive: true });
+  const codeIn = (folder) => readdirSync(folder).filter((name) => /\.js(\.map)?$/.test(name));
+  const names = codeIn(source);
+  for (const name of names) copyFileSync(join(source, name), join(dist, name));
+  for (const name of codeIn(dist)) if (!names.includes(name)) rmSync(join(dist, name), { force: true });
+  writeFileSync(stamp, basename(source));
 }
 
 function fingerprint() {

@@ -4,7 +4,6 @@
  */
 import { join } from 'node:path';
 import { root } from '../root.ts';
-import { assemble, build } from './assemble.ts';
+import { assemble } from './assemble.ts';
 
-build();
 assemble(join(root, 'dist'));

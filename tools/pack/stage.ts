@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { root } from '../root.ts';
-import { assemble, build, readManifest } from './assemble.ts';
+import { assemble, readManifest } from './assemble.ts';
 import { packedManifest } from './manifest.ts';
 
 /**
@@ -11,7 +11,6 @@ import { packedManifest } from './manifest.ts';
  * `folder`.
  */
 export function pack(folder: string): string {
-  build();
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   assemble(join(folder, 'dist'));
