@@ -16,4 +16,5 @@ jobs:
   gate:
     uses: ./.github/workflows/ci.yml
     with:
-      timeout-minutes: 90
+      # The gate takes 30 minutes, and the installs before it about five.
+      timeout-minutes: 50
