@@ -9,7 +9,13 @@ RUN npm run pack
 
 FROM node:24-bookworm-slim
 COPY --from=build /src/build/torc-*.tgz /tmp/torc.tgz
-RUN npm install --global --ignore-scripts --no-audit --no-fund /tmp/torc.tgz && rm /tmp/torc.tgz
+COPY package-lock.json /tmp/torc-lock.json
+# Like `npm install --global`, but with the tested versions of the lock file, and not the newest that the ranges allow.
+RUN prefix=$(npm prefix --global) && mkdir -p "$prefix/bin" "$prefix/lib/node_modules/torc" \
+  && cd "$prefix/lib/node_modules/torc" \
+  && tar -xzf /tmp/torc.tgz --strip-components=1 --no-same-owner && cp /tmp/torc-lock.json package-lock.json \
+  && npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
+  && ln -s "$PWD/dist/torc/main.js" "$prefix/bin/torc" && rm /tmp/torc.tgz /tmp/torc-lock.json
 COPY packaging/docker/entrypoint.sh /usr/local/bin/torc-entrypoint
 RUN for name in redis-server valkey-server; do ln -s torc-entrypoint /usr/local/bin/$name; done
 RUN install --directory --owner=node --mode=0700 /data

@@ -34,6 +34,12 @@ function argumentsOf(name: string): string[] {
   return instructions.filter(([instruction]) => instruction === name).map(([, rest]) => rest);
 }
 
+type LockedPackages = Readonly<Record<string, { readonly version?: string; readonly dev?: boolean }>>;
+
+function packagesIn(lockFile: string): LockedPackages {
+  return (JSON.parse(readFileSync(lockFile, 'utf8')) as { readonly packages: LockedPackages }).packages;
+}
+
 /** Expands a systemd system call group, such as `@resources`, into its system calls. */
 function callsOf(name: string): readonly string[] {
   if (!name.startsWith('@')) return [name];
@@ -48,7 +54,7 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
   after(() => rm(folder, { recursive: true, force: true }));
 
   it('copies only files that exist, and builds with an existing npm script', () => {
-    const [all, packed, script = ''] = argumentsOf('COPY');
+    const [all, packed, , script = ''] = argumentsOf('COPY');
     assert.equal(all, '. .');
     const ignored = readFileSync(join(root, 'packaging/docker/Dockerfile.dockerignore'), 'utf8').split('\n');
     const sources = ['package-lock.json', 'packages', 'tools', 'README.md', 'LICENSE', 'tsconfig.json'];
@@ -75,18 +81,25 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
     assert.ok(variables.includes(`TORC_METRICS_PORT=${port} `) && variables.endsWith(`TORC_CONFIG=${file}`), variables);
   });
 
-  it('installs the package, and starts a node that becomes healthy', { skip: machine === undefined }, async () => {
+  it('installs the locked versions, and starts a healthy node', { skip: machine === undefined }, async () => {
     const tarball = pack(join(folder, 'torc'));
-    const install = argumentsOf('RUN').find((command) => command.startsWith('npm install')) ?? '';
+    const install = argumentsOf('RUN').find((command) => command.includes('npm ci')) ?? '';
     const prefix = join(folder, 'global');
     const path = [join(prefix, 'bin'), dirname(machine?.path ?? ''), '/usr/bin', '/bin'].join(':');
     const npm = { npm_config_prefer_offline: 'true', npm_config_prefix: prefix };
     const env = { ...process.env, ...npm, PATH: path, TORC_DATA: join(folder, 'data') };
-    execFileSync('sh', ['-c', install.replaceAll('/tmp/torc.tgz', tarball)], {
+    const lock = join(folder, 'lock.json');
+    await cp(join(root, 'package-lock.json'), lock);
+    execFileSync('sh', ['-c', install.replaceAll('/tmp/torc.tgz', tarball).replaceAll('/tmp/torc-lock.json', lock)], {
       env,
       stdio: ['ignore', 'ignore', 'inherit'],
       timeout: limitMs,
     });
+    const locked = packagesIn(join(root, 'package-lock.json'));
+    const installed = packagesIn(join(prefix, 'lib/node_modules/torc/node_modules/.package-lock.json'));
+    for (const [name, { version }] of Object.entries(installed)) {
+      assert.ok(version !== undefined && version === locked[name]?.version && !locked[name].dev, name);
+    }
 
     await cp(join(root, 'packaging/docker/entrypoint.sh'), join(prefix, 'bin/torc-entrypoint'));
 
