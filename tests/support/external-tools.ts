@@ -60,7 +60,7 @@ export async function runOutsideCheckout(cwd: string, file: string, ...args: rea
 }
 
 /** The environment without npm's script variables and without this checkout's commands. */
-function environment(): NodeJS.ProcessEnv {
+export function environment(): NodeJS.ProcessEnv {
   const told = /^(npm_(?!config_)|npm_config_.*prefix$|TORC_)/i;
   const own = Object.entries(process.env).filter(([name]) => !told.test(name));
   const path = (process.env['PATH'] ?? '').split(delimiter).filter((part) => !part.endsWith(`node_modules${sep}.bin`));
