@@ -1,0 +1,318 @@
+/**
+ * Upgrades a ring of an earlier release node by node, under the workloads of the fault-injection tests. They cover
+ * writes, deletes, counters, contexts, expiry and MULTI, and from 0.2 on also lists, blocking commands and scripts. No
+ * acknowledged write may be lost, and the histories of ordered commands must be linearizable. Features that the earlier
+ * release lacks work once the last member is upgraded, and all others throughout. TORC_SEED=N repeats the commands.
+ */
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { partitionOf, ringPositionOf } from '@torc/base/position';
+import { SimRandom } from '@torc/sim/random';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
+import { NemesisClient } from '@torc/testkit/nemesis/client';
+import { countUndeletedExpiredKeys, checkAllKeys } from '@torc/testkit/nemesis/final-check';
+import { isForbiddenAnomaly } from '@torc/testkit/nemesis/key-history';
+import { NemesisLoad, SIBLING_VALUES_DB_NUMBER } from '@torc/testkit/nemesis/load';
+import { leaderExecutedCommandMix, strictConsistencyCommandMix } from '@torc/testkit/nemesis/command-mixes';
+import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
+import { JobQueueLoad } from '@torc/testkit/nemesis/queue-load';
+import { REPOSITORY_ROOT, skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { installEarlierRelease } from '@torc/testkit/processes/release';
+import type { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { waitUntilJoined, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { SEED } from '@torc/testkit/seed';
+import { until } from '@torc/testkit/until';
+
+export interface RollingUpgrade {
+  /** The earlier release, such as `0.4`. */
+  readonly name: string;
+  readonly commit: string;
+  /** Whether the release lacks collections, pub/sub, scripts and conditional writes. */
+  readonly hasOnlyStrings: boolean;
+  readonly hasCommandsAcrossSlots: boolean;
+  /** Flags for the founders. Database 0 must be sharded, because the checks need a leader on each member. */
+  readonly flags: readonly string[];
+  /** The pause between a client's requests. */
+  readonly thinkMs: number;
+}
+
+const { version } = JSON.parse(readFileSync(join(REPOSITORY_ROOT, 'package.json'), 'utf8')) as { version: string };
+
+const CLIENTS = 6;
+/** The number of acknowledged writes that each workload must reach at each stage of the upgrade. */
+const WRITES_PER_STAGE = 400;
+const TIMEOUT_MS = 120_000;
+const NO_LEADER = 0;
+
+/** A small memtable, so that the old release leaves tables and a log. */
+const FLAGS = ['--bucket', `db${SIBLING_VALUES_DB_NUMBER}:siblings`, '--memtable', '1mb'];
+
+class Loads implements AsyncDisposable {
+  readonly #ports: readonly number[];
+  readonly #random = new SimRandom(SEED);
+  readonly #plain: NemesisLoad;
+  readonly #ordered = new LinearizabilityLoad();
+  readonly #queues: JobQueueLoad | undefined;
+  readonly #callers: NemesisClient[] = [];
+
+  constructor(ports: readonly number[], hasQueues: boolean, thinkMs: number) {
+    this.#ports = ports;
+    const random = this.#random.fork('plain');
+    this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs, reordersHints: false });
+    this.#plain.begin();
+    for (let n = 0; n < CLIENTS; n += 1) {
+      const caller = this.#caller(n % 2 === 0);
+      this.#ordered.add(
+        caller,
+        caller.isStrict ? strictConsistencyCommandMix : leaderExecutedCommandMix,
+        this.#random.fork(`calls ${n}`),
+        thinkMs,
+      );
+    }
+    this.#queues = hasQueues ? new JobQueueLoad() : undefined;
+    for (let n = 0; n < CLIENTS / 2; n += 1) {
+      this.#queues?.add(this.#caller(n % 2 === 0), this.#random.fork(`jobs ${n}`), thinkMs);
+    }
+  }
+
+  async runStage(): Promise<void> {
+    const counts = (): number[] => [
+      this.#plain.count('write strict answered'),
+      this.#ordered.acknowledgedWrites,
+      ...(this.#queues === undefined ? [] : [this.#queues.totals.pushed + this.#queues.totals.taken]),
+    ];
+    const wanted = counts().map((count) => count + WRITES_PER_STAGE);
+    const isEnough = (): boolean => counts().every((count, at) => count >= (wanted[at] ?? 0));
+    await until('enough writes are acknowledged', TIMEOUT_MS, isEnough);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#plain.finish(), this.#ordered.finish(), this.#queues?.finish()]);
+  }
+
+  /** Reads every key, and checks all results that the clients have observed. */
+  async assertNothingLost(): Promise<void> {
+    const [plain, ordered] = [this.#plain, this.#ordered];
+    await checkAllKeys(this.#ports, plain);
+    const disorders = await checkLinearizability(ordered.histories, this.#caller(true));
+    const jobs = (await this.#queues?.judge(this.#caller(true))) ?? [];
+    const wrong = [...plain.violations.filter(isForbiddenAnomaly), ...plain.complaints, ...disorders, ...jobs];
+    assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${SEED}`);
+    for (const name of ['INCR', 'GETDEL', 'MULTI']) assert.ok((ordered.answered.get(name) ?? 0) >= 50, name);
+    assert.ok(plain.expiring >= 50, `only ${plain.expiring} values with an expiry were written`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+    for (const caller of this.#callers) caller.close();
+  }
+
+  #caller(isStrict: boolean): NemesisClient {
+    const caller = new NemesisClient(this.#ports, this.#random.fork(`ports ${this.#callers.length}`), isStrict);
+    this.#callers.push(caller);
+    return caller;
+  }
+}
+
+async function isUpgraded({ port }: TorcProcess): Promise<boolean> {
+  using client = await RawRespClient.connect(port);
+  return replyToText(await client.command('INFO', 'server')).includes(`torc_version:${version}\r\n`);
+}
+
+/** A hash tag for each member, of a partition that it leads. A restarted member leads again after ten seconds. */
+function tagsOfLeaders(ring: TorcRing): Promise<string[]> {
+  const tags = Array.from({ length: 100 }, (_, n) => `tag${n}`);
+  return until('every member leads a partition', TIMEOUT_MS, async () => {
+    const leaders = (await fetchTorcProcessStatus(ring.node(1))).ring?.classes[0]?.leaders ?? [];
+    const leaderOf = (tag: string): number =>
+      leaders[partitionOf(ringPositionOf(Buffer.from(tag), 0, tag.length), Math.log2(leaders.length))] ?? NO_LEADER;
+    const byLeader = new Map(tags.map((tag) => [leaderOf(tag), tag]));
+    byLeader.delete(NO_LEADER);
+    return byLeader.size === ring.nodes.length ? [...byLeader.values()] : undefined;
+  });
+}
+
+/** Runs a check for all nodes and items at once, because the loads keep the machine busy for as long as it takes. */
+async function checkAtEveryNode<T>(
+  { ports }: TorcRing,
+  items: readonly T[],
+  check: (port: number, item: T) => Promise<unknown>,
+): Promise<void> {
+  await Promise.all(ports.flatMap((port) => items.map((item) => check(port, item))));
+}
+
+/** The loads tolerate refusals, so they would not notice if one release could not forward to the other. */
+async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> {
+  await checkAtEveryNode(ring, await tagsOfLeaders(ring), async (port, tag) => {
+    await until(`the node on port ${port} reaches the leader of ${tag}`, TIMEOUT_MS, async () => {
+      const key = `{${tag}}${randomInt(2 ** 32)}`;
+      using client = await RawRespClient.connect(port);
+      const lines = [
+        `INCR ${key}`,
+        'MULTI',
+        `INCRBY ${key} 2`,
+        `EXPIRE ${key} 9999`,
+        'EXEC',
+        `PERSIST ${key}`,
+        `DEL ${key}`,
+      ];
+      const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
+      // A busy machine can cause an election. A wrong reply is never retried.
+      if (replies.some((reply) => reply instanceof ErrorReply && /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(reply.message)))
+        return undefined;
+      assert.deepEqual(replies, [1, 'OK', 'QUEUED', 'QUEUED', [3, 1], 1, 1]);
+      return true;
+    });
+  });
+}
+
+/**
+ * Checks SET IFEQ, alone and in a transaction, through every node to every leader. It must fail and change nothing
+ * while a member runs release 0.1, and work afterwards.
+ */
+async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): Promise<void> {
+  const tags = Array.from({ length: 12 }, (_, n) => `tag${n}`);
+  await checkAtEveryNode(ring, tags, async (port, tag) => {
+    using client = await RawRespClient.connect(port);
+    const hasNewRelease = !((await client.command('ROLE')) instanceof ErrorReply);
+    await until(`the node on port ${port} answers conditional writes`, TIMEOUT_MS, async () => {
+      const key = `{${tag}}${randomInt(2 ** 32)}`;
+      const lines = [`SETNX ${key} a`, `SET ${key} b IFEQ a`, 'MULTI', `SET ${key} c IFEQ b`, 'EXEC', `GETDEL ${key}`];
+      const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
+      const texts = replies.map((reply) => replyToText(reply));
+      if (texts.some((text) => /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text))) return undefined;
+      const refusal = hasNewRelease ? /^ERR member \w+ runs an older release/ : /^ERR (syntax error|member)/;
+      assert.match(texts[1] ?? '', areAvailable ? /^OK$/ : refusal);
+      assert.equal(texts.at(-1), areAvailable ? 'c' : 'a');
+      return true;
+    });
+  });
+}
+
+/** An upgraded node refuses pub/sub as long as another member runs release 0.1. */
+async function assertPubSub({ port }: TorcProcess, isOffered: boolean): Promise<void> {
+  using client = await RawRespClient.connect(port);
+  await until(`PUBLISH is ${isOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
+    const reply = await client.command('PUBLISH', 'news', 'hello');
+    return isOffered ? reply === 0 : reply instanceof ErrorReply && /older release/.test(reply.message);
+  });
+}
+
+/** An upgraded node refuses scripts as long as another member runs release 0.1. */
+async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promise<void> {
+  using client = await RawRespClient.connect(port);
+  await until(`EVAL is ${areOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
+    const reply = await client.command('EVAL', 'return 7', '1', 'key');
+    return areOffered ? reply === 7 : reply instanceof ErrorReply && /older release/.test(reply.message);
+  });
+}
+
+/** No node creates a collection while a member runs release 0.1. Afterwards, the very first attempt succeeds. */
+async function assertCollections({ ports }: TorcRing, areOffered: boolean): Promise<void> {
+  for (const port of ports) {
+    using client = await RawRespClient.connect(port);
+    const reply = await until('HSET reaches a leader', TIMEOUT_MS, async () => {
+      const text = replyToText(await client.command('HSET', `hash${randomInt(2 ** 32)}`, 'field', 'x'.repeat(5000)));
+      return /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text) ? undefined : text;
+    });
+    assert.match(reply, areOffered ? /^1$/ : /older release|^ERR unknown command/);
+  }
+}
+
+/** Loads a library through each node. All nodes must be able to call these, and those of the earlier stages. */
+async function assertFunctions(ring: TorcRing, loaded: string[]): Promise<void> {
+  const untilReply = async (port: number, expected: string, ...command: string[]): Promise<void> => {
+    using client = await RawRespClient.connect(port);
+    await until(`${command[0]} on port ${port} returns ${expected}`, TIMEOUT_MS, async () => {
+      const text = replyToText(await client.command(...command));
+      if (/^(UNAVAILABLE|UNKNOWN|TIMEOUT|ERR Function not found)/.test(text)) return undefined;
+      assert.equal(text, expected);
+      return true;
+    });
+  };
+  for (const port of ring.ports) {
+    const name = `library${loaded.length}`;
+    const source = `#!lua name=${name}\nredis.register_function('${name}', function() return '${name}' end)`;
+    await untilReply(port, name, 'FUNCTION', 'LOAD', 'REPLACE', source);
+    loaded.push(name);
+  }
+  await checkAtEveryNode(ring, loaded, (port, name) => untilReply(port, name, 'FCALL', name, '1', name));
+}
+
+/**
+ * Renames a key across slots through each node. While any member runs a release before 0.4, this fails and
+ * changes nothing, and the upgraded nodes name such a member.
+ */
+async function assertCommandsAcrossSlots(ring: TorcRing, oldMembers: readonly string[]): Promise<void> {
+  for (const { name, port } of ring.nodes) {
+    using client = await RawRespClient.connect(port);
+    const [renamed = '', ...values] = await until(`${name} answers RENAME across slots`, TIMEOUT_MS, async () => {
+      const id = randomInt(2 ** 32);
+      const [from, to] = [`{from}${id}`, `{to}${id}`];
+      const lines = [`SETNX ${from} v`, `RENAME ${from} ${to}`, `GETDEL ${from}`, `GETDEL ${to}`];
+      const replies = [];
+      for (const line of lines) replies.push(await client.command(...line.split(' ')));
+      const texts = replies.slice(1).map((reply) => (reply === null ? 'nil' : replyToText(reply)));
+      const isDisturbed = (reply: unknown): boolean =>
+        reply instanceof ErrorReply && /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(reply.message);
+      return replies.some(isDisturbed) ? undefined : texts;
+    });
+    if (oldMembers.length === 0) {
+      assert.deepEqual([renamed, ...values], ['OK', 'nil', 'v']);
+      continue;
+    }
+    const advice = oldMembers.includes(name) ? '' : `.* upgrade member (${oldMembers.join('|')}), which runs an older`;
+    assert.match(renamed, new RegExp(`^CROSSSLOT ${advice}`));
+    assert.deepEqual(values, ['v', 'nil']);
+  }
+}
+
+async function assertOtherFeatures(ring: TorcRing, areOffered: boolean, libraries: string[]): Promise<void> {
+  await assertCollections(ring, areOffered);
+  await assertPubSub(ring.node(1), areOffered);
+  await assertScripts(ring.node(1), areOffered);
+  if (areOffered) await assertFunctions(ring, libraries);
+}
+
+export function testRollingUpgrade(upgrade: RollingUpgrade): void {
+  const { name, commit, hasOnlyStrings, hasCommandsAcrossSlots, flags, thinkMs } = upgrade;
+  const release = installEarlierRelease(commit);
+
+  test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
+    skip: skipUnlessTorc || release.missing,
+    timeout: 900_000,
+  }, async () => {
+    await using ring = await TorcRing.start({ checkout: release.checkout, flags: [...FLAGS, ...flags] });
+    await using loads = new Loads(ring.ports, !hasOnlyStrings, thinkMs);
+    const libraries: string[] = [];
+    await Promise.all([loads.runStage(), hasOnlyStrings ? Promise.resolve() : assertFunctions(ring, libraries)]);
+
+    for (const node of ring.nodes) {
+      assert.equal(await isUpgraded(node), false);
+      assert.equal(await node.stop(), 0, node.output);
+      await node.upgrade();
+      await waitUntilJoined(node);
+      assert.equal(await isUpgraded(node), true);
+      const isLast = node === ring.nodes.at(-1);
+      if (!isLast) await assertEveryNodeReachesEveryLeader(ring);
+      const hasAllFeatures = isLast || !hasOnlyStrings;
+      await assertConditionalWrites(ring, hasAllFeatures);
+      const oldMembers = ring.nodes.slice(ring.nodes.indexOf(node) + 1).map((old) => old.name);
+      await Promise.all([
+        loads.runStage(),
+        assertOtherFeatures(ring, hasAllFeatures, libraries),
+        assertCommandsAcrossSlots(ring, hasCommandsAcrossSlots ? [] : oldMembers),
+      ]);
+    }
+
+    await loads.stop();
+    await ring.run('torc converge --wait');
+    await loads.assertNothingLost();
+    assert.equal(await countUndeletedExpiredKeys(ring.ports), 0, 'expired values are deleted');
+    await ring.run('torc verify');
+  });
+}
