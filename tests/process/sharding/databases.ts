@@ -1,4 +1,5 @@
-/** Observes the layouts of a ring's databases, as a client and as an operator. */
+/** Observes and changes the layouts of a ring's databases, as a client and as an operator. */
+import { databaseListText } from '@torc/server/settings/database-list';
 import type { DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
@@ -14,4 +15,18 @@ export async function incrementBoth(port: number, db: number): Promise<unknown> 
 
 export async function databasesOf(ring: TorcRing): Promise<DatabaseStatus[]> {
   return (JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] }).databases;
+}
+
+/** Returns the unsharded databases as a list, such as `1-15`. */
+export async function unshardedOf(ring: TorcRing): Promise<string> {
+  const databases = await databasesOf(ring);
+  return databaseListText(databases.filter(({ layout }) => layout === 'unsharded').map(({ db }) => db));
+}
+
+/** Adds n4 with `torc add`, and returns the command's output. */
+export async function addFourthNode(ring: TorcRing): Promise<string> {
+  const n4 = await ring.standby('n4');
+  const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
+  await n4.ready();
+  return text + err;
 }

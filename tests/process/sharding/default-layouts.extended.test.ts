@@ -1,22 +1,16 @@
 /** The default layouts in real processes: new rings, growth, and members of rings that had another default. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { databaseListText } from '@torc/server/settings/database-list';
 import type { DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { databasesOf } from './databases.ts';
+import { addFourthNode, unshardedOf } from './databases.ts';
 
 const LIMIT = { timeout: 300_000 };
 const FLAGS = ['--partitions', '16'];
-
-async function unshardedOf(ring: TorcRing): Promise<string> {
-  const databases = await databasesOf(ring);
-  return databaseListText(databases.filter(({ layout }) => layout === 'unsharded').map(({ db }) => db));
-}
 
 async function ask({ port }: TorcProcess, ...words: string[]): Promise<string> {
   using client = await RawRespClient.connect(port);
@@ -80,30 +74,6 @@ test('a founder that lost its disk rejoins its ring, although its --peers lists 
   await ring.waitForKeyCount(1);
   assert.equal(await ask(n1, 'INCR', 'visits'), '2');
 });
-
-async function addFourthNode(ring: TorcRing): Promise<string> {
-  const n4 = await ring.standby('n4');
-  const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
-  await n4.ready();
-  return text + err;
-}
-
-test(
-  'a ring of three has no sharded database, and adding a fourth node shards database 0 with its data',
-  LIMIT,
-  async () => {
-    await using ring = await TorcRing.start({ flags: FLAGS });
-    assert.equal(await unshardedOf(ring), '0-15');
-    const keys = Array.from({ length: 50 }, (_, n) => `key${n}`);
-    assert.equal(await ask(ring.node('n2'), 'MSET', ...keys.flatMap((key) => [key, key])), 'OK');
-    const output = await addFourthNode(ring);
-    assert.match(output, /database 0 is sharded first/);
-    assert.match(output, /would not be atomic .*MSET/i);
-    assert.equal(await unshardedOf(ring), '1-15');
-    assert.equal(await ask(ring.node('n4'), 'EXISTS', ...keys), '50');
-    await ring.run('torc verify');
-  },
-);
 
 test('after torc db unshard 0, adding a fourth node does not shard database 0 automatically', LIMIT, async () => {
   await using ring = await TorcRing.start({ flags: FLAGS });
