@@ -5,6 +5,7 @@ import { root } from '../../../tools/root.ts';
 import { filesUnder } from '../../../tools/source/files.ts';
 
 export interface CodeBlock {
+  readonly page: string;
   /** The location of the code block, such as `README.md:42`. */
   readonly at: string;
   readonly language: string;
@@ -25,6 +26,28 @@ export interface DocumentedCommand {
 const NOT_HERE =
   /^docs\/(api|internals\/formats|internals\/protocols)\/|^docs\/operating\/(backup|checkpoints|upgrade)\.md$/;
 
+/** The pages that `documents.gate.test.ts` runs. `documents.extended.test.ts` runs all others. */
+export const FIRST_PAGES = ['README.md', 'docs/start/tutorial.md'] as const;
+
+/** Commands that are skipped, each with a reason. The test fails if a pattern matches no documented command. */
+export const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
+  [/^npm (test|run test:)/, 'this is one of its tests'],
+  [/^TORC_\w+=\S+ (TORC_\w+=\S+ )?(node_modules|…)/, 'the same, with another seed'],
+  [/ autoscale demo/, 'tests/process/autoscale/demo.extended.test.ts runs it'],
+  [/^npm run pack/, 'tests/process/package/pack.gate.test.ts packs and installs the tarball'],
+  [/^npm install --global/, 'tests/process/package/pack.extended.test.ts runs it'],
+  [/^(cp|systemctl|journalctl) /, 'needs systemd: tests/process/deployment/packaging.extended.test.ts checks the unit'],
+  [/^docker /, 'needs Docker: tests/process/deployment/packaging.extended.test.ts runs what the Dockerfile runs'],
+  [/^torc (inspect|fsck) \/var/, 'needs the directory of a stopped node: tests/process/cli/offline.extended.test.ts'],
+];
+
+/** Scripts that take minutes, with their subcommands. They are run with `--help`, which only checks their options. */
+export const TAKES_MINUTES: RegExp = /^npm run (crash|bugs|sim:soak|sim|bench|nemesis|growth)\b( -- [a-z]+)?/;
+
+export function isRun({ command }: DocumentedCommand): boolean {
+  return !TAKES_MINUTES.test(command) && !NOT_RUN.some(([pattern]) => pattern.test(command));
+}
+
 /** Returns the code blocks of the README and the manual. */
 export function documentedCodeBlocks(): readonly CodeBlock[] {
   const pages = filesUnder('docs', '.md').filter((path) => !NOT_HERE.test(path));
@@ -32,7 +55,12 @@ export function documentedCodeBlocks(): readonly CodeBlock[] {
     const text = readFileSync(join(root, path), 'utf8');
     return [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(({ 1: language = '', 2: body = '', index }) => {
       const line = text.slice(0, index).split('\n').length;
-      return { at: `${path}:${line}`, language, lines: body.split('\n').filter((one) => one.trim() !== '') };
+      return {
+        page: path,
+        at: `${path}:${line}`,
+        language,
+        lines: body.split('\n').filter((one) => one.trim() !== ''),
+      };
     });
   });
 }
