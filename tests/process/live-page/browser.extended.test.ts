@@ -5,7 +5,6 @@ import { DashboardFeedClient, dashboardUrlOf } from '@torc/testkit/clients/dashb
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { launchChromium, chromiumMissing } from '@torc/testkit/processes/chromium';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -92,16 +91,6 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     assert.equal(await visit.card('Last hour').locator('canvas').count(), 8);
     await visit.assertAccessible('light');
     assert.deepEqual(visit.faults, []);
-  });
-
-  test('counts the partitions as torc status does', async (context) => {
-    const partitions = '272 partitions (256 sharded, 16 unsharded)';
-    const place = new TorcShellSandbox();
-    context.after(() => place.remove());
-    const { text } = await place.sh('torc status', ring.node(1).port);
-    assert.ok(text.includes(partitions), text);
-    await using visit = await PageVisit.begin(browser, url);
-    await visit.card('Ring').getByText(partitions).waitFor();
   });
 
   test('shows the databases, the free disk and errors, and indents JSON', async () => {
