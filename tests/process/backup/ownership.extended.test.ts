@@ -4,16 +4,16 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
-import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { BackupArchive } from '@torc/cli/backup/archive';
 import { DirectoryTarget } from '@torc/cli/backup/directory-target';
 import { encodeManifest } from '@torc/cli/backup/manifest';
 import { NodeConnections } from '@torc/cli/backup/node-connections';
 import { backupCommand } from '@torc/cli/commands/backup';
 import { sendCommands } from '@torc/testkit/clients/store-contents';
+import { InProcessCliSandbox } from '../../support/in-process-cli.ts';
 
 describe('a backup location shared by a store and its restored copy', { timeout: 600_000 }, () => {
-  const place = new TorcShellSandbox();
+  const place = new InProcessCliSandbox();
   let original = 0;
   let first: string[] = [];
 

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { TorcShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
+import type { ShellResult } from '@torc/testkit/processes/running-torc';
 import {
   assertSameContents,
   readAllKeys,
@@ -16,6 +16,7 @@ import {
   sendCommands,
   arrayOf,
 } from '@torc/testkit/clients/store-contents';
+import { InProcessCliSandbox } from '../../support/in-process-cli.ts';
 
 const FIXTURE = fileURLToPath(new URL('../../../packages/cli/test/fixtures/backup-1', import.meta.url));
 const LIBRARY = "#!lua name=lib\nredis.register_function('greet', function() return 'grüß' end)";
@@ -27,7 +28,7 @@ interface Created {
 }
 
 describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
-  const place = new TorcShellSandbox();
+  const place = new InProcessCliSandbox();
   let [source, target, metricsPort] = [0, 0, 0];
   let first: Created;
   let original: Map<string, string>;

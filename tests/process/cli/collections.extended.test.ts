@@ -8,9 +8,10 @@ import { FsDisk } from '@torc/server/ports/disk-fs';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { StartupDamagePolicy } from '@torc/storage/commit-log/salvage';
 import { Manifest } from '@torc/storage/manifest/manifest';
-import { TorcShellSandbox, type ShellResult, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import type { ShellResult, TorcCliProcess } from '@torc/testkit/processes/running-torc';
 import { sendCommandToNode } from '@torc/cli/ask-node';
 import { replicaComparisonText } from '@torc/cli/convergence/comparison-text';
+import { InProcessCliSandbox } from '../../support/in-process-cli.ts';
 
 const READY = /^torc ready resp=\S+:(\d+)/m;
 const NUMBERS = Array.from({ length: 2100 }, (_, n) => String(n));
@@ -27,7 +28,7 @@ async function hideInTables(folder: string, byte: number): Promise<void> {
 }
 
 describe('CLI commands on collections', { timeout: 240_000 }, () => {
-  const place = new TorcShellSandbox();
+  const place = new InProcessCliSandbox();
   let node: TorcCliProcess;
   let port = 0;
   const sh = (line: string): Promise<ShellResult> => place.sh(line, port);

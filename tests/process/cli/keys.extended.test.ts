@@ -1,15 +1,17 @@
-/** Runs the key commands from a shell, against a standalone node and against a ring of three processes. */
+/** Runs the key commands against a standalone node and against a ring of three processes. */
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { TorcShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import type { ShellResult } from '@torc/testkit/processes/running-torc';
+import { InProcessCliSandbox } from '../../support/in-process-cli.ts';
 
 const NODES = ['a standalone node', 'a ring'] as const;
 
 for (const kind of NODES) {
   describe(`key commands on ${kind}`, { timeout: 240_000 }, () => {
-    const place = new TorcShellSandbox();
+    const place = new InProcessCliSandbox();
     let port = 0;
     const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
 
@@ -39,9 +41,13 @@ for (const kind of NODES) {
     test('a missing key exits with 1, a usage or connection error with 2, and neither prints output', async () => {
       const absent = await sh('torc get nobody');
       assert.deepEqual([absent.code, absent.text, absent.err], [1, '', 'torc: "nobody" has no value\n']);
-      const closed = await place.sh('torc get nobody', 1);
+      const unused = await freePortRange(1);
+      const closed = await place.sh('torc get nobody', unused);
       assert.deepEqual([closed.code, closed.text], [2, '']);
-      assert.match(closed.err, /^torc: nothing is listening on 127\.0\.0\.1:1: start a node .*--port\n$/);
+      assert.match(
+        closed.err,
+        new RegExp(`^torc: nothing is listening on 127\\.0\\.0\\.1:${unused}: start a node .*--port\n$`),
+      );
       for (const line of [
         'torc get',
         'torc get k --level most',

@@ -10,6 +10,7 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { pollNumberUntil } from '@torc/testkit/until';
+import { InProcessCliSandbox } from '../../support/in-process-cli.ts';
 
 const MB = 1_000_000;
 
@@ -32,7 +33,11 @@ describe('operating a ring', { timeout: 480_000 }, () => {
   }
 
   before(async () => {
-    ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '64', '--memtable', '8mb'] });
+    ring = await TorcRing.start({
+      layout: 'sharded',
+      flags: ['--partitions', '64', '--memtable', '8mb'],
+      place: new InProcessCliSandbox(),
+    });
   });
   beforeEach(waitUntilHealthy);
   after(() => ring[Symbol.asyncDispose]());

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { InProcessCliSandbox } from '../../support/in-process-cli.ts';
 
 test('no write is lost during node maintenance, or when a data centre is fenced, failed back or evacuated', {
   timeout: 480_000,
 }, async (t) => {
-  await using ring = await TorcRing.start({ layout: 'sharded' });
+  await using ring = await TorcRing.start({ layout: 'sharded', place: new InProcessCliSandbox() });
   const west = await ring.join('w1', '--dc', 'west');
   await ring.run('torc moves --wait');
   const load = new ReadVerifyingWorkload({ ports: () => ring.servingPorts, clients: 2, thinkMs: 20, valueBytes: 100 });

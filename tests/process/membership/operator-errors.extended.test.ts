@@ -10,11 +10,12 @@ import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
+import { InProcessCliSandbox } from '../../support/in-process-cli.ts';
 
 const MIB = 1024 * 1024;
 
 describe('a standalone node', { timeout: 480_000 }, () => {
-  const ring = new TorcRing();
+  const ring = new TorcRing(new InProcessCliSandbox());
   let standalone: TorcProcess;
   let waiting: TorcProcess;
   const refusal = async (line: string): Promise<string> => (await ring.run(`${line} --yes`, 1)).err;
@@ -74,7 +75,10 @@ describe('a standalone node', { timeout: 480_000 }, () => {
 
 describe('a ring', { timeout: 480_000 }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start({ nodes: 2, flags: ['--partitions', '64'] })));
+  before(
+    async () =>
+      (ring = await TorcRing.start({ nodes: 2, flags: ['--partitions', '64'], place: new InProcessCliSandbox() })),
+  );
   after(() => ring[Symbol.asyncDispose]());
 
   test('torc moves pauses, resumes and cancels the addition of a node', async () => {

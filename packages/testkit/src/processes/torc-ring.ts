@@ -45,6 +45,8 @@ export interface RingOptions {
   readonly attributesOf?: (founder: Founder) => string;
   /** The checkout of an earlier release to run. */
   readonly checkout?: string;
+  /** The sandbox for `run`, which is removed with the ring. Default: a new one. */
+  readonly place?: TorcShellSandbox;
 }
 
 export interface Founder {
@@ -86,14 +88,18 @@ export class TorcRing implements AsyncDisposable {
   /** The members and the nodes that are waiting to join, oldest first. */
   nodes: readonly TorcProcess[] = [];
   /** The working directory of `run`. */
-  readonly place: TorcShellSandbox = new TorcShellSandbox();
+  readonly place: TorcShellSandbox;
   readonly #started: TorcProcess[] = [];
   #peers = '';
+
+  constructor(place: TorcShellSandbox = new TorcShellSandbox()) {
+    this.place = place;
+  }
 
   /** Starts all founders at once, and waits until they have joined the ring. */
   static async start(options: RingOptions = {}): Promise<TorcRing> {
     const { peers, founders } = await planRing(options);
-    const ring = new TorcRing();
+    const ring = new TorcRing(options.place);
     ring.#peers = peers;
     try {
       for (const { flags } of founders) await ring.#launch(flags, options.checkout);
