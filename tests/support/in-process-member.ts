@@ -10,7 +10,12 @@ import { initialShardingLayouts } from '@torc/node/membership/initial-sharding-l
 import { composeNode } from '@torc/node/compose';
 import type { RingOptions } from '@torc/testkit/processes/torc-ring';
 import { NodeRuntime } from '@torc/server/runtime';
-import { membershipFromPeerList, type PeerListEntry, parsePeerList } from '@torc/server/settings/peer-list';
+import {
+  membershipFromPeerList,
+  type PeerListEntry,
+  parsePeerList,
+  type RingCreationSettings,
+} from '@torc/server/settings/peer-list';
 import { RespServer } from '@torc/server/resp/resp-server';
 import type { RespServerOptions } from '@torc/server/resp/resp-server-options';
 import { toRespServerOptions, type ServeOptions } from '@torc/server/server';
@@ -60,7 +65,8 @@ export class InProcessMember implements AsyncDisposable {
       'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes' | 'latencyBudgetMs' | 'treeSizes'
     > &
       Pick<RespServerOptions, 'table'> &
-      Pick<RingOptions, 'layout'>,
+      Pick<RingOptions, 'layout'> &
+      Pick<RingCreationSettings, 'partitions'>,
     cluster: TestClusterState = new TestClusterState(1),
     number = 1,
   ): Promise<InProcessMember> {
@@ -69,7 +75,8 @@ export class InProcessMember implements AsyncDisposable {
     const setting = await NodeRuntime.acquireSilently(options);
     const { clock, disk } = setting.ports;
     const layouts = initialShardingLayouts(options.layout === 'sharded' ? { unsharded: [] } : {}, members);
-    const { identity, topology } = await enrolDataDirectory(disk, membershipFromPeerList(members, name, true, layouts));
+    const membership = membershipFromPeerList(members, name, true, { ...layouts, partitions: options.partitions });
+    const { identity, topology } = await enrolDataDirectory(disk, membership);
     const { actor, boot } = identity;
     const { member } = await composeNode(setting.ports, setting.listener, setting.options, {
       actor,

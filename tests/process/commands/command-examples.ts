@@ -6,6 +6,7 @@
  * standalone Redis replies differently. `[ring]` means that the command is meant for members of a cluster.
  */
 import { readFileSync } from 'node:fs';
+import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { type RequestReplyExchange, parseTranscript } from '@torc/testkit/clients/transcript';
 
 export interface CommandExample {
@@ -22,6 +23,15 @@ export const EXAMPLES: readonly CommandExample[] = parseTranscript(
   where: where as CommandExample['where'],
   exchanges,
 }));
+
+/**
+ * Whether the example's command works on data. That excludes WAIT and Torc's own commands, which describe replicas, and
+ * HELP and QUIT, which redis-cli treats specially.
+ */
+export function isDataCommand({ command }: CommandExample): boolean {
+  if (/^(wait|quit|torc\..*|.*\|help)$/.test(command)) return false;
+  return DATA_COMMANDS.some(({ name }) => name === command.split('|')[0]);
+}
 
 /** Formats an example's requests and replies as they appear in the examples file and in the command reference. */
 export function exampleText({ exchanges }: CommandExample): string {

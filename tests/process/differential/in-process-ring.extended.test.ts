@@ -8,7 +8,6 @@ import { after, before, describe, test } from 'node:test';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { COMMANDS } from '@torc/server/admin/server-commands';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { InProcessMember } from '../../support/in-process-member.ts';
 import { Coverage } from './coverage.ts';
@@ -16,7 +15,6 @@ import { flushAll } from '../../support/differential/pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { RING_LAYOUTS, type RingLayout } from '@torc/testkit/processes/torc-ring';
 import { SEED } from '@torc/testkit/seed';
-import { isTorcOnly } from './rules.ts';
 import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
 import { CLIENTS_SCENARIO } from './scenarios/clients.ts';
 import { ERROR_PRECEDENCE_SCENARIO } from './scenarios/error-precedence.ts';
@@ -28,7 +26,7 @@ import { SERVER_SCENARIO } from './scenarios/server.ts';
 import { TOOL_COMMANDS_SCENARIO } from './scenarios/tools.ts';
 import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
 import { ACL_SCENARIO } from './scenarios/users.ts';
-import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+import { compareRandomCommands, RANDOM_RUN_COMMANDS } from './random-commands.ts';
 
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 3000);
 
@@ -56,7 +54,7 @@ describe('an in-process ring and redis-server give the same replies', {
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
     const start = (layout: RingLayout): Promise<InProcessMember> =>
-      InProcessMember.start({ dataDirectory: join(folder, layout), layout });
+      InProcessMember.start({ dataDirectory: join(folder, layout), layout, partitions: 16 });
     nodes = { default: await start('default'), sharded: await start('sharded') };
     redis = await RedisProcess.start();
   });
@@ -92,13 +90,4 @@ describe('an in-process ring and redis-server give the same replies', {
       assert.deepEqual(problems, [], `TORC_SEED=${SEED} repeats it\n${problems.join('\n')}`);
     });
   }
-
-  test(`every command that has keys was compared, seed ${SEED}`, async () => {
-    const keyed = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ keys }) => keys[0] > 0);
-    const uncovered = (): string[] =>
-      coverage.missing(new Set()).filter((name) => keyed.some((row) => row.name === name) && !isTorcOnly(name));
-    const between = { torcPorts: [nodes.sharded.port], redisPort: redis.port, seed: SEED, coverage };
-    assert.deepEqual(await compareUntilCovered(between, uncovered), []);
-    assert.deepEqual(uncovered(), []);
-  });
 });

@@ -16,7 +16,7 @@ import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/cer
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { type ShellResult, TorcShellSandbox } from '@torc/testkit/processes/running-torc';
-import { FEW_PARTITIONS, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, TorcRing, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
 import { assertSameDatabase, SourceWrites } from './source-writes.ts';
@@ -252,63 +252,71 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.match((await run('127.0.0.1', '--source-tls-servername localhost')).text, /^would import 1 key/m);
   });
 
-  test('writes each list and stream element exactly once, although the target node is killed midway', async () => {
-    await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
-    const value = Array.from({ length: 3000 }, (_, at) => String(at));
-    const entries = value.map((n) => ({ id: `1-${n}`, fields: { n } }));
-    const records = Array.from({ length: 60 }, (_, at) => [
-      { key: `list:${at}`, type: 'list', value },
-      { key: `stream:${at}`, type: 'stream', value: entries },
-      ...value.slice(0, 300).map((n) => ({ key: `${at}:${n}`, value: n })),
-    ]).flat();
-    writeFileSync(join(place.folder, 'keys.jsonl'), records.map((record) => JSON.stringify(record)).join('\n'));
-    using survivor = await RawRespClient.connect(ring.node(2).port);
-    const importing = place.sh('torc import keys.jsonl --verify', ring.node(1).port);
-    await until(
-      'the import is under way',
-      LIMIT_MS,
-      async () => (await sendCommandOrFail(survivor, 'EXISTS', 'list:3')) === 1,
-    );
-    await ring.node(1).kill();
-    const { code, text, err } = await importing;
-    assert.equal(code, 0, err);
-    assert.match(text, /^verified 18,120 keys/m);
-  });
-
-  test('--replace renames its temporary keys within their slots in a sharded database', async () => {
-    await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
-    const value = Array.from({ length: 1500 }, (_, at) => String(at));
-    const lines = ['plain', '{}', 'a{b', 'a{b}c', 'a}{'].map(
-      (key) => `${JSON.stringify({ key, type: 'list', value })}\n`,
-    );
-    writeFileSync(join(place.folder, 'lists.jsonl'), lines.join(''));
-    const { code, text, err } = await place.sh('torc import lists.jsonl --replace --verify', ring.node(1).port);
-    assert.equal(code, 0, err);
-    assert.match(text, /^verified 5 keys/m);
-  });
-
-  test('--follow makes a ring equal to the source, although a node is killed', async () => {
-    await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15', ...FEW_PARTITIONS] });
-    await using redis = await RedisProcess.start(...SOURCE_FLAGS);
-    await followUnderWrites(place, redis.port, ring.node(1).port, async () => {
-      await ring.node(2).kill();
-      await ring.waitForFailover();
+  describe('into a ring whose database 0 is sharded', () => {
+    let ring: TorcRing;
+    before(async () => (ring = await TorcRing.start({ flags: ['--unsharded', '1-15', ...FEW_PARTITIONS] })));
+    beforeEach(async () => {
+      for (const node of ring.nodes) if (!node.isRunning) await node.restart();
+      await waitUntilReplicasCaughtUp(ring.nodes);
+      using client = await RawRespClient.connect(ring.node(1).port);
+      await sendCommandOrFail(client, 'FLUSHALL');
     });
-  });
+    after(() => ring[Symbol.asyncDispose]());
 
-  test('--follow keeps the order of commands whose keys have different leaders', async () => {
-    await using ring = await TorcRing.start({ flags: ['--unsharded', '1-15', ...FEW_PARTITIONS] });
-    await using redis = await RedisProcess.start(...SOURCE_FLAGS);
-    using source = await RawRespClient.connect(redis.port);
-    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(ring.node(1).port)];
-    const importer = await place.start(/^following: the snapshot is loaded/m, ...args);
-    const commands = Array.from({ length: 50 }, (_, n) => [
-      ['SET', `from:${n}`, '10'],
-      ['RENAME', `from:${n}`, `to:${n}`],
-      ['INCR', `to:${n}`],
-    ]);
-    await Promise.all(commands.flat().map((words) => source.command(...words)));
-    assert.equal(await importer.stop(), 0, importer.output);
-    await assertSameDatabase(redis.port, ring.node(1).port, 0);
+    test('--replace renames its temporary keys within their slots in a sharded database', async () => {
+      const value = Array.from({ length: 1500 }, (_, at) => String(at));
+      const lines = ['plain', '{}', 'a{b', 'a{b}c', 'a}{'].map(
+        (key) => `${JSON.stringify({ key, type: 'list', value })}\n`,
+      );
+      writeFileSync(join(place.folder, 'lists.jsonl'), lines.join(''));
+      const { code, text, err } = await place.sh('torc import lists.jsonl --replace --verify', ring.node(1).port);
+      assert.equal(code, 0, err);
+      assert.match(text, /^verified 5 keys/m);
+    });
+
+    test('--follow keeps the order of commands whose keys have different leaders', async () => {
+      await using redis = await RedisProcess.start(...SOURCE_FLAGS);
+      using source = await RawRespClient.connect(redis.port);
+      const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(ring.node(1).port)];
+      const importer = await place.start(/^following: the snapshot is loaded/m, ...args);
+      const commands = Array.from({ length: 50 }, (_, n) => [
+        ['SET', `from:${n}`, '10'],
+        ['RENAME', `from:${n}`, `to:${n}`],
+        ['INCR', `to:${n}`],
+      ]);
+      await Promise.all(commands.flat().map((words) => source.command(...words)));
+      assert.equal(await importer.stop(), 0, importer.output);
+      await assertSameDatabase(redis.port, ring.node(1).port, 0);
+    });
+
+    test('--follow makes a ring equal to the source, although a node is killed', async () => {
+      await using redis = await RedisProcess.start(...SOURCE_FLAGS);
+      await followUnderWrites(place, redis.port, ring.node(1).port, async () => {
+        await ring.node(2).kill();
+        await ring.waitForFailover();
+      });
+    });
+
+    test('writes each list and stream element exactly once, although the target node is killed midway', async () => {
+      const value = Array.from({ length: 3000 }, (_, at) => String(at));
+      const entries = value.map((n) => ({ id: `1-${n}`, fields: { n } }));
+      const records = Array.from({ length: 60 }, (_, at) => [
+        { key: `list:${at}`, type: 'list', value },
+        { key: `stream:${at}`, type: 'stream', value: entries },
+        ...value.slice(0, 300).map((n) => ({ key: `${at}:${n}`, value: n })),
+      ]).flat();
+      writeFileSync(join(place.folder, 'keys.jsonl'), records.map((record) => JSON.stringify(record)).join('\n'));
+      using survivor = await RawRespClient.connect(ring.node(2).port);
+      const importing = place.sh('torc import keys.jsonl --verify', ring.node(1).port);
+      await until(
+        'the import is under way',
+        LIMIT_MS,
+        async () => (await sendCommandOrFail(survivor, 'EXISTS', 'list:3')) === 1,
+      );
+      await ring.node(1).kill();
+      const { code, text, err } = await importing;
+      assert.equal(code, 0, err);
+      assert.match(text, /^verified 18,120 keys/m);
+    });
   });
 });

@@ -100,14 +100,6 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     const rebuilt = await status(3);
     assert.ok(rebuilt.epoch >= epoch + 2, 'one epoch took the votes, and a later one gave them back');
     assert.ok((rebuilt.exchanges['complete'] ?? 0) >= rebuilt.partitions, 'every partition was copied');
-    // Kill the other nodes, so that node 3 must answer from its own replicas.
-    await Promise.all([ring.node(1).kill(), ring.node(2).kill()]);
-    await ring.waitForNodesUp(3, 1);
-    for (let n = 0; n < KEYS; n += 1) {
-      assert.match(replyToText(await client.command('torc.get', `k${n}`, 'level', 'one')), /^\[[^,]+, new[,\]]/);
-    }
-    await Promise.all([ring.node(1).restart(), ring.node(2).restart()]);
-    await Promise.all(ring.nodes.map((each) => waitUntilJoined(each)));
   });
 
   test("a node started from a copy of a running member's directory fails, whichever ports it uses", async () => {

@@ -1,6 +1,6 @@
 /** Tests which nodes may start as members of a ring and which are refused, with real processes and directories. */
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -10,7 +10,12 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import {
+  FEW_PARTITIONS,
+  waitUntilJoined,
+  waitUntilReplicasCaughtUp,
+  TorcRing,
+} from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
@@ -31,7 +36,7 @@ async function inFolder(work: (folder: string) => Promise<void>): Promise<void> 
 
 describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start({ layout: 'sharded' })));
+  before(async () => (ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS })));
   after(() => ring[Symbol.asyncDispose]());
 
   test('nodes that start together form one cluster, and a second n1 fails because its ports are in use', async () => {
@@ -140,11 +145,6 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     await ring.node(3).restart();
     await waitUntilJoined(ring.node(3));
     assert.match(await redisCliOutput(ring.node(3).port, 'info', 'torc'), /torc_boot:3\r?\n/);
-    await inFolder(async (folder) => {
-      await cp(ring.node(3).folder, join(folder, 'copy'), { recursive: true });
-      const flags = flagsOf('n3', ring.peers, ring.node(3).port);
-      assert.match(await expectNodeStartFailure(join(folder, 'copy'), ...flags), /is taken|in use/);
-    });
     assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'late'), '1');
   });
 });

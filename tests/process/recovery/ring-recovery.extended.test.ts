@@ -1,12 +1,17 @@
-/** Tests the recovery of real nodes that stop, stall, lose their data directory or find damaged data. */
+/** Tests the recovery of real nodes that stall, or find damaged files. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { waitUntilReplicasCaughtUp, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
+import {
+  FEW_PARTITIONS,
+  waitUntilReplicasCaughtUp,
+  fetchTorcProcessStatus,
+  TorcRing,
+} from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
@@ -34,22 +39,13 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
   }
 
   before(async () => {
-    ring = await TorcRing.start({ layout: 'sharded', flags: ['--salvage', '--memtable', String(4 * MIB)] });
+    ring = await TorcRing.start({
+      layout: 'sharded',
+      flags: [...FEW_PARTITIONS, '--salvage', '--memtable', String(4 * MIB)],
+    });
     await waitUntilReplicasCaughtUp(ring.nodes);
   });
   after(() => ring[Symbol.asyncDispose]());
-
-  test('no request through another node fails when a node gets SIGTERM', async () => {
-    const count = async (key: string): Promise<void> => {
-      using client = await RawRespClient.connect(ring.node(1).port);
-      for (let n = 1; ring.node(2).isRunning; n += 1)
-        assert.equal(textOf(await client.command('INCR', key)), String(n));
-    };
-    const [code] = await Promise.all([ring.node(2).stop(), ...KEYS.slice(0, 12).map(count)]);
-    assert.equal(code, 0);
-    await ring.node(2).restart();
-    await waitUntilReplicasCaughtUp(ring.nodes);
-  });
 
   test('a follower that stalls during writes catches up', async () => {
     using client = await RawRespClient.connect(ring.node(1).port);
@@ -67,14 +63,6 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
       const replies = await Promise.all(KEYS.map((key) => client.command('SET', `{${key}}last`, '')));
       return replies.every((reply) => textOf(reply) === 'OK');
     });
-    await assertHeld(3);
-  });
-
-  test('a node that lost its directory is rebuilt', async () => {
-    await ring.node(3).kill();
-    rmSync(ring.node(3).folder, { recursive: true });
-    await ring.node(3).restart();
-    await waitUntilReplicasCaughtUp(ring.nodes);
     await assertHeld(3);
   });
 

@@ -51,6 +51,17 @@ test('scanning node by node returns each key exactly once if no leader changes',
   assert.deepEqual(await scan(await filledRing(), 'n1', 'n2', 'n3'), KEYS);
 });
 
+test('DBSIZE, KEYS and RANDOMKEY on each node see the same keys as its SCAN', async () => {
+  const ring = await filledRing();
+  for (const name of ['n1', 'n2', 'n3']) {
+    const own = await scan(ring, name);
+    const replies = await ring.pipeline(name)('DBSIZE', 'KEYS *', 'RANDOMKEY');
+    const [size, keys, random] = replies as [number, string[], string];
+    assert.deepEqual([size, keys.sort()], [own.length, own]);
+    assert.ok(own.includes(random), random);
+  }
+});
+
 test('scanning node by node misses no key when leadership moves to a node that was already scanned', async () => {
   const ring = await filledRing();
   const first = await scan(ring, 'n1');
