@@ -75,7 +75,8 @@ export class InProcessMember implements AsyncDisposable {
     const setting = await NodeRuntime.acquireSilently(options);
     const { clock, disk } = setting.ports;
     const layouts = initialShardingLayouts(options.layout === 'sharded' ? { unsharded: [] } : {}, members);
-    const membership = membershipFromPeerList(members, name, true, { ...layouts, partitions: options.partitions });
+    const { partitions } = options;
+    const membership = membershipFromPeerList(members, name, true, { ...layouts, ...(partitions && { partitions }) });
     const { identity, topology } = await enrolDataDirectory(disk, membership);
     const { actor, boot } = identity;
     const { member } = await composeNode(setting.ports, setting.listener, setting.options, {
