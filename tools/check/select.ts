@@ -25,8 +25,9 @@ function hasPrefix(stepName: string, prefix: string): boolean {
   return stepName.startsWith(prefix) && /^($|[:/])/.test(stepName.slice(prefix.length));
 }
 
-/** A former name began with the test's package: `long:cli/backup` selects `gate:process/backup/ring`. */
+/** Accepts the names of release 0.4, where a test's name began with its package, as in `long:cli/backup`. */
 function hadName(step: Step, name: string): boolean {
+  if (name === 'types') return step.name === 'lint';
   const [prefix = '', path] = name.split(':');
   if (!Object.hasOwn(FORMER_PREFIXES, prefix) || FORMER_PREFIXES[prefix]?.includes(step.tier) !== true) return false;
   const folder = path?.replace(/^(cli|server|torc)$/, 'process').replace(/^\w+\//, '');

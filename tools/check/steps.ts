@@ -52,8 +52,7 @@ type StepTraits = Omit<Step, 'run'>;
 export function allSteps({ seed, compatibilityChecks }: StepOptions): readonly Step[] {
   return [
     check('build', 'tsc -b: types of the sources, and their declarations', 'tsc -b --pretty false'),
-    check('lint', 'oxlint with type-aware rules', 'oxlint --type-aware --deny-warnings'),
-    check('types', 'types of tests, tools and examples', 'tsc -p tsconfig.test.json --pretty false'),
+    check('lint', 'oxlint, and the types of tests and tools', 'oxlint --type-aware --type-check --deny-warnings'),
     check('tidy', 'style rules, layering, and links in the docs', `${NODE} tools/tidy/main.ts`),
     check(
       'knip',
