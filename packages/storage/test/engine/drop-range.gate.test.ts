@@ -91,12 +91,12 @@ test('a write that arrives while its range is being dropped is kept', async () =
   const { world } = run;
   const engine = await world.open(TINY);
   await run.write(engine, 400);
-  let isDone = false;
-  const dropped = engine.dropRanges([{ range: BUCKET_1, isDue: () => true }]).then(() => {
+  let [hasBegun, isDone] = [false, false];
+  const dropped = engine.dropRanges([{ range: BUCKET_1, isDue: () => (hasBegun = true) }]).then(() => {
     isDone = true;
   });
-  // The drop starts asynchronously. Writes made from the next event-loop turn onwards must survive it.
-  await world.turn();
+  // The drop waits for a running merge, and begins with its first call of `isDue`. Later writes must survive it.
+  while (!hasBegun) await world.turn();
   run.drop(1);
   let written = 0;
   while (!isDone) {

@@ -94,9 +94,11 @@ test('inline reads stop at 128 blocks per event-loop turn, and continue in the n
 
 test('inline reads stop after 3 ms per event-loop turn', async () => {
   const { world, engine } = await cold();
-  world.disk.faults.set({ nowMs: 0.15 });
+  // The limit is no multiple of this duration, so rounding errors of the clock cannot change the count.
+  const readMs = 0.14;
+  world.disk.faults.set({ nowMs: readMs });
   readAll(engine, 0);
-  assert.equal(engine.parts.blocks.diskReads, Math.ceil(TURN_MS / 0.15));
+  assert.equal(engine.parts.blocks.diskReads, Math.ceil(TURN_MS / readMs));
 });
 
 test('disk reads over the per-event-loop-turn limit are deferred to later turns, in FIFO order', async () => {
