@@ -1,6 +1,6 @@
 /** Tests the test runner itself: step selection, dependencies between steps, counting, and the summary line. */
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -82,6 +82,12 @@ describe('selecting steps', () => {
         .map(({ name, about }) => `${name} ${about}`);
     assert.deepEqual(described('7'), described('8'));
     assert.equal(new Set(names(real)).size, real.length);
+  });
+
+  it("the tests that the manual lists for the README's promises are in the gate", () => {
+    const page = readFileSync(new URL('../../docs/internals/testing.md', import.meta.url), 'utf8');
+    const files = /## The README's promises[^]*?\n## /.exec(page)?.[0].match(/[\w./-]+\.test\.ts/g) ?? assert.fail();
+    for (const { name, tier } of selectByFile(real, files)) assert.ok(tier === 'quick' || tier === 'gate', name);
   });
 
   it("a test file's path determines its step", () => {

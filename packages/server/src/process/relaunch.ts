@@ -16,7 +16,7 @@ import process from 'node:process';
  * An unknown flag would stop Node.js, so this one is passed only to the version that is known to have it.
  *
  * The number of marking threads is deliberately left unchanged. With one, garbage collection falls behind on a busy
- * machine, and the released buffers of large commands pile up (`half-sent.long.test.ts`).
+ * machine, and the released buffers of large commands pile up (`half-sent.extended.test.ts`).
  */
 export const V8_LAUNCH_FLAGS: readonly string[] = [
   '--max-semi-space-size=8',
