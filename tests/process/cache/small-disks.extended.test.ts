@@ -1,7 +1,7 @@
 /**
  * Tests a ring used as a cache. It gets values that expire and are never read, must reject no write, and must end
- * nearly empty. With `--whole`, as in `npm run test:nightly`, the test writes five times the size of a disk. By default it
- * writes less than a disk holds, because compaction falls behind on a machine that is busy with other tests.
+ * nearly empty. With `--whole`, as in `npm run test:nightly`, the test writes five times the size of a disk. By default
+ * it writes less than a disk holds, because compaction falls behind on a machine that is busy with other tests.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

@@ -1,6 +1,6 @@
 /**
- * The third-party programs that tests run against Torc. `programs.extended.test.ts` runs the entries that have a `script`,
- * and the list in `docs/start/compatibility.md` is generated from all of them.
+ * The third-party programs that tests run against Torc. `programs.extended.test.ts` runs the entries that have a
+ * `script`, and the list in `docs/start/compatibility.md` is generated from all of them.
  */
 
 export interface TestedProgram {

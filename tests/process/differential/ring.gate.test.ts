@@ -24,8 +24,8 @@ const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 
 /**
  * The commands that are sent between nodes, each of which must be compared. CLUSTER commands are left to a separate
- * scenario. ACL commands are omitted: they run on the receiving node, as in `rights.extended.test.ts`, and reach its peers
- * as a users document.
+ * scenario. ACL commands are omitted: they run on the receiving node, as in `rights.extended.test.ts`, and reach its
+ * peers as a users document.
  */
 const CARRIED = COMMANDS.rows
   .flatMap((row) => row.subcommands ?? [row])

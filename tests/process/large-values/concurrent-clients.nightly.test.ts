@@ -1,6 +1,6 @@
 /**
- * Like `concurrent-clients.extended.test.ts`, also on a standalone node, with a gigabyte of values, and with a limit on the
- * CPU time of a turn.
+ * Like `concurrent-clients.extended.test.ts`, also on a standalone node, with a gigabyte of values, and with a limit on
+ * the CPU time of a turn.
  */
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';

@@ -1,5 +1,6 @@
 /**
- * Like `continuous-writes.extended.test.ts`, with 1.5 GiB, so that full caches, wide merges and throttling are included.
+ * Like `continuous-writes.extended.test.ts`, with 1.5 GiB, so that full caches, wide merges and throttling are
+ * included.
  */
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
