@@ -40,8 +40,8 @@ interface Setting {
   readonly writer: Client;
 }
 
-async function setUp(options = ''): Promise<Setting> {
-  const ring = await SimRing.start({ ...TINY_SHARDED, seed: 'tracking', members: nodesInDc('a', 3) });
+async function setUp(options = '', hasFixedLatency = false): Promise<Setting> {
+  const ring = await SimRing.start({ ...TINY_SHARDED, seed: 'tracking', members: nodesInDc('a', 3), hasFixedLatency });
   await ring.world.until(() => ring.leader('k') !== undefined);
   await ring.world.pass(1000);
   const leader = ring.sim(ring.leader('k') as string);
@@ -70,7 +70,8 @@ test('leaders stop streaming soon after the last tracking client has gone', asyn
 });
 
 test('an invalidation waits for the pending reads of its key, and for no others', async () => {
-  const { client } = await setUp();
+  // With a fixed latency, the script's reply cannot overtake the invalidation between the nodes.
+  const { client } = await setUp('', true);
   await client.send(['GET b']);
   assert.deepEqual(await client.send(['GET a', 'SET a 1']), ['null', 'OK', 'invalidate a']);
   const script = "EVAL return(redis.call('INCR','b')) 1 {b}other";
