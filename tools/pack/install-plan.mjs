@@ -66,8 +66,9 @@ export function runsOn(entry, platform) {
   });
 }
 
+/** After `npm link`, npm also records the packages of the linked folder. They are not this checkout's to remove. */
 function isPackage(path) {
-  return path.includes('node_modules/');
+  return path.includes('node_modules/') && !path.startsWith('../');
 }
 
 function isSame(have, want) {

@@ -58,3 +58,8 @@ it('a start ignores a changed development tool', () => {
   assert.deepEqual(planInstall(locked, installed, 'start', LINUX), NOTHING);
   assert.deepEqual(planInstall(locked, installed, 'all', LINUX).add, ['node_modules/knip']);
 });
+
+it('the packages of a linked folder outside the checkout are never removed', () => {
+  const installed = { ...only(start), '../other/node_modules/zod': { version: '1.0.0' } };
+  assert.deepEqual(planInstall(locked, installed, 'all', LINUX).remove, []);
+});
