@@ -9,4 +9,4 @@ const RELEASES = [
   { name: '0.3', commit: '968d9d48', hasOnlyStrings: false, flags: ['--unsharded', 'none'] },
 ];
 
-for (const release of RELEASES) testRollingUpgrade({ ...release, hasCommandsAcrossSlots: false, thinkMs: 10 });
+for (const release of RELEASES) testRollingUpgrade({ ...release, hasCommandsAcrossSlots: false });

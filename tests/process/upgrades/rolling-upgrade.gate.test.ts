@@ -9,5 +9,4 @@ testRollingUpgrade({
   hasCommandsAcrossSlots: true,
   // The load then has a database in each layout.
   flags: ['--unsharded', '1-15', ...FEW_PARTITIONS],
-  thinkMs: 30,
 });

@@ -36,13 +36,12 @@ export interface RollingUpgrade {
   readonly hasCommandsAcrossSlots: boolean;
   /** Flags for the founders. Database 0 must be sharded, because the checks need a leader on each member. */
   readonly flags: readonly string[];
-  /** The pause between a client's requests. */
-  readonly thinkMs: number;
 }
 
 const { version } = JSON.parse(readFileSync(join(REPOSITORY_ROOT, 'package.json'), 'utf8')) as { version: string };
 
 const CLIENTS = 6;
+const THINK_MS = 10;
 /** The number of acknowledged writes that each workload must reach at each stage of the upgrade. */
 const WRITES_PER_STAGE = 400;
 const TIMEOUT_MS = 120_000;
@@ -59,10 +58,10 @@ class Loads implements AsyncDisposable {
   readonly #queues: JobQueueLoad | undefined;
   readonly #callers: NemesisClient[] = [];
 
-  constructor(ports: readonly number[], hasQueues: boolean, thinkMs: number) {
+  constructor(ports: readonly number[], hasQueues: boolean) {
     this.#ports = ports;
     const random = this.#random.fork('plain');
-    this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs, reordersHints: false });
+    this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs: THINK_MS, reordersHints: false });
     this.#plain.begin();
     for (let n = 0; n < CLIENTS; n += 1) {
       const caller = this.#caller(n % 2 === 0);
@@ -70,12 +69,12 @@ class Loads implements AsyncDisposable {
         caller,
         caller.isStrict ? strictConsistencyCommandMix : leaderExecutedCommandMix,
         this.#random.fork(`calls ${n}`),
-        thinkMs,
+        THINK_MS,
       );
     }
     this.#queues = hasQueues ? new JobQueueLoad() : undefined;
     for (let n = 0; n < CLIENTS / 2; n += 1) {
-      this.#queues?.add(this.#caller(n % 2 === 0), this.#random.fork(`jobs ${n}`), thinkMs);
+      this.#queues?.add(this.#caller(n % 2 === 0), this.#random.fork(`jobs ${n}`), THINK_MS);
     }
   }
 
@@ -279,7 +278,7 @@ async function assertOtherFeatures(ring: TorcRing, areOffered: boolean, librarie
 }
 
 export function testRollingUpgrade(upgrade: RollingUpgrade): void {
-  const { name, commit, hasOnlyStrings, hasCommandsAcrossSlots, flags, thinkMs } = upgrade;
+  const { name, commit, hasOnlyStrings, hasCommandsAcrossSlots, flags } = upgrade;
   const release = installEarlierRelease(commit);
 
   test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
@@ -287,7 +286,7 @@ export function testRollingUpgrade(upgrade: RollingUpgrade): void {
     timeout: 900_000,
   }, async () => {
     await using ring = await TorcRing.start({ checkout: release.checkout, flags: [...FLAGS, ...flags] });
-    await using loads = new Loads(ring.ports, !hasOnlyStrings, thinkMs);
+    await using loads = new Loads(ring.ports, !hasOnlyStrings);
     const libraries: string[] = [];
     await Promise.all([loads.runStage(), hasOnlyStrings ? Promise.resolve() : assertFunctions(ring, libraries)]);
 
