@@ -50,6 +50,8 @@ describe('selecting steps', () => {
   it('accepts the step names that the manual of 0.4 shows', () => {
     assert.deepEqual(names(selectByName(real, ['deep:kubernetes'])), ['nightly:kubernetes']);
     assert.ok(names(selectByName(real, ['long:cli/backup'])).includes('gate:process/backup/ring'));
+    assert.ok(names(selectByName(real, ['long:sim'])).includes('gate:simulated/recovery'));
+    assert.ok(names(selectByName(real, ['tests:pure'])).includes('quick:base'));
     assert.ok(selectByName(real, ['deep:cli']).every(({ tier }) => tier === 'nightly'));
   });
 
@@ -176,7 +178,7 @@ describe('scheduling steps', () => {
     const path = join(tmpdir(), `torc-failures-${process.pid}.json`);
     t.after(() => rmSync(path));
     const run = t.mock.fn<Step['run']>(() => Promise.resolve({ ok: false, output: '', failedFiles: ['x.test.ts'] }));
-    const all = [step('build'), step('lint'), { ...step('tests', ['build']), run }];
+    const all = [step('build'), step('lint'), { ...step('tests', ['build']), files: ['x.test.ts', 'y.test.ts'], run }];
     saveFailures(path, ['--long'], all, await schedule(all, options));
 
     const again = withPrerequisites(all, stepsToRepeat(all, loadFailures(path)));

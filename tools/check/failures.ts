@@ -31,5 +31,9 @@ export function loadFailures(path: string): Failures {
 
 /** Returns the failed steps, limited to their failed files. */
 export function stepsToRepeat(all: readonly Step[], { steps }: Failures): readonly Step[] {
-  return all.flatMap((step) => steps.filter(({ name }) => name === step.name).map(({ files }) => ({ ...step, files })));
+  return all.flatMap((step) => {
+    const failed = steps.find(({ name }) => name === step.name);
+    const files = step.files?.filter((file) => failed?.files?.includes(file) !== false);
+    return failed === undefined || files?.length === 0 ? [] : { ...step, files };
+  });
 }

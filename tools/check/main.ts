@@ -31,7 +31,7 @@ npm test -- FILE...            run these test files, of any tier
   --failed                     repeat the steps and test files that failed in the last run
   --stress N                   repeat each selected step N times while all cores are busy
   --seed N                     use this seed in randomized tests (default: 1, or a fresh one in the nightly run)
-  --compat FILE                add this compatibility check to the gate; can be repeated
+  --compat FILE                also run this compatibility check, unless only the extended tier runs; can be repeated
   --verbose                    also print the output of steps that passed, and the times of their files or tests
   --record-times               store each step's duration and CPU time in tools/check/times.json
   --list                       list the steps of all tiers
@@ -79,10 +79,12 @@ async function main(): Promise<number> {
     return print(all.map((step) => `${step.name.padEnd(56)} ${step.tier.padEnd(8)} ${step.about}\n`).join(''));
 
   process.env['TORC_SEED'] = seed;
-  if (tiers.includes('extended')) process.env['TORC_ROUNDS'] ??= '4';
   if (tiers.includes('nightly')) print(`seed ${seed} (npm run test:nightly -- --seed ${seed} repeats it)\n`);
   const times = loadTimes(TIMES_FILE);
-  const selected = failures === undefined ? select(all, commandLine, times) : stepsToRepeat(all, failures);
+  const wanted = select(all, commandLine, times);
+  const selected = failures === undefined ? wanted : stepsToRepeat(wanted, failures);
+  if (selected.length === 0) return print('no step is selected\n');
+  if (selected.some(({ tier }) => tier === 'extended' || tier === 'nightly')) process.env['TORC_ROUNDS'] ??= '4';
   const chosen = withPrerequisites(all, values.stress === undefined ? selected : underStress(selected, values.stress));
 
   process.on('SIGINT', () => interrupted(130));
@@ -109,9 +111,9 @@ function tiersOf({ values }: CommandLine): readonly Tier[] {
 function select(all: readonly Step[], commandLine: CommandLine, times: TimesByStep): readonly Step[] {
   const { values, positionals } = commandLine;
   const tiers = tiersOf(commandLine);
-  let steps: readonly Step[] = all.filter(
-    ({ name, tier }) => tiers.includes(tier) || (name === CALIBRATION_STEP && tiers.includes('extended')),
-  );
+  const isAdded = ({ name, budget }: Step): boolean =>
+    tiers.includes('extended') ? name === CALIBRATION_STEP : budget === 'compatibility';
+  let steps: readonly Step[] = all.filter((step) => tiers.includes(step.tier) || isAdded(step));
   if (values.static) steps = steps.filter(({ kind }) => kind === 'static');
   if (values.only !== undefined) steps = selectByName(all, values.only.split(','));
   if (positionals.length > 0) steps = selectByFile(all, positionals.map(fromRoot));

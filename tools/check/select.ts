@@ -11,6 +11,16 @@ const FORMER_PREFIXES: Readonly<Record<string, readonly Tier[]>> = {
   deep: ['nightly'],
 };
 
+/** The folders of `tests` that have taken over a package's tests of the whole product. */
+const FORMER_OWNERS: Readonly<Record<string, string>> = {
+  cli: 'process',
+  server: 'process',
+  torc: 'process',
+  sim: 'simulated',
+  commands: 'simulated',
+  'simulated-server': 'simulated',
+};
+
 /** Returns the named steps in the order of `all`. Throws if a name matches no step. */
 export function selectByName(all: readonly Step[], names: readonly string[]): readonly Step[] {
   const chosen = names.flatMap((name) => {
@@ -25,13 +35,19 @@ function hasPrefix(stepName: string, prefix: string): boolean {
   return stepName.startsWith(prefix) && /^($|[:/])/.test(stepName.slice(prefix.length));
 }
 
-/** Accepts the names of release 0.4, where a test's name began with its package, as in `long:cli/backup`. */
+/**
+ * In release 0.4, a test's step was named after its package and folder, as in `long:cli/backup`. Such a name works
+ * as long as the package or `tests` has a folder of that name.
+ */
 function hadName(step: Step, name: string): boolean {
   if (name === 'types') return step.name === 'lint';
   const [prefix = '', path] = name.split(':');
   if (!Object.hasOwn(FORMER_PREFIXES, prefix) || FORMER_PREFIXES[prefix]?.includes(step.tier) !== true) return false;
-  const folder = path?.replace(/^(cli|server|torc)$/, 'process').replace(/^\w+\//, '');
-  return folder === undefined || `${step.name.replace(':', '/')}/`.includes(`/${folder}/`);
+  if (path === undefined) return true;
+  const [owner = '', ...rest] = path.split('/');
+  if (owner === 'pure' || owner === 'inner') return (owner === 'pure') === (step.kind === 'background');
+  const places = [owner, ...(Object.hasOwn(FORMER_OWNERS, owner) ? [FORMER_OWNERS[owner]] : [])];
+  return places.some((place) => hasPrefix(step.name, `${step.tier}:${[place, ...rest].join('/')}`));
 }
 
 /** A test's feature is its folder in `tests/simulated` or `tests/process`. That of a unit test is its package. */
@@ -68,13 +84,16 @@ export function selectShard(steps: readonly Step[], shard: string, times: TimesB
   if (number < 1 || number > count) throw new UsageError(`--shard needs K/N with K from 1 to N, not "${shard}"`);
   const totalsSeconds = new Array<number>(count).fill(0);
   const chosen = new Set<Step>();
-  for (const step of steps.toSorted((a, b) => expectedSeconds(b, times) - expectedSeconds(a, times))) {
+  // Not every checkout has the compatibility checks. They go to the first shard, so that the shards are the same in
+  // all.
+  const shared = steps.filter(({ budget }) => budget !== 'compatibility');
+  for (const step of shared.toSorted((a, b) => expectedSeconds(b, times) - expectedSeconds(a, times))) {
     const leastSeconds = Math.min(...totalsSeconds);
     const index = totalsSeconds.indexOf(leastSeconds);
     totalsSeconds[index] = leastSeconds + expectedSeconds(step, times);
     if (index === number - 1) chosen.add(step);
   }
-  return steps.filter((step) => chosen.has(step));
+  return steps.filter((step) => (shared.includes(step) ? chosen.has(step) : number === 1));
 }
 
 /** Returns `chosen` and its direct and indirect prerequisites, in the order of `all`. */

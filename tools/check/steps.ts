@@ -212,5 +212,5 @@ async function execute(traits: StepTraits, file: string, args: readonly string[]
 /** The timeouts only end a hung step. */
 function commandOptionsOf({ kind, tier }: StepTraits): CommandOptions {
   const yields = kind === 'background';
-  return { yields, timeoutMs: (tier === 'nightly' ? 300 : yields ? 30 : 15) * MINUTE_MS };
+  return { yields, timeoutMs: (tier === 'nightly' ? 300 : yields ? 30 : 20) * MINUTE_MS };
 }

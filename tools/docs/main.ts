@@ -1,5 +1,5 @@
 /**
- * `npm run docs`: regenerates every page that is derived from the code. `npm test` fails if one is out of date.
+ * `npm run docs`: regenerates every page that is derived from the code. The gate fails if one is out of date.
  *
  * Most pages and golden files are written by the test that checks them, when `TORC_WRITE_PAGES` is 1.
  */
