@@ -20,7 +20,7 @@ export type BudgetGroup = keyof typeof BUDGETS_CPU_SECONDS;
 export const CALIBRATION_STEP = 'calibration';
 
 /** The CPU time of `calibration.ts` on the reference machine. */
-export const REFERENCE_CPU_SECONDS = 3;
+export const REFERENCE_CPU_SECONDS = 2.4;
 
 /** Returns a line for each group that has finished steps, and a warning for each that exceeded its budget. */
 export function budgetLines(finished: readonly FinishedStep[]): readonly string[] {

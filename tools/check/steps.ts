@@ -68,7 +68,7 @@ export function allSteps({ seed, compatibilityChecks }: StepOptions): readonly S
     quickProgram('smoke', "the bundle on the machine's own Node", `${NODE} tools/smoke/main.ts`, ['bundle']),
     ...testSteps(['packages', 'tests', 'tools'].flatMap((folder) => filesUnder(folder, '.test.ts'))),
     ...compatibilityChecks.map((file) => compatibilityStep(file)),
-    simulation('quick', 'sim', 'whole clusters under faults, seed 1', 'main.ts --seed 1'),
+    simulation('gate', 'sim', 'whole clusters under faults, seed 1', 'main.ts --seed 1'),
     simulation('gate', 'seeds', 'whole clusters under faults, seed 2', 'main.ts --seed 2'),
     simulation('gate', 'corpus', 'replay of every simulated run that ever failed', 'corpus.ts'),
     simulation('gate', 'crash', 'crash enumeration of two scripts, and bit flips', 'crash.ts --scripts 2'),
