@@ -17,7 +17,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 type Output = Readonly<Record<'stdout' | 'stderr', Buffer[]>>;
 
-/** Tells a command's output from that of the test runner, which writes to the same streams. */
+/** Separates a command's output from that of the test runner, which writes to the same streams. */
 const currentOutput = new AsyncLocalStorage<Output>();
 let isRunning = false;
 

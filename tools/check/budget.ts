@@ -5,7 +5,7 @@
  */
 import type { FinishedStep } from './schedule.ts';
 
-/** The gate's groups add up to 2,850 s, which two cores deliver in 30 minutes if they are four fifths busy. */
+/** The gate's groups add up to 2,850 s, which take 30 minutes on two cores at 80 % utilization. */
 const BUDGETS_CPU_SECONDS = {
   'static and quick': 550,
   'seeds and crashes': 150,

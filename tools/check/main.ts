@@ -111,6 +111,8 @@ function tiersOf({ values }: CommandLine): readonly Tier[] {
 function select(all: readonly Step[], commandLine: CommandLine, times: TimesByStep): readonly Step[] {
   const { values, positionals } = commandLine;
   const tiers = tiersOf(commandLine);
+  // Two kinds of the gate's steps also run without it: the extended tier needs the calibration for its budget, and
+  // `npm test` runs the checks that --compat names.
   const isAdded = ({ name, budget }: Step): boolean =>
     tiers.includes('extended') ? name === CALIBRATION_STEP : budget === 'compatibility';
   let steps: readonly Step[] = all.filter((step) => tiers.includes(step.tier) || isAdded(step));

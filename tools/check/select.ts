@@ -84,8 +84,7 @@ export function selectShard(steps: readonly Step[], shard: string, times: TimesB
   if (number < 1 || number > count) throw new UsageError(`--shard needs K/N with K from 1 to N, not "${shard}"`);
   const totalsSeconds = new Array<number>(count).fill(0);
   const chosen = new Set<Step>();
-  // Not every checkout has the compatibility checks. They go to the first shard, so that the shards are the same in
-  // all.
+  // Not every checkout has the compatibility checks, so they go to the first shard and do not affect the division.
   const shared = steps.filter(({ budget }) => budget !== 'compatibility');
   for (const step of shared.toSorted((a, b) => expectedSeconds(b, times) - expectedSeconds(a, times))) {
     const leastSeconds = Math.min(...totalsSeconds);

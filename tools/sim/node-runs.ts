@@ -1,7 +1,7 @@
 /**
  * Runs two kinds of simulation on many seeds: a single node, and the storage engine alone. The runs cover every kind of
  * workload, and include a crash at a random point. Every second storage engine run also has corrupt SSTables.
- * The nightly run has this script; `npm test` does only a few such simulations.
+ * This script is a step of the nightly run. The other tiers run only a few such simulations.
  */
 import process from 'node:process';
 import { CRASH_TIMINGS_IN_OPERATION } from '@torc/sim/disk/operations';

@@ -1,6 +1,6 @@
 /**
  * Tests a whole cluster under faults, that a seed determines its run, and that a plan is plain data. The `sim` steps of
- * `npm test` run more seeds.
+ * the gate and the later tiers run more seeds.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
