@@ -2,6 +2,7 @@
 import { TorcError } from './api/errors.ts';
 import type { Level } from '@torc/base/consistency-level';
 import { checkConsistencyLevel } from './api/levels.ts';
+import type { KnownOptions } from './api/options.ts';
 import { Store } from './api/store.ts';
 import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
 import type { ClientPlatform } from './connection/platform.ts';
@@ -47,6 +48,23 @@ export interface ConnectOptions {
    */
   readonly retryBlindWrites?: boolean;
 }
+
+export const CONNECT_OPTIONS: KnownOptions<ConnectOptions> = {
+  nodes: 'other',
+  url: 'other',
+  user: 'other',
+  password: 'other',
+  passwordFile: 'other',
+  tls: 'other',
+  bucket: 'other',
+  readLevel: 'other',
+  writeLevel: 'other',
+  timeoutMs: 'other',
+  ids: 'boolean',
+  retryBlindWrites: 'boolean',
+};
+
+export const TLS_OPTIONS: KnownOptions<TlsOptions> = { ca: 'other', cert: 'other', key: 'other', serverName: 'other' };
 
 /** The default timeout of a call. Published in `docs/reference/limits.md`. */
 const DEFAULT_TIMEOUT_MS = 5000;

@@ -108,5 +108,5 @@ export function openTlsSocket(
  */
 export function socketErrorText(error: Error): string {
   if ('library' in error && 'reason' in error) return `TLS: ${String(error.reason)}`;
-  return error instanceof AggregateError ? (error.errors as Error[]).map(socketErrorText).join(', ') : error.message;
+  return 'errors' in error ? (error.errors as Error[]).map(socketErrorText).join(', ') : error.message;
 }

@@ -1,8 +1,10 @@
 /** The module `torc/client` is the network client for a Torc server or ring. It does not load the storage engine. */
 import process from 'node:process';
 import type { Store } from '@torc/client/api/store';
-import { connectOnPlatform, type ConnectOptions } from '@torc/client/connect';
+import { CONNECT_OPTIONS, connectOnPlatform, type ConnectOptions, TLS_OPTIONS } from '@torc/client/connect';
 import { TorcError } from '@torc/client/api/errors';
+import { warnOfIgnoredOptions } from '@torc/client/api/options';
+import { warnOnce } from '@torc/client/api/warnings';
 import { NODE_JS_PLATFORM, tlsContextOf } from '@torc/client/socket';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 
@@ -12,10 +14,21 @@ import { readPasswordFile, TextFileError } from '@torc/server/process/text-file'
  */
 export async function connect(options: ConnectOptions | string = {}): Promise<Store> {
   const { passwordFile, ...given }: ConnectOptions = typeof options === 'string' ? { url: options } : options;
+  if (arguments[1] !== undefined) {
+    warnOnce('TORC_IGNORED_OPTION', 'connect ignores its second argument: use connect({ url, ...options })');
+  }
+  if (typeof options !== 'string') warnOfIgnoredConnectOptions(options);
   const url = given.url ?? (given.nodes === undefined ? process.env['TORC_URL'] || undefined : undefined);
   const password = given.password ?? (passwordFile === undefined ? undefined : passwordIn(passwordFile));
   if (typeof given.tls === 'object') tlsContextOf(given.tls);
   return connectOnPlatform(NODE_JS_PLATFORM, { ...given, url, password });
+}
+
+function warnOfIgnoredConnectOptions(options: ConnectOptions): void {
+  // The result of `listen` may be passed as it is. Its URL has the same host and port.
+  const checked = options.url === undefined ? options : { ...options, host: undefined, port: undefined };
+  warnOfIgnoredOptions('connect', checked, CONNECT_OPTIONS);
+  if (typeof options.tls === 'object') warnOfIgnoredOptions("connect's tls", options.tls, TLS_OPTIONS);
 }
 
 function passwordIn(path: string): string {

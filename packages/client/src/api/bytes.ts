@@ -2,6 +2,7 @@
  * Converts keys and values to bytes. A string is encoded as UTF-8, without normalization. A string with an unpaired
  * surrogate has no UTF-8 encoding and is rejected, because two different keys could otherwise become the same bytes.
  */
+import { types } from 'node:util';
 import { TorcError } from './errors.ts';
 
 /** A key or a value. A string is encoded as UTF-8. */
@@ -33,8 +34,13 @@ export function bytesOf(
       throw new TorcError('invalid', `the ${what} contains an unpaired surrogate, so it cannot be encoded as UTF-8`);
     return Buffer.from(bytes, 'utf8');
   }
-  if (bytes instanceof Uint8Array) return new Uint8Array(bytes);
+  if (isByteArray(bytes)) return new Uint8Array(bytes);
   throw new TorcError('invalid', `the ${what} must be a string or a Uint8Array`);
+}
+
+/** Also recognizes an array from another realm. Under Jest, Node's own `Buffer` can be one. */
+export function isByteArray(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array || types.isUint8Array(value);
 }
 
 /** Wraps the bytes in a `Buffer` without copying them. */

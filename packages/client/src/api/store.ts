@@ -5,7 +5,7 @@
 import { groupBy } from '@torc/base/group-by';
 import { expiringIncrementWords } from './views/atomic/scripts.ts';
 import { type IncrementOptions, runTransaction, type Transaction } from './views/atomic/transaction.ts';
-import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer } from './bytes.ts';
+import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer, isByteArray } from './bytes.ts';
 import type { CallTimeoutClock, CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
@@ -375,7 +375,7 @@ function copyOf(operation: BatchOperation): BatchOperation & { readonly key: Uin
 
 /** Copies a byte array. Other types pass through, and are validated when the operation runs. */
 function ownBytes(bytes: Bytes): Bytes {
-  return bytes instanceof Uint8Array ? new Uint8Array(bytes) : bytes;
+  return isByteArray(bytes) ? new Uint8Array(bytes) : bytes;
 }
 
 /** Runs up to `window` operations concurrently. Operations on the same key run in sequence, in the given order. */

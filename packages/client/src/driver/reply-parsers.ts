@@ -1,7 +1,7 @@
 /** Converts RESP replies into the library's results and errors. */
 import { CodecError, stripNothingWasWrittenClause } from '@torc/base/errors';
 import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
-import { bufferOf } from '../api/bytes.ts';
+import { bufferOf, isByteArray } from '../api/bytes.ts';
 import type { PendingCall } from '../api/call.ts';
 import { decodeHexVector, Context } from '../api/context.ts';
 import type { Applied, Met, Reading, Resolution } from '../api/driver.ts';
@@ -75,7 +75,7 @@ export function parseTorcGetReply(reply: Reply): Reading {
 
 /** Parses the reply to `EVAL`. */
 export function parseEvalReply(reply: Reply): ScriptValue {
-  if (reply instanceof Uint8Array) return bufferOf(reply);
+  if (isByteArray(reply)) return bufferOf(reply);
   if (reply instanceof ErrorReply) return new TorcError('script', reply.text);
   if (typeof reply === 'boolean') return Number(reply);
   return reply === null || typeof reply !== 'object' ? reply : flatOf(reply).map(parseEvalReply);
@@ -111,7 +111,7 @@ export function parseDelReply(reply: Reply): boolean {
 
 /** Parses the reply to `TORC.RESOLVE`. The outcome is either the whole reply or its first field. */
 export function parseResolveWriteOutcomeReply(reply: Reply): Resolution {
-  const words = typeof reply === 'string' || reply instanceof Uint8Array ? [reply] : flatOf(reply);
+  const words = typeof reply === 'string' || isByteArray(reply) ? [reply] : flatOf(reply);
   const word = words.map((one) => (isText(one) ? textOf(one).toLowerCase() : '')).find((text) => text !== 'outcome');
   if (word === 'applied') return 'applied';
   if (word === 'not-seen') return 'not-seen';
@@ -147,18 +147,18 @@ function listOf(reply: Reply): readonly Reply[] {
 }
 
 function isText(reply: Reply | undefined): boolean {
-  return typeof reply === 'string' || reply instanceof Uint8Array;
+  return typeof reply === 'string' || isByteArray(reply);
 }
 
 function textOf(reply: Reply | undefined): string {
   if (typeof reply === 'string') return reply;
-  if (!(reply instanceof Uint8Array)) throw new CodecError('expected a string');
+  if (!isByteArray(reply)) throw new CodecError('expected a string');
   let text = '';
   for (let at = 0; at < reply.length; at += 1) text += String.fromCharCode(reply[at] as number);
   return text;
 }
 
 function valueOf(reply: Reply): Buffer {
-  if (!(reply instanceof Uint8Array)) throw new CodecError('expected a bulk string');
+  if (!isByteArray(reply)) throw new CodecError('expected a bulk string');
   return bufferOf(reply);
 }

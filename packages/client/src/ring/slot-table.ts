@@ -2,6 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { ringPositionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { isByteArray } from '../api/bytes.ts';
 import { formatHostPort } from '../connection/redis-url.ts';
 
 /** Sanity limits for a reply. A real table is far smaller. */
@@ -65,7 +66,7 @@ function isSlot(value: Reply | undefined): value is number {
 
 function addressIn(place: Reply): string {
   const [host, port] = Array.isArray(place) ? (place as readonly Reply[]) : [];
-  if (!(host instanceof Uint8Array) || host.length === 0 || typeof port !== 'number' || !(port > 0 && port < 65_536)) {
+  if (!isByteArray(host) || host.length === 0 || typeof port !== 'number' || !(port > 0 && port < 65_536)) {
     throw new CodecError('invalid CLUSTER SLOTS reply: a replica has no valid address');
   }
   return formatHostPort(Buffer.from(host).toString('latin1'), port);

@@ -11,7 +11,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import { ClientConnection, type ConnectionEnd } from '@torc/wire/resp/client-connection';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { bufferOf } from '../api/bytes.ts';
+import { bufferOf, isByteArray } from '../api/bytes.ts';
 import type { PendingCall } from '../api/call.ts';
 import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
@@ -97,10 +97,10 @@ export class SubscriberLink {
     if (reply instanceof ErrorReply && this.#unconfirmed > 0)
       return this.#fail(link, errorOfReply(reply, call) as TorcError);
     const [kind, ...rest] = Array.isArray(reply) ? (reply as readonly Reply[]) : [];
-    const word = kind instanceof Uint8Array ? bufferOf(kind).toString() : '';
+    const word = isByteArray(kind) ? bufferOf(kind).toString() : '';
     if (word === 'subscribe' || word === 'psubscribe') return this.#confirmed();
     if (word !== 'message' && word !== 'pmessage') return;
-    const [payload, channel, pattern] = rest.reverse().filter((part) => part instanceof Uint8Array);
+    const [payload, channel, pattern] = rest.reverse().filter(isByteArray);
     if (payload === undefined || channel === undefined) throw new CodecError('a message lacks its channel or payload');
     sink.message(channel, payload, pattern);
   }

@@ -6,6 +6,7 @@
  */
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type PushReply } from '@torc/wire/resp/reply';
+import { isByteArray } from '../api/bytes.ts';
 import type { KeyTracking } from '../api/driver.ts';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline, PipelineFull } from '../connection/pipeline.ts';
 import type { ClientPlatform } from '../connection/platform.ts';
@@ -81,7 +82,7 @@ export class TrackingLink {
   /** An invalidation has a list of keys, or a null for all keys. */
   #onPush({ items: [, keys] }: PushReply): void {
     if (!Array.isArray(keys)) return this.#keys.reset();
-    for (const key of keys) if (key instanceof Uint8Array) this.#keys.changed(key);
+    for (const key of keys) if (isByteArray(key)) this.#keys.changed(key);
   }
 
   #pause(ms: number): void {

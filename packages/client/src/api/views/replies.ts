@@ -1,11 +1,11 @@
 /** Reads the replies to the views' commands. */
-import { bufferOf } from '../bytes.ts';
+import { bufferOf, isByteArray } from '../bytes.ts';
 import { TorcError } from '../errors.ts';
 import type { ScriptValue } from '../script-value.ts';
 
 /** Returns the bytes of a bulk reply, or `undefined` for a null. */
 export function bytesIn(reply: ScriptValue | undefined): Uint8Array | undefined {
-  if (reply instanceof Uint8Array) return reply;
+  if (isByteArray(reply)) return reply;
   if (reply === null) return undefined;
   throw new TorcError('protocol', 'a node sent a malformed reply: expected a string');
 }

@@ -4,7 +4,7 @@
  */
 import { TorcError } from '../../errors.ts';
 import type { ScriptValue } from '../../script-value.ts';
-import { bytesToMapKey } from '../../bytes.ts';
+import { bytesToMapKey, isByteArray } from '../../bytes.ts';
 import type { KeyCommand, Word } from '../backend.ts';
 import { textIn } from '../replies.ts';
 
@@ -89,7 +89,7 @@ export function commitWords(reads: readonly RecordedRead[], writes: readonly Def
     addCommand(command);
     const items = [reply ?? []].flat() as (Uint8Array | string | number)[];
     args.push(String(items.length));
-    for (const item of items) args.push(item instanceof Uint8Array ? item : String(item));
+    for (const item of items) args.push(isByteArray(item) ? item : String(item));
   }
   args.push(String(writes.length));
   for (const { command, type } of writes) {
