@@ -4,7 +4,6 @@ import type { Level } from '@torc/base/consistency-level';
 import { checkConsistencyLevel } from './api/levels.ts';
 import type { KnownOptions } from './api/options.ts';
 import { Store } from './api/store.ts';
-import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
 import type { ClientPlatform } from './connection/platform.ts';
 import { formatHostPort, parseRedisUrl } from './connection/redis-url.ts';
 import { connectionSetupOf, type TlsOptions } from './connection/setup.ts';
@@ -22,6 +21,11 @@ export interface ConnectOptions {
    * used.
    */
   readonly url?: string | undefined;
+  /**
+   * Whether to connect to the addresses that the ring reports for its nodes, which saves a hop. With `false`, the client
+   * uses only the given addresses, such as that of a load balancer. Default: `true`.
+   */
+  readonly discover?: boolean;
   /** User name. Default: `default`. */
   readonly user?: string | undefined;
   readonly password?: string | undefined;
@@ -52,6 +56,7 @@ export interface ConnectOptions {
 export const CONNECT_OPTIONS: KnownOptions<ConnectOptions> = {
   nodes: 'other',
   url: 'other',
+  discover: 'boolean',
   user: 'other',
   password: 'other',
   passwordFile: 'other',
@@ -94,7 +99,12 @@ export async function connectOnPlatform(
   for (const level of [readLevel, writeLevel]) if (level !== undefined) checkConsistencyLevel(level);
   const setup = connectionSetupOf({ user, password, tls: tls === true ? {} : tls || undefined }, bucket);
   const hasLogin = (user ?? password) !== undefined;
-  const endpoints = new RingEndpoints(platform, { seeds: nodes, setup, hasLogin, limits: DEFAULT_PIPELINE_LIMITS });
+  const endpoints = new RingEndpoints(platform, {
+    seeds: nodes,
+    setup,
+    hasLogin,
+    discovers: options.discover !== false,
+  });
   try {
     await endpoints.begin();
   } catch (error) {

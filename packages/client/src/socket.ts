@@ -14,7 +14,8 @@ const READ_BYTES = 64 * 1024;
 
 export const NODE_JS_PLATFORM: ClientPlatform = {
   clock: NODE_JS_CLOCK,
-  dial: createDialer(undefined, new Uint8Array(READ_BYTES)),
+  // Each call, wait and subscription has a timer that keeps the process alive, so an idle client need not.
+  dial: createDialer(undefined, new Uint8Array(READ_BYTES), 'background'),
   freshBytes: (count) => randomBytes(count),
   fraction: () => Math.random(),
 };
@@ -22,8 +23,13 @@ export const NODE_JS_PLATFORM: ClientPlatform = {
 /**
  * Returns a function that opens TCP or TLS connections. If `lookup` is given, it is used instead of Node's DNS lookup.
  * If `buffer` is given, all connections read into it, instead of allocating memory for each read.
+ * Connections in the `background` do not keep the process alive.
  */
-export function createDialer(lookup: LookupFunction | undefined, buffer?: Uint8Array): ClientPlatform['dial'] {
+export function createDialer(
+  lookup: LookupFunction | undefined,
+  buffer?: Uint8Array,
+  kind?: 'background',
+): ClientPlatform['dial'] {
   return (address, events, tls) => {
     const colon = address.lastIndexOf(':');
     const [host, port] = [address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1))];
@@ -36,6 +42,7 @@ export function createDialer(lookup: LookupFunction | undefined, buffer?: Uint8A
     };
     const options = { host, port, lookup, onread };
     const socket = (tls === undefined ? connect(options) : openTlsSocket(options, tls)).setNoDelay(true);
+    if (kind === 'background') socket.unref();
     let why = 'the other side closed the connection';
     socket.setTimeout(CONNECT_MS, () => {
       why =

@@ -11,8 +11,9 @@ const LARGEST_DELAY_MS = 2 ** 31 - 1;
 
 export const NODE_JS_CLOCK: CallTimeoutClock = {
   monotonicMs: () => performance.now(),
-  setTimer(delayMs, callback) {
+  setTimer(delayMs, callback, kind) {
     const timer = setTimeout(callback, Math.min(Math.ceil(delayMs), LARGEST_DELAY_MS));
+    if (kind === 'background') timer.unref();
     return { cancel: () => clearTimeout(timer) };
   },
 };

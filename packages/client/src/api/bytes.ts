@@ -52,3 +52,9 @@ export function bufferOf(bytes: Uint8Array): NodeBuffer {
 export function bytesToMapKey(bytes: Uint8Array): string {
   return bufferOf(bytes).toString('latin1');
 }
+
+/** Decodes UTF-8. Returns `undefined` for other bytes, which decoding would replace. */
+export function utf8TextOf(bytes: Uint8Array): string | undefined {
+  const text = bufferOf(bytes).toString();
+  return text.includes('\ufffd') && !Buffer.from(text).equals(bytes) ? undefined : text;
+}

@@ -2,10 +2,11 @@
  * Tracks the deadline and the abort signal of one library call. An interrupted write fails with `timed-out` or
  * `aborted` if it had not been sent yet, and with `unknown` otherwise.
  */
-import type { Clock } from '@torc/base/ports/clock';
+import type { Timer } from '@torc/base/ports/clock';
 import { TorcError, UnknownOutcome } from './errors.ts';
 import type { Level } from '@torc/base/consistency-level';
 import { checkConsistencyLevel } from './levels.ts';
+import type { KnownOptions } from './options.ts';
 
 export interface CallOptions {
   /** Consistency level. Default: the client's `readLevel` or `writeLevel`, otherwise `quorum`. */
@@ -16,7 +17,13 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-export type CallTimeoutClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
+export const CALL_OPTIONS: KnownOptions<CallOptions> = { level: 'other', timeoutMs: 'other', signal: 'other' };
+
+export interface CallTimeoutClock {
+  monotonicMs(): number;
+  /** The timer keeps the process alive, unless it is for the `background`. */
+  setTimer(delayMs: number, callback: () => void, kind?: 'background'): Timer;
+}
 
 export class PendingCall {
   readonly level: Level | undefined;
@@ -30,6 +37,8 @@ export class PendingCall {
   runsScript = false;
   /** Whether the reply's bytes are only parsed or copied, and never reach the application. */
   isReplyTransient = false;
+  /** Called once when a call whose work returned a promise has ended in any way. */
+  onEnd: (() => void) | undefined;
   readonly #clock: CallTimeoutClock;
   readonly #signal: AbortSignal | undefined;
   #interruption: TorcError | undefined;
@@ -81,6 +90,8 @@ export class PendingCall {
         timer.cancel();
         signal?.removeEventListener('abort', onAbort);
         this.#interruptListeners = [];
+        this.onEnd?.();
+        this.onEnd = undefined;
       };
       const fail = (error: unknown): void => {
         finish();

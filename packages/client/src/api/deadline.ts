@@ -30,6 +30,14 @@ export class Deadline {
     return this.#calls.run(this.callOptions(), true, work);
   }
 
+  /** Limits the wait for an asynchronous schema, which validates a reply that has already arrived. */
+  limit<T>(value: T | Promise<T>): T | Promise<T> {
+    if (!(value instanceof Promise)) return value;
+    value.catch(() => {});
+    const timeoutMs = Math.max(1, this.#endMs - this.#calls.clock.monotonicMs());
+    return this.#calls.runStep({ ...this.#options, timeoutMs }, false, () => value);
+  }
+
   /** Like `waitFor`, for the application's function. It is not blamed for a timeout while `isReading` from a node. */
   async waitForFunction<T>(work: () => Promise<T>, isReading?: () => boolean): Promise<T> {
     let running: PendingCall | undefined;

@@ -1,5 +1,5 @@
 /**
- * Makes one store's updates of a key run in turn, so that they do not conflict with each other.
+ * Makes one store's calls on a key run in turn.
  *
  * 1. A call joins the queues of all its keys at once. It thus waits only for older calls, and there is no deadlock.
  * 2. A call that stops waiting does not let the later calls overtake the earlier ones.
@@ -19,6 +19,10 @@ interface Queue {
 export class KeyQueues {
   readonly #queues = new Map<string, Queue>();
 
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
   isBusy(name: string): boolean {
     return this.#queues.has(name);
   }
@@ -30,7 +34,7 @@ export class KeyQueues {
     work: () => Promise<T>,
   ): Promise<T> {
     if (names.some((name) => (this.#queues.get(name)?.callCount ?? 0) >= MAX_CALLS_PER_KEY)) {
-      throw new TorcError('busy', `${MAX_CALLS_PER_KEY} updates of one key are already waiting: nothing was written`);
+      throw new TorcError('busy', `${MAX_CALLS_PER_KEY} calls on one key are already waiting: nothing was written`);
     }
     const queues = names.map((name) => this.#join(name));
     const earlier = queues.flatMap(({ tail }) => tail ?? []);

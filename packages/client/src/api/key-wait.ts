@@ -5,8 +5,11 @@
  */
 import type { NodeBuffer } from './bytes.ts';
 import type { CallOptions } from './call.ts';
+import { cancellable } from './cancellable.ts';
+import { Deadline } from './deadline.ts';
 import { TorcError, type TorcErrorCode } from './errors.ts';
-import type { StoreCalls } from './store-calls.ts';
+import { type KnownOptions, warnOfIgnoredOptions } from './options.ts';
+import { closedError, type StoreCalls } from './store-calls.ts';
 
 /** Intervals between reads, with and without reports of changes. Published in `docs/reference/limits.md`. */
 const POLL_MS = { tracked: 5000, untracked: 250 };
@@ -24,6 +27,8 @@ export interface WatchOptions extends Pick<CallOptions, 'level'> {
   /** Ends the loop without an error. */
   readonly signal?: AbortSignal;
 }
+
+const WATCH_OPTIONS: KnownOptions<WatchOptions> = { level: 'other', signal: 'other' };
 
 export class KeyWait {
   readonly #calls: StoreCalls;
@@ -73,7 +78,7 @@ export class KeyWait {
   }
 
   #check(): void {
-    if (this.#calls.isClosed) throw new TorcError('closed', 'the store is closed');
+    if (this.#calls.isClosed) throw closedError();
     if (this.#signal?.aborted === true) {
       throw new TorcError('aborted', 'the call was aborted', { cause: this.#signal.reason });
     }
@@ -110,13 +115,42 @@ async function outcomeOf<T>(probe: Probe<T>): Promise<{ readonly found?: T | und
   }
 }
 
-/** Yields a string's current value, and then each different one that a read finds. */
-export async function* watchKey(
-  calls: StoreCalls,
-  key: Uint8Array,
+interface Watched<T> {
+  readonly calls: StoreCalls;
+  readonly key: Uint8Array;
+  /** Converts a value for the application. The result must not share memory with `bytes`. */
+  decode(bytes: NodeBuffer): T | Promise<T>;
+}
+
+/**
+ * Yields a string's current value, and then each different one that a read finds. The first `next` calls `prepare`, and
+ * rejects with its error.
+ */
+export function watchKey<T>(
+  prepare: () => Watched<T>,
   options: WatchOptions,
-): AsyncGenerator<NodeBuffer | undefined, void, undefined> {
-  if (calls.isClosed) throw new TorcError('closed', 'the store is closed');
+): AsyncGenerator<T | undefined, void, undefined> {
+  warnOfIgnoredOptions('watch', options, WATCH_OPTIONS);
+  const controller = new AbortController();
+  const abort = (): void => controller.abort();
+  async function* values(): AsyncGenerator<T | undefined, void, undefined> {
+    if (options.signal?.aborted === true) abort();
+    options.signal?.addEventListener('abort', abort);
+    try {
+      yield* valuesOf(prepare(), { ...options, signal: controller.signal });
+    } finally {
+      options.signal?.removeEventListener('abort', abort);
+    }
+  }
+  return cancellable(values(), abort);
+}
+
+async function* valuesOf<T>(
+  watched: Watched<T>,
+  options: WatchOptions,
+): AsyncGenerator<T | undefined, void, undefined> {
+  const { calls, key } = watched;
+  if (calls.isClosed) throw closedError();
   const wait = new KeyWait(calls, key, options.signal);
   let last: { readonly value: Buffer | null } | undefined;
   const readIfChanged = async (): Promise<typeof last> => {
@@ -127,8 +161,7 @@ export async function* watchKey(
   try {
     for (;;) {
       last = await wait.until(readIfChanged);
-      // The application gets a copy, because it may modify the bytes.
-      yield last?.value ? Buffer.from(last.value) : undefined;
+      yield last?.value ? await new Deadline(calls, options).limit(watched.decode(last.value)) : undefined;
     }
   } catch (error) {
     const isEnded = error instanceof TorcError && (error.code === 'aborted' || calls.isClosed);

@@ -43,7 +43,8 @@ export class Session {
 
   /** Like `Store.get`, with the session's guarantees. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return resolveSiblingsToSingleValue(await this.read(key, options), options.resolver);
+    const { resolver, ...others } = options;
+    return resolveSiblingsToSingleValue(await this.read(key, others), resolver);
   }
 
   /** Like `Store.read`, with the session's guarantees. */

@@ -1,4 +1,11 @@
-/** The state that the calls of one store share: its driver, its default timeout, its queues, and whether it is open. */
+/**
+ * The state that the calls of one store share: its driver, its default timeout, its queues, and whether it is open.
+ *
+ * 1. Commands on a key reach the driver in the order of their calls, even if one waits for an asynchronous schema.
+ * 2. `close` refuses new calls at once, and closes the driver when the submitted ones have ended. Each of those has a
+ *    timeout.
+ */
+import { bytesToMapKey } from './bytes.ts';
 import { type CallOptions, type CallTimeoutClock, PendingCall } from './call.ts';
 import type { StoreDriver } from './driver.ts';
 import { TorcError } from './errors.ts';
@@ -6,14 +13,22 @@ import { KeyQueues } from './key-queues.ts';
 import type { RawCommand } from './raw-command.ts';
 import type { ScriptValue } from './script-value.ts';
 
+type Words = RawCommand['words'];
+
 export class StoreCalls {
   readonly driver: StoreDriver;
   readonly clock: CallTimeoutClock;
   /** Default timeout of a call, in ms. */
   readonly timeoutMs: number;
+  /** Updates and transactions wait here. Other calls must not, because the function of an update may make them. */
   readonly queues: KeyQueues = new KeyQueues();
   /** Each of these is called when the store closes. Its owner removes it when it no longer waits. */
   readonly closeListeners: Set<() => void> = new Set();
+  /** The commands that are not ready for the driver yet, and later ones on their keys. Usually empty. */
+  readonly #unsent = new KeyQueues();
+  /** The number of calls that `close` has to wait for. */
+  #pendingCount = 0;
+  #onDrained: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(driver: StoreDriver, clock: CallTimeoutClock, timeoutMs: number) {
@@ -28,31 +43,75 @@ export class StoreCalls {
 
   /** Runs `work` as one call, which ends at its timeout or when it is aborted. */
   run<T>(options: CallOptions, isWrite: boolean, work: (call: PendingCall) => T | Promise<T>): Promise<T> {
+    return this.isClosed ? Promise.reject(closedError()) : this.runStep(options, isWrite, work);
+  }
+
+  /** Like `run`, for a later step of a call that began while the store was open. */
+  runStep<T>(options: CallOptions, isWrite: boolean, work: (call: PendingCall) => T | Promise<T>): Promise<T> {
     try {
-      const call = this.#begin(options, isWrite);
+      const call = new PendingCall(this.clock, options, this.timeoutMs, isWrite);
       return call.run(() => work(call));
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
+  /** Calls `send` after the earlier commands on `keys` were sent, and makes `close` wait for the end of the call. */
+  submit<T>(call: PendingCall, keys: Words, send: () => T | Promise<T>): T | Promise<T> {
+    return this.#delayClose(call, this.inOrder(call, keys, send));
+  }
+
+  /** Like `submit`, for a call that `close` interrupts. Of `words`, any bytes count as a key. */
+  inOrder<T>(call: PendingCall, words: Words, send: () => T | Promise<T>): T | Promise<T> {
+    if (this.#unsent.isEmpty) return send();
+    const names = namesOf(words);
+    return names.some((name) => this.#unsent.isBusy(name)) ? this.#sendLater(call, names, undefined, send) : send();
+  }
+
   /** Sends a command that the library has built itself to the node of `key`. Copy any bytes that you pass on. */
   send(
     access: RawCommand['access'],
     key: Uint8Array,
-    words: RawCommand['words'],
+    words: Words | Promise<Words>,
     options: CallOptions,
   ): Promise<ScriptValue> {
-    const command = { words, key, access, mayBlock: false, runsScript: false };
     return this.run(options, access === 'write', (call) => {
-      call.isReplyTransient = true;
-      return this.driver.command(command, call);
+      const send = (ready: Words): ScriptValue | Promise<ScriptValue> => this.command(call, access, key, ready);
+      if (words instanceof Promise) return this.#delayClose(call, this.#sendLater(call, namesOf([key]), words, send));
+      const reply = this.inOrder(call, keysOf(words, key), () => send(words));
+      // Such a read belongs to a wait or to an atomic change, which end when the store closes.
+      return access === 'current-read' ? reply : this.#delayClose(call, reply);
     });
+  }
+
+  /** Passes a command of the library to the driver at once. */
+  command(
+    call: PendingCall,
+    access: RawCommand['access'],
+    key: Uint8Array,
+    words: Words,
+  ): ScriptValue | Promise<ScriptValue> {
+    call.isReplyTransient = true;
+    return this.driver.command({ words, key, access, mayBlock: false, runsScript: false }, call);
+  }
+
+  /** Runs a call of several steps, for which `close` waits. Later commands on `keys` wait for it too. */
+  async runSteps<T>(keys: Words, options: CallOptions, work: () => Promise<T>): Promise<T> {
+    if (this.isClosed) throw closedError();
+    this.#pendingCount += 1;
+    try {
+      return await this.#unsent.run(namesOf(keys), (turn) => this.runStep(options, true, () => turn), work);
+    } finally {
+      this.#onCallEnd();
+    }
   }
 
   /** Yields pages of the keys that start with `prefix`. The timeout applies to each page. */
   pages(prefix: Uint8Array, options: CallOptions): AsyncIterable<readonly Uint8Array[]> {
-    return this.driver.pages(prefix, () => this.#begin(options, false));
+    return this.driver.pages(prefix, () => {
+      if (this.isClosed) throw closedError();
+      return new PendingCall(this.clock, options, this.timeoutMs, false);
+    });
   }
 
   /** Runs `work` after this store's earlier updates of the keys have ended. `options` apply only to the wait. */
@@ -68,12 +127,53 @@ export class StoreCalls {
 
   close(): Promise<void> {
     for (const listener of this.closeListeners) listener();
-    this.#closing ??= this.driver.close();
+    this.#closing ??=
+      this.#pendingCount === 0
+        ? this.driver.close()
+        : new Promise<void>((resolve) => (this.#onDrained = resolve)).then(() => this.driver.close());
     return this.#closing;
   }
 
-  #begin(options: CallOptions, isWrite: boolean): PendingCall {
-    if (this.isClosed) throw new TorcError('closed', 'the store is closed');
-    return new PendingCall(this.clock, options, this.timeoutMs, isWrite);
+  async #sendLater<A, T>(
+    call: PendingCall,
+    names: readonly string[],
+    argument: A | Promise<A>,
+    send: (argument: A) => T | Promise<T>,
+  ): Promise<T> {
+    const interrupted = new Promise<void>((resolve) => call.whenInterrupted(resolve));
+    const wait = async <R>(event: R | Promise<R>): Promise<R> => {
+      const result = await Promise.race([event, interrupted]);
+      call.check();
+      return result as R;
+    };
+    // The reply is wrapped, so that the next command does not wait for it.
+    const { reply } = await this.#unsent.run(names, wait, async () => ({ reply: send(await wait(argument)) }));
+    return reply;
   }
+
+  #delayClose<T>(call: PendingCall, result: T | Promise<T>): T | Promise<T> {
+    if (!(result instanceof Promise)) return result;
+    this.#pendingCount += 1;
+    call.onEnd = this.#onCallEnd;
+    return result;
+  }
+
+  readonly #onCallEnd = (): void => {
+    this.#pendingCount -= 1;
+    if (this.#pendingCount === 0) this.#onDrained?.();
+  };
+}
+
+export function closedError(): TorcError {
+  return new TorcError('closed', 'the store is closed');
+}
+
+/** The keys of a command that the library has built. Only `MGET` and scripts can have more than the first. */
+function keysOf(words: Words, first: Uint8Array): Words {
+  if (words[0] === 'MGET') return words;
+  return words[0] === 'EVAL' || words[0] === 'EVAL_RO' ? words.slice(3, 3 + Number(words[2])) : [first];
+}
+
+function namesOf(words: Words): string[] {
+  return words.flatMap((word) => (typeof word === 'string' ? [] : bytesToMapKey(word)));
 }

@@ -6,20 +6,22 @@ import { groupBy } from '@torc/base/group-by';
 import { expiringIncrementWords } from './views/atomic/scripts.ts';
 import { type IncrementOptions, runTransaction, type Transaction } from './views/atomic/transaction.ts';
 import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer, isByteArray } from './bytes.ts';
-import type { CallTimeoutClock, CallOptions } from './call.ts';
+import { CALL_OPTIONS, type CallOptions, type CallTimeoutClock, type PendingCall } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
 import { type WatchOptions, watchKey } from './key-wait.ts';
+import { type KnownOptions, warnOfIgnoredOptions } from './options.ts';
 import { rawCommandOf } from './raw-command.ts';
 import type { Resolver } from './resolvers.ts';
 import type { ScriptValue } from './script-value.ts';
 import { Session } from './session.ts';
-import { StoreCalls } from './store-calls.ts';
+import { closedError, StoreCalls } from './store-calls.ts';
 import { Subscription } from './subscription.ts';
-import { durationWord, integerWord, nameBytes } from './views/command-words.ts';
+import { EXPIRY_OPTIONS, type KeyCommand, type PutManyOptions, WRITE_OPTIONS } from './views/backend.ts';
+import { durationWord, entriesOf, expiryWords, integerWord, nameBytes } from './views/command-words.ts';
 import { HashView } from './views/hash-view.ts';
-import { JsonCodec, type ViewOptions } from './views/json-codec.ts';
+import { type EncodedViewOptions, JsonCodec, type ViewOptions } from './views/codec/json-codec.ts';
 import { JsonView } from './views/json-view.ts';
 import { ListView } from './views/list-view.ts';
 import { SetView } from './views/set-view.ts';
@@ -79,6 +81,24 @@ export type BatchResult =
   | { readonly do: 'delete'; readonly removed: boolean }
   | { readonly do: 'failed'; readonly error: TorcError };
 
+const GET_OPTIONS: KnownOptions<GetOptions> = { resolver: 'other', ...CALL_OPTIONS };
+const UPDATE_OPTIONS: KnownOptions<Omit<PutOptions, 'context'>> = { id: 'other', ...WRITE_OPTIONS };
+const PUT_OPTIONS: KnownOptions<PutOptions> = { context: 'other', ...UPDATE_OPTIONS };
+const INCREMENT_OPTIONS: KnownOptions<IncrementOptions> = { expiresInMs: 'other', ...CALL_OPTIONS };
+const SCAN_OPTIONS: KnownOptions<ScanOptions> = { prefix: 'other', ...CALL_OPTIONS };
+const EVAL_OPTIONS: KnownOptions<EvalOptions> = { keys: 'other', args: 'other', ...CALL_OPTIONS };
+const PUBLISH_OPTIONS: KnownOptions<Omit<CallOptions, 'level'>> = { timeoutMs: 'other', signal: 'other' };
+const SUBSCRIBE_OPTIONS: KnownOptions<SubscribeOptions> = {
+  patterns: 'boolean',
+  onReconnect: 'other',
+  ...PUBLISH_OPTIONS,
+};
+const OPERATION_FIELDS: { readonly [Operation in BatchOperation as Operation['do']]: KnownOptions<Operation> } = {
+  get: { do: 'other', key: 'other', resolver: 'other' },
+  put: { do: 'other', key: 'other', value: 'other', context: 'other', id: 'other', ...EXPIRY_OPTIONS },
+  delete: { do: 'other', key: 'other' },
+};
+
 /** The limits and defaults of `Store`. Published in `docs/reference/limits.md`. */
 export const STORE_LIMITS: {
   /** Maximum number of operations in a batch. */
@@ -114,19 +134,25 @@ export class Store {
    * Returns a view of the JSON values whose keys start with `prefix`. Give their type as `json<Account>('account:')`,
    * or pass a schema, which also validates them. A view holds no resources.
    */
-  json<T = unknown, Input = T>(prefix = '', options: ViewOptions<T, Input> = {}): JsonView<T, Input> {
+  json<T, Stored = unknown>(prefix: string, options: EncodedViewOptions<T, Stored>): JsonView<T>;
+  json<T = unknown, Input = T>(prefix?: string, options?: ViewOptions<T, Input>): JsonView<T, Input>;
+  json<T, Input>(prefix = '', options: ViewOptions<T, Input> = {}): JsonView<T, Input> {
     nameBytes('prefix', prefix);
-    return new JsonView(this.#backend, prefix, new JsonCodec(options));
+    return new JsonView(this.#backend, prefix, new JsonCodec(options, `the view ${JSON.stringify(prefix)}`));
   }
 
   /** Returns a view of a hash whose values are JSON. */
-  hash<T = unknown, Input = T>(key: string, options: ViewOptions<T, Input> = {}): HashView<T, Input> {
-    return new HashView(this.#backend, key, new JsonCodec(options));
+  hash<T, Stored = unknown>(key: string, options: EncodedViewOptions<T, Stored>): HashView<T>;
+  hash<T = unknown, Input = T>(key: string, options?: ViewOptions<T, Input>): HashView<T, Input>;
+  hash<T, Input>(key: string, options: ViewOptions<T, Input> = {}): HashView<T, Input> {
+    return new HashView(this.#backend, key, new JsonCodec(options, 'a hash'));
   }
 
   /** Returns a view of a list whose elements are JSON. */
-  list<T = unknown, Input = T>(key: string, options: ViewOptions<T, Input> = {}): ListView<T, Input> {
-    return new ListView(this.#backend, key, new JsonCodec(options));
+  list<T, Stored = unknown>(key: string, options: EncodedViewOptions<T, Stored>): ListView<T>;
+  list<T = unknown, Input = T>(key: string, options?: ViewOptions<T, Input>): ListView<T, Input>;
+  list<T, Input>(key: string, options: ViewOptions<T, Input> = {}): ListView<T, Input> {
+    return new ListView(this.#backend, key, new JsonCodec(options, 'a list'));
   }
 
   /** Returns a view of a set of strings. To write a value, use `put`. */
@@ -139,6 +165,7 @@ export class Store {
 
   /** Returns a view of a sorted set of strings. */
   sortedSet<Member extends string = string>(key: string): SortedSetView<Member> {
+    warnOfIgnoredOptions('sortedSet', arguments[1], {});
     return new SortedSetView(this.#backend, key);
   }
 
@@ -148,11 +175,13 @@ export class Store {
    * retried until the timeout, and the last attempt may take as long again. After `unknown`, it is not repeated.
    */
   transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
+    warnOfIgnoredOptions('transaction', options, CALL_OPTIONS);
     return runTransaction(this.#backend, work, options);
   }
 
   /** Adds an integer to a counter atomically, and returns the sum, rounded above 2^53. A missing key starts at 0. */
   async increment(key: Bytes, by = 1, options: IncrementOptions = {}): Promise<number> {
+    warnOfIgnoredOptions('increment', options, INCREMENT_OPTIONS);
     const [name, amount] = [bytesOf('key', key), integerWord('the increment', by)];
     const words =
       options.expiresInMs === undefined
@@ -162,30 +191,43 @@ export class Store {
   }
 
   /** Like `JsonView.watch`, for a value of any bytes. */
-  async *watch(key: Bytes, options: WatchOptions = {}): AsyncGenerator<NodeBuffer | undefined, void, undefined> {
-    yield* watchKey(this.#calls, bytesOf('key', key), options);
+  watch(key: Bytes, options: WatchOptions = {}): AsyncGenerator<NodeBuffer | undefined, void, undefined> {
+    const decode = (bytes: Uint8Array): NodeBuffer => Buffer.from(bytes);
+    return watchKey(() => ({ calls: this.#calls, key: bytesOf('key', key), decode }), options);
   }
 
   /** Returns the value of a key, or `undefined` if it does not exist. Siblings are merged with `options.resolver`. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return resolveSiblingsToSingleValue(await this.read(key, options), options.resolver);
+    warnOfIgnoredOptions('get', options, GET_OPTIONS);
+    const reading = await this.#calls.run(options, false, (call) => this.#read(key, call));
+    return resolveSiblingsToSingleValue(reading, options.resolver);
   }
 
   /** Returns all values of a key, and the context for a write that supersedes them. */
   read(key: Bytes, options: CallOptions = {}): Promise<Reading> {
-    return this.#calls.run(options, false, (call) => this.#driver.read(bytesOf('key', key), call));
+    warnOfIgnoredOptions('read', options, CALL_OPTIONS);
+    return this.#calls.run(options, false, (call) => this.#read(key, call));
   }
 
   /** Writes a value. Resolves once it is durable on as many replicas as the consistency level requires. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Applied> {
-    return this.#calls.run(options, true, (call) =>
-      this.#driver.write(bytesOf('key', key), bytesOf('value', value), writeParametersOf(options), call),
-    );
+    warnOfIgnoredOptions('put', options, PUT_OPTIONS);
+    return this.#calls.run(options, true, (call) => this.#write(key, value, options, call));
+  }
+
+  /** Like `JsonView.putMany`, for keys and values of any bytes. */
+  async putMany(entries: Iterable<readonly [key: Bytes, value: Bytes]>, options: PutManyOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('putMany', options, WRITE_OPTIONS);
+    const expiry = expiryWords(options) ?? [];
+    const prepare = (): KeyCommand[] =>
+      entriesOf(entries).map(([key, value]) => ['SET', bytesOf('key', key), bytesOf('value', value), ...expiry]);
+    await this.#backend.writeMany(prepare, options);
   }
 
   /** Deletes a key, and returns whether it had a value. */
   delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
-    return this.#calls.run(options, true, (call) => this.#driver.remove(bytesOf('key', key), call));
+    warnOfIgnoredOptions('delete', options, CALL_OPTIONS);
+    return this.#calls.run(options, true, (call) => this.#remove(key, call));
   }
 
   /**
@@ -199,11 +241,13 @@ export class Store {
     change: (values: readonly NodeBuffer[]) => Bytes,
     options: Omit<PutOptions, 'context'> = {},
   ): Promise<Applied> {
+    warnOfIgnoredOptions('update', options, UPDATE_OPTIONS);
     const name = bytesToMapKey(bytesOf('key', key));
     const ownKey = ownBytes(key);
     return this.#calls.inTurn([name], options, async () => {
-      const { values, context } = await this.read(ownKey, options);
-      return this.put(ownKey, change(values), { ...options, context });
+      const { values, context } = await this.#calls.run(options, false, (call) => this.#read(ownKey, call));
+      const value = change(values);
+      return this.#calls.run(options, true, (call) => this.#write(ownKey, value, { ...options, context }, call));
     });
   }
 
@@ -212,6 +256,7 @@ export class Store {
    * sequence. The batch is not atomic, and the timeout applies to the whole batch.
    */
   async batch(operations: readonly BatchOperation[], options: CallOptions = {}): Promise<readonly BatchResult[]> {
+    warnOfIgnoredOptions('batch', options, CALL_OPTIONS);
     const { batchOperations, batchWindow } = STORE_LIMITS;
     if (operations.length > batchOperations) {
       throw new TorcError('invalid', `the batch exceeds the limit of ${batchOperations} operations: nothing was done`);
@@ -219,11 +264,11 @@ export class Store {
     const copied = operations.map(copyOf);
     const { clock, timeoutMs } = this.#calls;
     const endMs = clock.monotonicMs() + (options.timeoutMs ?? timeoutMs);
-    return runSequentiallyPerKey(
-      copied,
-      ({ key }) => bytesToMapKey(key),
-      batchWindow,
-      (operation) => this.#runOperation(operation, { ...options, timeoutMs: endMs - clock.monotonicMs() }),
+    if (this.#calls.isClosed) return copied.map(() => ({ do: 'failed', error: closedError() }));
+    const run = (operation: BatchOperation): Promise<BatchResult> =>
+      this.#runOperation(operation, { ...options, timeoutMs: endMs - clock.monotonicMs() });
+    return this.#calls.runSteps([], options, () =>
+      runSequentiallyPerKey(copied, ({ key }) => bytesToMapKey(key), batchWindow, run),
     );
   }
 
@@ -232,6 +277,7 @@ export class Store {
    * key that is added or deleted during the scan may or may not be returned.
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<NodeBuffer, void, undefined> {
+    warnOfIgnoredOptions('scan', options, SCAN_OPTIONS);
     const prefix = bytesOf('prefix', options.prefix ?? '');
     for await (const page of this.#calls.pages(prefix, options)) {
       for (const key of page) yield bufferOf(key);
@@ -240,7 +286,10 @@ export class Store {
 
   /** Checks whether a write that failed with `UnknownOutcome` was applied. Pass the `id` of that error. */
   resolve(key: Bytes, id: string, options: CallOptions = {}): Promise<Resolution> {
-    return this.#calls.run(options, false, (call) => this.#driver.resolve(bytesOf('key', key), id, call));
+    warnOfIgnoredOptions('resolve', options, CALL_OPTIONS);
+    return this.#calls.run(options, false, (call) =>
+      this.#calls.submit(call, [], () => this.#driver.resolve(bytesOf('key', key), id, call)),
+    );
   }
 
   /**
@@ -248,10 +297,12 @@ export class Store {
    * call fails with the code `script`, and the script's earlier writes stay.
    */
   eval(script: Bytes, options: EvalOptions = {}): Promise<ScriptValue> {
+    warnOfIgnoredOptions('eval', options, EVAL_OPTIONS);
     return this.#calls.run(options, true, (call) => {
       const keys = (options.keys ?? []).map((key) => bytesOf('key', key));
       const args = (options.args ?? []).map((arg) => bytesOf('argument', typeof arg === 'number' ? String(arg) : arg));
-      return this.#driver.eval(bytesOf('script', script), keys, args, call);
+      const source = bytesOf('script', script);
+      return this.#calls.submit(call, keys, () => this.#driver.eval(source, keys, args, call));
     });
   }
 
@@ -262,7 +313,14 @@ export class Store {
    * above its own timeout.
    */
   command(words: readonly (Bytes | number)[], options: CallOptions = {}): Promise<ScriptValue> {
-    return this.#calls.run(options, true, (call) => this.#driver.command(rawCommandOf(words), call));
+    warnOfIgnoredOptions('command', options, CALL_OPTIONS);
+    return this.#calls.run(options, true, (call) => {
+      const command = rawCommandOf(words);
+      const send = (): ScriptValue | Promise<ScriptValue> => this.#driver.command(command, call);
+      // Any argument may be a key.
+      const keys = command.words.slice(1);
+      return command.mayBlock ? this.#calls.inOrder(call, keys, send) : this.#calls.submit(call, keys, send);
+    });
   }
 
   /**
@@ -270,8 +328,11 @@ export class Store {
    * bucket. Messages are not stored, and arrive at most once.
    */
   publish(channel: Bytes, message: Bytes, options: Omit<CallOptions, 'level'> = {}): Promise<number> {
+    warnOfIgnoredOptions('publish', options, PUBLISH_OPTIONS);
     return this.#calls.run(options, true, (call) =>
-      this.#driver.publish(bytesOf('channel', channel), bytesOf('message', message), call),
+      this.#calls.submit(call, [], () =>
+        this.#driver.publish(bytesOf('channel', channel), bytesOf('message', message), call),
+      ),
     );
   }
 
@@ -280,6 +341,7 @@ export class Store {
    * apply only until then. A network client uses one connection for each subscription, and replaces it if it is lost.
    */
   async subscribe(channels: Bytes | readonly Bytes[], options: SubscribeOptions = {}): Promise<Subscription> {
+    warnOfIgnoredOptions('subscribe', options, SUBSCRIBE_OPTIONS);
     const names = [channels].flat().map((name) => bytesOf('channel', name));
     if (names.length === 0) throw new TorcError('invalid', 'a subscription needs at least one channel');
     const topics = { names, arePatterns: options.patterns === true };
@@ -301,9 +363,9 @@ export class Store {
   }
 
   /**
-   * Closes the store, ends its subscriptions and watches, and releases its resources. It is safe to call more than
-   * once. In a network client, pending calls fail with `closed`, except that writes which were already sent fail with
-   * `unknown`.
+   * Lets pending reads and writes finish, each within its timeout, and then releases the store's resources.
+   * Subscriptions and watches end at once. Waiting pops fail with `closed`, as do updates and transactions that have
+   * not sent their commit. It is safe to call more than once.
    */
   close(): Promise<void> {
     for (const subscription of this.#subscriptions) subscription.close();
@@ -315,21 +377,39 @@ export class Store {
     return this.close();
   }
 
+  #read(key: Bytes, call: PendingCall): Reading | Promise<Reading> {
+    const name = bytesOf('key', key);
+    return this.#calls.submit(call, [name], () => this.#driver.read(name, call));
+  }
+
+  #write(key: Bytes, value: Bytes, options: PutOptions, call: PendingCall): Applied | Promise<Applied> {
+    const [name, bytes, how] = [bytesOf('key', key), bytesOf('value', value), writeParametersOf(options)];
+    return this.#calls.submit(call, [name], () => this.#driver.write(name, bytes, how, call));
+  }
+
+  #remove(key: Bytes, call: PendingCall): boolean | Promise<boolean> {
+    const name = bytesOf('key', key);
+    return this.#calls.submit(call, [name], () => this.#driver.remove(name, call));
+  }
+
   async #runOperation(operation: BatchOperation, options: CallOptions): Promise<BatchResult> {
     try {
       // Do not start an operation after the batch's deadline.
       if (!((options.timeoutMs ?? 1) > 0))
         throw new TorcError('timed-out', 'the batch timed out before this operation started');
-      switch (operation.do) {
+      const all = { ...operation, ...options };
+      const run = <T>(work: (call: PendingCall) => T | Promise<T>): Promise<T> =>
+        this.#calls.runStep(all, operation.do !== 'get', work);
+      switch (all.do) {
         case 'get':
-          return { do: 'get', value: await this.get(operation.key, { ...operation, ...options }) };
-        case 'put':
           return {
-            do: 'put',
-            applied: await this.put(operation.key, operation.value, { ...operation, ...options }),
+            do: 'get',
+            value: resolveSiblingsToSingleValue(await run((call) => this.#read(all.key, call)), all.resolver),
           };
+        case 'put':
+          return { do: 'put', applied: await run((call) => this.#write(all.key, all.value, all, call)) };
         case 'delete':
-          return { do: 'delete', removed: await this.delete(operation.key, options) };
+          return { do: 'delete', removed: await run((call) => this.#remove(all.key, call)) };
       }
     } catch (error) {
       if (!(error instanceof TorcError)) throw error;
@@ -367,6 +447,10 @@ function writeParametersOf({ context, expiresInMs, expiresAtMs, id }: PutOptions
 
 /** Copies the operation's arrays, because the caller may modify them before the operation runs. */
 function copyOf(operation: BatchOperation): BatchOperation & { readonly key: Uint8Array } {
+  if (!Object.hasOwn(OPERATION_FIELDS, operation.do)) {
+    throw new TorcError('invalid', "the field do of a batch's operation must be get, put or delete: nothing was done");
+  }
+  warnOfIgnoredOptions(`a batch's ${operation.do}`, operation, OPERATION_FIELDS[operation.do]);
   const key = bytesOf('key', operation.key);
   if (operation.do !== 'put') return { ...operation, key };
   const id = operation.id === undefined ? {} : { id: ownBytes(operation.id) };

@@ -1,5 +1,6 @@
 /** The messages of a `Store.subscribe` call, queued until the application reads them. */
 import { bufferOf, type NodeBuffer } from './bytes.ts';
+import { cancellable } from './cancellable.ts';
 import type { MessageSink } from './driver.ts';
 import { TorcError } from './errors.ts';
 
@@ -37,14 +38,19 @@ export class Subscription implements AsyncIterable<Message> {
   constructor(onReconnect: (() => void) | undefined) {
     this.sink = {
       message: (channel, payload, pattern) => this.#add(channel, payload, pattern),
-      reconnected: () => onReconnect && queueMicrotask(onReconnect),
+      reconnected: () => void Promise.resolve().then(onReconnect),
       failed: (error) => this.#finish(error),
       whenEnded: (listener) => (this.#end === undefined ? void this.#onEnd.push(listener) : listener()),
     };
   }
 
   /** Yields the messages in the order in which they arrived. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<Message, void, undefined> {
+  [Symbol.asyncIterator](): AsyncGenerator<Message, void, undefined> {
+    const messages = this.#messages();
+    return this.#isRead ? messages : cancellable(messages, () => this.close());
+  }
+
+  async *#messages(): AsyncGenerator<Message, void, undefined> {
     if (this.#isRead) throw new TorcError('invalid', 'a subscription can be read by only one loop');
     this.#isRead = true;
     try {

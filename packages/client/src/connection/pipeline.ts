@@ -29,7 +29,7 @@ export interface PipelineLimits {
   readonly bytes: number;
 }
 
-/** The default limits on one connection's pending requests. Published in `docs/reference/limits.md`. */
+/** The default limits on one connection's pending requests. */
 export const DEFAULT_PIPELINE_LIMITS: PipelineLimits = { requests: 4096, bytes: 64 * 1024 * 1024 };
 
 /**
@@ -86,6 +86,7 @@ interface PendingRequest {
 export class Pipeline {
   /** Receives the RESP3 messages that answer no request. */
   onPush: ((push: PushReply) => void) | undefined;
+  onFirstAnswer: (() => void) | undefined;
   readonly #connection: ClientConnection;
   readonly #limits: PipelineLimits;
   #waiting: PendingRequest[] = [];
@@ -109,7 +110,10 @@ export class Pipeline {
     this.#limits = limits;
     this.#onEnd = onEnd;
     const events: ClientConnectionEvents = {
-      ready: () => this.#flush(),
+      ready: () => {
+        if (requests.length > 0) this.#answered();
+        this.#flush();
+      },
       received: () => (this.#receivedChunks += 1),
       reply: (reply) => this.#answer(reply),
       push: (push) => this.onPush?.(push),
@@ -121,7 +125,7 @@ export class Pipeline {
     );
   }
 
-  /** Whether any request has been answered. */
+  /** Whether the setup has succeeded, or any other request has been answered. */
   get hasAnswered(): boolean {
     return this.#hasAnswered;
   }
@@ -149,12 +153,6 @@ export class Pipeline {
     });
   }
 
-  /** Throws `PipelineFull` unless there is room for this number of requests with this total size. */
-  requireRoom(requests: number, bytes: number): void {
-    const isFull = this.#waiting.length + requests > this.#limits.requests || this.#bytes + bytes > this.#limits.bytes;
-    if (isFull) throw new PipelineFull('too many pending requests on this connection');
-  }
-
   /** Closes the connection as soon as no caller is waiting for a reply. No new requests may follow. */
   retire(): void {
     this.#isRetired = true;
@@ -172,7 +170,8 @@ export class Pipeline {
     if (unsentCount >= Math.max(EARLY_BATCH_REQUESTS, this.#sentCount)) return this.#flush();
     if (this.#isFlushing) return;
     this.#isFlushing = true;
-    queueMicrotask(() => {
+    // The fake timers of Jest replace `queueMicrotask`.
+    void Promise.resolve().then(() => {
       this.#isFlushing = false;
       this.#flush();
     });
@@ -216,9 +215,15 @@ export class Pipeline {
     if (first === undefined) throw new CodecError('received a reply without a pending request');
     this.#sentCount -= 1;
     this.#bytes -= first.bytes.length;
-    this.#hasAnswered = true;
+    this.#answered();
     first.resolve(reply);
     if (this.#isRetired) this.retire();
+  }
+
+  #answered(): void {
+    if (this.#hasAnswered) return;
+    this.#hasAnswered = true;
+    this.onFirstAnswer?.();
   }
 
   #end(end: ConnectionEnd): void {

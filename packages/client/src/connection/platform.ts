@@ -1,13 +1,13 @@
 /** The client's interface to the network, the clock and randomness. `../socket.ts` has the real implementation. */
-import type { Clock } from '@torc/base/ports/clock';
 import type { ClientSocket, ClientSocketEvents } from '@torc/wire/resp/client-connection';
+import type { CallTimeoutClock } from '../api/call.ts';
 import type { TlsOptions } from './setup.ts';
 
 /**
  * The client's access to the network, the clock and randomness. Implementations never invoke a callback synchronously.
  */
 export interface ClientPlatform {
-  readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  readonly clock: CallTimeoutClock;
   /**
    * Connects to `host:port` (an IPv6 address is in brackets). With `tls`, `opened` fires after the server's certificate
    * has been verified.

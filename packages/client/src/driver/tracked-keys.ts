@@ -30,7 +30,7 @@ export class TrackedKeys {
       if (!listeners.delete(listener) || listeners.size > 0) return;
       this.#listeners.delete(name);
       if (this.#listeners.size === 0 && !this.#isClosed)
-        this.#idleTimer = this.#clock.setTimer(LINGER_MS, this.#onIdle);
+        this.#idleTimer = this.#clock.setTimer(LINGER_MS, this.#onIdle, 'background');
     };
   }
 

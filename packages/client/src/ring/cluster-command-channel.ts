@@ -13,7 +13,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { PendingCall } from '../api/call.ts';
 import type { KeyTracking, MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
-import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
+import { ConnectionLost } from '../connection/pipeline.ts';
 import type { ClientPlatform } from '../connection/platform.ts';
 import { formatHostPort } from '../connection/redis-url.ts';
 import { isAuthError } from '../connection/setup.ts';
@@ -21,6 +21,8 @@ import { errorOfReply, toUnknownOutcomeError } from '../driver/reply-parsers.ts'
 import type { CommandChannel, Request } from '../driver/channel.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { RingEndpoints } from './endpoints.ts';
+import { Lanes, type Route } from './lanes.ts';
+import { NodeRotation } from './node-rotation.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import { SubscriberLink } from './subscriber-link.ts';
 import { TrackingLink } from './tracking-link.ts';
@@ -42,6 +44,7 @@ export class ClusterCommandChannel implements CommandChannel {
   readonly #platform: ClientPlatform;
   readonly #endpoints: RingEndpoints;
   readonly #budget: RetryBudget;
+  readonly #lanes: Lanes;
   readonly #tracking: TrackingLink;
   /**
    * Whether the servers support the `MET` command option, which makes a reply say whether the operation was
@@ -53,6 +56,7 @@ export class ClusterCommandChannel implements CommandChannel {
     this.#platform = platform;
     this.#endpoints = endpoints;
     this.#budget = budget;
+    this.#lanes = new Lanes(platform.clock);
     this.#tracking = new TrackingLink(platform, endpoints);
   }
 
@@ -70,8 +74,8 @@ export class ClusterCommandChannel implements CommandChannel {
   }
 
   subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): Promise<void> {
-    const addresses = (): string[] => this.#endpoints.inOrder(undefined).map(({ address }) => address);
-    return new SubscriberLink(this.#platform, { setup: this.#endpoints.setup, topics, sink, call, addresses }).ready;
+    const nodes = new NodeRotation(this.#endpoints, this.#platform.fraction());
+    return new SubscriberLink(this.#platform, { setup: this.#endpoints.setup, topics, sink, call, nodes }).ready;
   }
 
   /** Sends a request, and retries it on other nodes where that is safe. */
@@ -83,10 +87,9 @@ export class ClusterCommandChannel implements CommandChannel {
     if (levelDenial !== undefined && (request.connectionLevel ?? 'quorum') !== 'quorum') {
       throw new TorcError('denied', levelDenial);
     }
-    const tried: Endpoint[] = [];
-    const first = this.#send(this.#next(request, call, tried), request, call);
+    const first = this.#send(this.#next(request, call), request, call);
     // Nearly every first attempt succeeds, and that case costs less without an asynchronous function.
-    const recover = (): Promise<Reply> => this.#recover(first, request, call, tried);
+    const recover = (): Promise<Reply> => this.#recover(first, request, call);
     return first.reply.then((reply) => {
       if (reply instanceof ErrorReply) return recover();
       this.#budget.succeeded();
@@ -95,7 +98,8 @@ export class ClusterCommandChannel implements CommandChannel {
   }
 
   /** Handles the failure of the first attempt. */
-  async #recover(first: Sent, request: Request, call: PendingCall, tried: Endpoint[]): Promise<Reply> {
+  async #recover(first: Sent, request: Request, call: PendingCall): Promise<Reply> {
+    const tried = new Set<Endpoint>();
     // True once a write has been sent without a reply arriving. From then on the write may have been applied, so the
     // call must not fail with an error code that means "nothing was written".
     let isOpen = false;
@@ -108,6 +112,7 @@ export class ClusterCommandChannel implements CommandChannel {
         this.#budget.succeeded();
         return outcome.reply;
       }
+      tried.add(sent.nodes.preferred).add(sent.nodes.used);
       const { mayTryAgain, isLost } = outcome;
       const isUnreached = outcome.error.cause instanceof ConnectionLost;
       if (!isUnreached) refusal = outcome.error;
@@ -122,32 +127,33 @@ export class ClusterCommandChannel implements CommandChannel {
     }
   }
 
-  /** Picks the next node to try, preferring one that this call has not tried yet. */
-  #next({ key, readsAnyReplica }: Request, { isWrite }: PendingCall, tried: Endpoint[]): Endpoint {
+  /** Orders the nodes for the next attempt, with those that this call has already tried at the end. */
+  #next({ key, readsAnyReplica }: Request, { isWrite }: PendingCall, tried?: Set<Endpoint>): Route {
     const read = readsAnyReplica === true ? 'reads-any-copy' : undefined;
     const endpoints = this.#endpoints.inOrder(key, isWrite ? 'writes' : read);
-    if (endpoints.every((one) => tried.includes(one))) tried.length = 0;
-    const endpoint = endpoints.find((one) => !tried.includes(one));
-    if (endpoint === undefined) throw new TorcError('unavailable', 'the client has no node address to try');
-    tried.push(endpoint);
-    return endpoint;
+    if (tried === undefined) return endpoints as Route;
+    if (endpoints.every((one) => tried.has(one))) tried.clear();
+    return endpoints.toSorted((a, b) => Number(tried.has(a)) - Number(tried.has(b))) as readonly Endpoint[] as Route;
   }
 
-  #send(endpoint: Endpoint, request: Request, call: PendingCall): Sent {
+  #send(route: Route, request: Request, call: PendingCall): Sent {
     const { args } = request;
     // If the command specifies no consistency level, reset the connection's level to `quorum`. Otherwise the command
     // would run at the level that an earlier call set on this connection.
     const connectionLevel = request.connectionLevel ?? (args.includes('LEVEL') ? undefined : 'quorum');
     const asksMet = request.wantsMet === true && this.#knowsMet;
-    try {
-      const reply =
-        request.mayBlock === true
+    const nodes = { preferred: route[0], used: route[0] };
+    const reply = this.#lanes.send(route, request, call, (endpoint) => {
+      nodes.used = endpoint;
+      try {
+        return request.mayBlock === true
           ? endpoint.askOnOwnConnection(args, call, connectionLevel)
           : endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel);
-      return { endpoint, asksMet, reply };
-    } catch (error) {
-      return { endpoint, asksMet, reply: Promise.reject(error) };
-    }
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    });
+    return { nodes, asksMet, reply };
   }
 
   async #outcomeOf(sent: Sent, request: Request, call: PendingCall, redirects = 0): Promise<Attempt> {
@@ -158,19 +164,16 @@ export class ClusterCommandChannel implements CommandChannel {
       if (host !== undefined && redirects < MAX_REDIRECTS) {
         call.check();
         const target = this.#endpoints.redirected(formatHostPort(host, Number(port)));
-        return await this.#outcomeOf(this.#send(target, request, call), request, call, redirects + 1);
+        return await this.#outcomeOf(this.#send([target], request, call), request, call, redirects + 1);
       }
       const error = errorOfReply(reply, call) as TorcError;
       if (sent.asksMet && error.message === 'ERR syntax error') {
         this.#knowsMet = false;
-        return await this.#outcomeOf(this.#send(sent.endpoint, request, call), request, call);
+        return await this.#outcomeOf(this.#send([sent.nodes.used], request, call), request, call);
       }
       const mayTryAgain = error.code === 'unavailable' || (error.code === 'timed-out' && !call.isWrite);
       return { error, mayTryAgain, isLost: false };
     } catch (error) {
-      if (error instanceof PipelineFull) {
-        return { error: new TorcError('busy', error.message, { cause: error }), mayTryAgain: false, isLost: false };
-      }
       if (error instanceof TorcError) return { error, mayTryAgain: false, isLost: false };
       if (!(error instanceof ConnectionLost)) throw error;
       const { wasSent, message } = error;
@@ -188,9 +191,10 @@ export class ClusterCommandChannel implements CommandChannel {
   }
 }
 
-/** A request that was handed to an endpoint. */
+/** A request that was handed to a lane. */
 interface Sent {
-  readonly endpoint: Endpoint;
+  /** `used` is set when the request leaves its lane. */
+  readonly nodes: { readonly preferred: Endpoint; readonly used: Endpoint };
   readonly asksMet: boolean;
   readonly reply: Promise<Reply>;
 }

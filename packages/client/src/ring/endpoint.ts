@@ -14,11 +14,19 @@ import type { Argument } from '../driver/channel.ts';
 
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
+/** A connection that has not answered its first request after this long is replaced. */
+const PROBE_MS = 3000;
+
+const PING = encodeRespCommand(['PING']);
+const INTERNAL = { isOver: false, isInternal: true, onSend: (): void => {} };
+/** The lanes limit the requests of an endpoint. */
+const NO_LIMITS: PipelineLimits = { requests: Infinity, bytes: Infinity };
 
 export interface EndpointOptions {
   readonly address: string;
   readonly setup: ConnectionSetup;
-  readonly limits: PipelineLimits;
+  /** Whether the application has given this address. */
+  readonly isSeed: boolean;
   /** Called when the connection fails. */
   readonly lost: () => void;
 }
@@ -38,6 +46,9 @@ export class Endpoint {
   #isClosed = false;
   #failures = 0;
   #backoffUntilMs = 0;
+  #dialedMs = 0;
+  #hasEverAnswered = false;
+  readonly #connectListeners = new Set<() => void>();
 
   constructor(platform: ClientPlatform, options: EndpointOptions) {
     this.address = options.address;
@@ -50,6 +61,50 @@ export class Endpoint {
     return this.#backoffUntilMs > 0 && this.#platform.clock.monotonicMs() < this.#backoffUntilMs;
   }
 
+  /** Whether the node has answered on the current connection. A proxy may accept a connection that leads nowhere. */
+  get isConnected(): boolean {
+    return this.#pipeline !== undefined && this.#pipeline.hasAnswered && !this.#pipeline.hasEnded;
+  }
+
+  get isConnecting(): boolean {
+    return this.#pipeline !== undefined && !this.#pipeline.hasAnswered && !this.#pipeline.hasEnded;
+  }
+
+  /** Whether the client has reason to believe that its packets can reach this address. */
+  get isKnownRoute(): boolean {
+    return this.#options.isSeed || this.#hasEverAnswered;
+  }
+
+  /** For how long the endpoint has been connecting, or `Infinity` if it is not, or if an earlier attempt has failed. */
+  get firstAttemptMs(): number {
+    const isFirst = this.isConnecting && this.#failures <= (this.#hasEverAnswered ? 1 : 0);
+    return isFirst ? this.#platform.clock.monotonicMs() - this.#dialedMs : Infinity;
+  }
+
+  /** Starts to connect, unless the node is in backoff. `listener` is called when the attempt succeeds or fails. */
+  connect(listener: () => void): void {
+    const isStuck = this.isConnecting && this.#platform.clock.monotonicMs() - this.#dialedMs > PROBE_MS;
+    if (isStuck) this.#replace(this.#pipeline as Pipeline);
+    if (this.#isClosed || this.isConnected || this.isPaused) return;
+    this.#connectListeners.add(listener);
+    if (this.isConnecting) return;
+    const pipeline = this.#connected();
+    // A setup request serves as the probe, and its user may not be allowed to PING. `#ended` handles a failure.
+    if (this.#options.setup.requests.length === 0) pipeline.ask(PING, INTERNAL).catch(() => {});
+  }
+
+  /** Replaces the current connection if the call times out, and nothing has arrived on it from now until then. */
+  failIfSilent(call: PendingCall): void {
+    const pipeline = this.#pipeline;
+    if (pipeline === undefined) return;
+    const { receivedChunks } = pipeline;
+    call.whenInterrupted(() => {
+      const isSilent = call.leftMs === 0 && pipeline.receivedChunks === receivedChunks && !pipeline.hasEnded;
+      if (isSilent && this.#pipeline === pipeline) this.#replace(pipeline);
+      else if (this.#retired.has(pipeline)) pipeline.retire();
+    });
+  }
+
   /**
    * Sends a command, or throws if that is impossible. `connectionLevel` is set on the connection first, for commands
    * that have no `LEVEL` option.
@@ -57,27 +112,11 @@ export class Endpoint {
   ask(args: readonly Argument[], call: PendingCall, connectionLevel?: Level): Promise<Reply> {
     if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
     const pipeline = this.#connected();
-    const receivedChunks = pipeline.receivedChunks;
-    call.whenInterrupted(() => {
-      // If the call timed out and nothing arrived on the connection since the call began, the connection may be dead.
-      // Open a new connection for later calls, but keep the old one open for pending calls that have not timed out yet.
-      if (call.leftMs === 0 && pipeline.receivedChunks === receivedChunks && this.#pipeline === pipeline) {
-        this.#pipeline = undefined;
-        this.#retired.add(pipeline);
-        this.#onFailure(pipeline);
-      }
-      if (this.#retired.has(pipeline)) pipeline.retire();
-    });
+    this.failIfSilent(call);
     const request = encodeRespCommand(args, allocatePooled);
     if (connectionLevel !== undefined && connectionLevel !== this.#connectionLevel) {
-      const level = levelBytes(connectionLevel);
-      // Check that the pipeline has room for both TORC.LEVEL and the command before queuing either. Otherwise
-      // TORC.LEVEL could be rejected for lack of room while a shorter command is accepted. `#connectionLevel` would
-      // then no longer match the server's state, and the connection would have to be closed while other calls are using
-      // it.
-      pipeline.requireRoom(2, level.length + request.length);
       this.#connectionLevel = connectionLevel;
-      this.#setLevel(pipeline, level);
+      this.#setLevel(pipeline, levelBytes(connectionLevel));
     }
     return pipeline.ask(request, call);
   }
@@ -129,10 +168,15 @@ export class Endpoint {
 
   #connected(): Pipeline {
     if (this.#pipeline !== undefined && !this.#pipeline.hasEnded) return this.#pipeline;
-    const { address, setup, limits } = this.#options;
-    const pipeline = new Pipeline(this.#platform, address, limits, () => this.#ended(pipeline), setup);
+    const { address, setup } = this.#options;
+    const pipeline = new Pipeline(this.#platform, address, NO_LIMITS, () => this.#ended(pipeline), setup);
     this.#pipeline = pipeline;
     this.#connectionLevel = 'quorum';
+    this.#dialedMs = this.#platform.clock.monotonicMs();
+    pipeline.onFirstAnswer = () => {
+      this.#hasEverAnswered = true;
+      this.#notifyListeners();
+    };
     return pipeline;
   }
 
@@ -142,8 +186,7 @@ export class Endpoint {
    * validation.
    */
   #setLevel(pipeline: Pipeline, level: Uint8Array): void {
-    const requester = { isOver: false, isInternal: true, onSend: (): void => {} };
-    pipeline.ask(level, requester).then(
+    pipeline.ask(level, INTERNAL).then(
       (reply) => {
         if (reply instanceof ErrorReply) pipeline.close();
       },
@@ -151,6 +194,19 @@ export class Endpoint {
         if (!(error instanceof ConnectionLost)) pipeline.close();
       },
     );
+  }
+
+  /** Later calls get a new connection. The old one stays open for the pending calls that have not timed out yet. */
+  #replace(pipeline: Pipeline): void {
+    this.#pipeline = undefined;
+    this.#retired.add(pipeline);
+    this.#onFailure(pipeline);
+    pipeline.retire();
+  }
+
+  #notifyListeners(): void {
+    for (const listener of this.#connectListeners) listener();
+    this.#connectListeners.clear();
   }
 
   #ended(pipeline: Pipeline): void {
@@ -162,6 +218,7 @@ export class Endpoint {
     this.#failures = hasAnswered ? 1 : this.#failures + 1;
     const pauseMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(this.#failures - 1, 10));
     this.#backoffUntilMs = this.#platform.clock.monotonicMs() + pauseMs * (0.5 + this.#platform.fraction() / 2);
+    this.#notifyListeners();
     this.#options.lost();
   }
 }

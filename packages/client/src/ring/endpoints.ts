@@ -9,7 +9,7 @@ import { ringPositionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { PendingCall } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
-import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection/pipeline.ts';
+import { ConnectionLost } from '../connection/pipeline.ts';
 import type { ClientPlatform } from '../connection/platform.ts';
 import { isAuthError, type ConnectionSetup } from '../connection/setup.ts';
 import { Endpoint } from './endpoint.ts';
@@ -28,7 +28,8 @@ export interface RingEndpointsOptions {
   readonly setup: ConnectionSetup;
   /** Whether the client logs in with credentials. If so, its user may be denied some commands. */
   readonly hasLogin: boolean;
-  readonly limits: PipelineLimits;
+  /** Whether to use the addresses that the nodes report, besides the seeds. */
+  readonly discovers: boolean;
 }
 
 export class RingEndpoints {
@@ -92,7 +93,7 @@ export class RingEndpoints {
     throw new TorcError('unavailable', `none of ${this.#options.seeds.join(', ')} can be reached${why}`, { cause });
   }
 
-  /** The nodes to try for a key: its replicas, then the others, and recently failed ones last. */
+  /** The nodes to try for a key: its replicas, and then the others. */
   inOrder(key: Uint8Array | undefined, access?: 'writes' | 'reads-any-copy'): readonly Endpoint[] {
     this.#refreshIfDue();
     const table = this.#table;
@@ -105,7 +106,7 @@ export class RingEndpoints {
     return this.#endpointsOf(first === undefined ? replicas : [first, ...replicas]);
   }
 
-  /** Returns the given nodes followed by all other known nodes, with recently failed ones moved to the end. */
+  /** Returns the given nodes followed by all other known nodes. */
   #endpointsOf(first: readonly string[]): readonly Endpoint[] {
     let endpoints = this.#orders.get(first);
     if (endpoints === undefined) {
@@ -113,12 +114,15 @@ export class RingEndpoints {
       endpoints = [...known].map((address) => this.#endpoint(address));
       this.#orders.set(first, endpoints);
     }
-    const paused = endpoints.filter(({ isPaused }) => isPaused);
-    return paused.length === 0 ? endpoints : [...endpoints.filter((endpoint) => !paused.includes(endpoint)), ...paused];
+    return endpoints;
   }
 
   /** Returns the endpoint that a `MOVED` reply names, and refreshes the slot table in the background. */
   redirected(address: string): Endpoint {
+    if (!this.#options.discovers && !this.#options.seeds.includes(address)) {
+      const cure = 'start the nodes without --redirect moved, or remove the option discover';
+      throw new TorcError('unsupported', `a node has redirected the call to ${address}: ${cure}`);
+    }
     this.refreshInBackground();
     return this.#endpoint(address);
   }
@@ -137,8 +141,10 @@ export class RingEndpoints {
   #endpoint(address: string): Endpoint {
     const known = this.#endpoints.get(address);
     if (known !== undefined) return known;
-    const { setup, limits } = this.#options;
-    const endpoint = new Endpoint(this.#platform, { address, setup, limits, lost: () => this.refreshInBackground() });
+    const { setup, seeds } = this.#options;
+    const isSeed = seeds.includes(address);
+    const endpoint = new Endpoint(this.#platform, { address, setup, isSeed, lost: () => this.refreshInBackground() });
+    if (this.#isClosed) endpoint.close();
     this.#endpoints.set(address, endpoint);
     return endpoint;
   }
@@ -157,13 +163,14 @@ export class RingEndpoints {
   /** Requests the slot table from each node in turn, until one answers. */
   async #ask(): Promise<void> {
     this.#refreshedMs = this.#platform.clock.monotonicMs();
-    for (const endpoint of this.#endpointsOf(NO_PREFERENCE).slice(0, MAX_ENDPOINTS)) {
+    const endpoints = this.#endpointsOf(NO_PREFERENCE).toSorted((a, b) => rankOf(a) - rankOf(b));
+    for (const endpoint of endpoints.slice(0, MAX_ENDPOINTS)) {
       if (this.#isClosed) return;
       try {
         if (await this.#askOne(endpoint)) return;
       } catch (error) {
         const isExpected = error instanceof TorcError || error instanceof CodecError;
-        if (!(isExpected || error instanceof ConnectionLost || error instanceof PipelineFull)) throw error;
+        if (!(isExpected || error instanceof ConnectionLost)) throw error;
         if (error instanceof ConnectionLost && error.isRefusal) this.#refusal = error.message;
         else this.#failure = error;
       }
@@ -183,10 +190,9 @@ export class RingEndpoints {
     }
     const table = SlotTable.of(reply);
     if (table.addresses.length > MAX_ENDPOINTS) throw new CodecError('the CLUSTER SLOTS reply lists too many nodes');
-    if (this.#table === undefined && table.addresses.length <= 1) {
-      // The first slot table that the client has received lists at most one node. Ignore the table, and keep using the
-      // address that the client was configured with. The address that the node reports could lead to a different
-      // server, if the client connects through a tunnel.
+    if (!this.#options.discovers || (this.#table === undefined && table.addresses.length <= 1)) {
+      // Ignore the table, and keep using the addresses that the client was configured with. The address that a single
+      // node reports could lead to a different server, if the client connects through a tunnel.
       if (this.#levelDenial === undefined) await this.#probeLevels(endpoint, call);
       this.#isStandalone = true;
       return true;
@@ -226,6 +232,11 @@ export class RingEndpoints {
       endpoint.close();
     }
   }
+}
+
+/** Orders the nodes by how likely they are to answer soon. */
+function rankOf({ isConnected, isKnownRoute, isPaused }: Endpoint): number {
+  return isConnected ? 0 : 1 + Number(!isKnownRoute) + 2 * Number(isPaused);
 }
 
 /**

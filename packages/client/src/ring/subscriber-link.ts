@@ -1,7 +1,7 @@
 /**
  * The connection of one subscription. Every node receives every message, so any node will do.
  *
- * 1. The first subscription fails after each known node has been tried once.
+ * 1. The first subscription fails after each known node has been tried.
  * 2. Afterwards, a lost connection is replaced by one to the next node, with a backoff, until the subscription is
  *    closed or its user is denied access. Messages that are published in between are lost.
  * 3. The node is sent a PING at intervals, so that a silent failure is noticed.
@@ -18,6 +18,7 @@ import { TorcError } from '../api/errors.ts';
 import type { ClientPlatform } from '../connection/platform.ts';
 import type { ConnectionSetup } from '../connection/setup.ts';
 import { errorOfReply } from '../driver/reply-parsers.ts';
+import type { NodeRotation } from './node-rotation.ts';
 
 /** A node that sends nothing for one whole interval is considered dead. Published in `docs/reference/limits.md`. */
 const PING_MS = 3000;
@@ -32,7 +33,7 @@ export interface SubscriberLinkOptions {
   readonly sink: MessageSink;
   /** The call that creates the subscription. */
   readonly call: PendingCall;
-  addresses(): readonly string[];
+  readonly nodes: NodeRotation;
 }
 
 export class SubscriberLink {
@@ -43,8 +44,6 @@ export class SubscriberLink {
   #first: { resolve(): void; reject(error: TorcError): void } | undefined;
   #link: ClientConnection | undefined;
   #timer: Timer | undefined;
-  /** Selects the node. It starts at a random value, so that subscriptions spread over the ring. */
-  #turn: number;
   #failures = 0;
   #unconfirmed = 0;
   #hasReceived = false;
@@ -52,7 +51,6 @@ export class SubscriberLink {
   constructor(platform: ClientPlatform, options: SubscriberLinkOptions) {
     this.#platform = platform;
     this.#options = options;
-    this.#turn = Math.floor(platform.fraction() * options.addresses().length);
     this.ready = new Promise((resolve, reject) => (this.#first = { resolve, reject }));
     this.#dial();
     options.sink.whenEnded(() => {
@@ -62,10 +60,9 @@ export class SubscriberLink {
   }
 
   #dial(): void {
-    const { setup, topics } = this.#options;
-    const addresses = this.#options.addresses().toSorted();
+    const { setup, topics, nodes } = this.#options;
     const subscribe = encodeRespCommand([topics.arePatterns ? 'PSUBSCRIBE' : 'SUBSCRIBE', ...topics.names]);
-    const address = addresses[this.#turn % addresses.length] as string;
+    const address = nodes.next();
     // Channels belong to no database, so the subscription need not wait for the replies to the setup requests.
     const link: ClientConnection = new ClientConnection(
       (events) => this.#platform.dial(address, events, setup.tls),
@@ -74,7 +71,10 @@ export class SubscriberLink {
         ready: () => link.write(Buffer.concat([...setup.requests, subscribe])),
         received: () => (this.#hasReceived = true),
         reply: (reply) => this.#onReply(link, reply),
-        ended: (end) => this.#fail(link, errorOfEnd(end)),
+        ended: (end) => {
+          if (link === this.#link && this.#unconfirmed === 0) nodes.restart();
+          this.#fail(link, errorOfEnd(end));
+        },
       },
     );
     this.#link = link;
@@ -118,8 +118,7 @@ export class SubscriberLink {
     if (link !== this.#link) return;
     this.#disconnect();
     this.#failures += 1;
-    this.#turn += 1;
-    const isLastTry = this.#first !== undefined && this.#failures >= this.#options.addresses().length;
+    const isLastTry = this.#first !== undefined && this.#options.nodes.hasTriedAll;
     if (isLastTry || error.code === 'denied') {
       this.#first?.reject(error);
       return this.#options.sink.failed(error);

@@ -12,6 +12,7 @@ import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline, PipelineFull } from 
 import type { ClientPlatform } from '../connection/platform.ts';
 import { TrackedKeys } from '../driver/tracked-keys.ts';
 import type { RingEndpoints } from './endpoints.ts';
+import { NodeRotation } from './node-rotation.ts';
 
 /** A node that sends nothing for this long after a request is considered dead. A ring answers within 3 s. */
 const SILENCE_MS = 4000;
@@ -24,15 +25,15 @@ const REQUESTER = { isOver: false, onSend: (): void => {} };
 export class TrackingLink {
   readonly #platform: ClientPlatform;
   readonly #endpoints: RingEndpoints;
+  readonly #nodes: NodeRotation;
   readonly #keys: TrackedKeys;
   #pipeline: Pipeline | undefined;
   #reconnectAtMs = -Infinity;
-  /** Selects the node. */
-  #turn = 0;
 
   constructor(platform: ClientPlatform, endpoints: RingEndpoints) {
     this.#platform = platform;
     this.#endpoints = endpoints;
+    this.#nodes = new NodeRotation(endpoints, 0);
     this.#keys = new TrackedKeys(platform.clock, () => this.#disconnect());
   }
 
@@ -64,17 +65,16 @@ export class TrackingLink {
 
   #connect(): Pipeline {
     const { requests, tls } = this.#endpoints.setup;
-    const endpoints = this.#endpoints.inOrder(undefined);
-    const address = endpoints[this.#turn % endpoints.length]?.address as string;
+    const address = this.#nodes.next();
     const onEnd = (): void => {
       if (this.#pipeline !== pipeline) return;
       this.#pipeline = undefined;
-      this.#turn += 1;
       this.#pause(RECONNECT_MS.lost);
       this.#keys.reset();
     };
     const setup = { tls, requests: [...requests, ...SETUP] };
     const pipeline = new Pipeline(this.#platform, address, DEFAULT_PIPELINE_LIMITS, onEnd, setup);
+    pipeline.onFirstAnswer = () => this.#nodes.restart();
     pipeline.onPush = (push) => this.#onPush(push);
     return pipeline;
   }

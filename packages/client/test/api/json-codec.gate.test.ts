@@ -4,8 +4,9 @@ import { it } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { z } from 'zod';
-import { InvalidValue, JsonCodec } from '../../src/api/views/json-codec.ts';
-import type { StandardSchema } from '../../src/api/views/standard-schema.ts';
+import { InvalidValue } from '../../src/api/views/codec/invalid-value.ts';
+import { JsonCodec } from '../../src/api/views/codec/json-codec.ts';
+import type { StandardSchema } from '../../src/api/views/codec/standard-schema.ts';
 
 const plain = new JsonCodec<unknown, unknown>({});
 

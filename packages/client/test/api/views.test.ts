@@ -121,3 +121,9 @@ it('a pop that is aborted after it was sent still returns its element', async ()
   const [store, platform] = await connected({ LPOP: () => (controller.abort(), '$1\r\n7\r\n') });
   assert.equal(await platform.drive(store.list('l').shift({ waitMs: 1000, signal: controller.signal })), 7);
 });
+
+it('a pop whose validation times out returns its element in the error', async () => {
+  const [store, platform] = await connected({ LPOP: () => '$1\r\n7\r\n' });
+  const schema = { '~standard': { version: 1, validate: () => new Promise<never>(() => {}) } } as const;
+  await assert.rejects(platform.drive(store.list('l', { schema }).shift()), { name: 'InvalidValue', text: '7' });
+});

@@ -22,14 +22,16 @@ async function begin(
   script: ReplyScript,
   options: Partial<ConnectOptions> = {},
 ): Promise<{ readonly platform: FakePlatform; readonly store: Store }> {
-  const platform = new FakePlatform((args, address) => (args[0] === 'CLUSTER' ? TABLE : script(args, address)));
+  const platform = new FakePlatform(
+    (args, address) => ({ CLUSTER: TABLE, PING: '+PONG\r\n' })[args[0] ?? ''] ?? script(args, address),
+  );
   const store = await platform.drive(connectOnPlatform(platform, { nodes: [A], ...options }));
   platform.seen.length = 0;
   return { platform, store };
 }
 
 function commands({ seen }: FakePlatform): readonly string[] {
-  return seen.filter((line) => !line.includes('CLUSTER'));
+  return seen.filter((line) => !/CLUSTER|PING/.test(line));
 }
 
 async function failureOf(platform: FakePlatform, work: Promise<unknown>): Promise<TorcError> {
@@ -84,13 +86,14 @@ describe('request routing', () => {
     assert.ok(commands(platform).every((line) => line.startsWith(A) || line.includes('SELECT')));
   });
 
-  it('closing the store fails pending calls with `closed`, and opens no new connection', async () => {
+  it('closing the store waits for a pending call only until its timeout, and then opens no connection', async () => {
     const { platform, store } = await begin(([name]) => (name === 'TORC.PUT' ? APPLIED : 'SILENCE'));
     await platform.drive(store.put('foo', 'v'));
-    const { dials } = platform;
     const reading = failureOf(platform, store.get('foo'));
     await store.close();
-    assert.equal((await reading).code, 'closed');
+    assert.equal((await reading).code, 'timed-out');
+    const { dials } = platform;
+    assert.equal((await failureOf(platform, store.get('foo'))).code, 'closed');
     assert.equal(platform.dials, dials);
   });
 
@@ -109,17 +112,17 @@ describe('request routing', () => {
   it('each key is sent to its leader, over one connection per node', async () => {
     const { platform, store } = await begin(() => ABSENT);
     await platform.drive(Promise.all([store.get('foo'), store.get('bar'), store.get('{foo}x')]));
-    assert.deepEqual(commands(platform), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET {foo}x MET', 'a:1 TORC.GET bar MET']);
+    assert.deepEqual(commands(platform), ['a:1 TORC.GET bar MET', 'b:2 TORC.GET foo MET', 'b:2 TORC.GET {foo}x MET']);
     // One connection to the seed node, and one to another node.
     assert.equal(platform.dials, 2);
   });
 
-  it('a replica that refuses connections is skipped, and the next call also uses another one', async () => {
+  it('a replica that refuses connections is skipped, and the next call also uses a connected node', async () => {
     const { platform, store } = await begin(() => ABSENT);
     platform.down.add(B);
     assert.equal(await platform.drive(store.get('foo')), undefined);
     await platform.drive(store.get('foo'));
-    assert.deepEqual(commands(platform), ['c:3 TORC.GET foo MET', 'c:3 TORC.GET foo MET']);
+    assert.deepEqual(commands(platform), ['a:1 TORC.GET foo MET', 'a:1 TORC.GET foo MET']);
   });
 
   it('put sends its consistency level as an argument; delete sends TORC.LEVEL first if the level changed', async () => {
@@ -324,9 +327,10 @@ describe('topology changes', () => {
   it('a pending write is not cancelled when its node leaves the slot table', async () => {
     let table = TABLE;
     const platform = new FakePlatform(([name], address) =>
-      name === 'CLUSTER' ? table : address === B ? 'SILENCE' : ABSENT,
+      name === 'CLUSTER' ? table : address === B && name === 'TORC.PUT' ? 'SILENCE' : ABSENT,
     );
     const store = await platform.drive(connectOnPlatform(platform, { nodes: [A] }));
+    await platform.drive(store.get('foo'));
     table = slotsReply([[0, 16_383, [A, C]]]);
     // A refresh is due, so this call fetches the slot table again while the write is in flight.
     platform.nowMs += 6000;

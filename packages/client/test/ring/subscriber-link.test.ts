@@ -19,9 +19,9 @@ test('a subscription reconnects to the next node when its node stops answering P
   let reconnects = 0;
   const subscription = await platform.drive(store.subscribe('c', { onReconnect: () => (reconnects += 1) }));
   const messages = subscription[Symbol.asyncIterator]();
-  assert.equal(String((await platform.drive(messages.next())).value?.payload), 'b:1');
   assert.equal(String((await platform.drive(messages.next())).value?.payload), 'a:1');
-  assert.ok(platform.seen.includes('b:1 PING') && platform.nowMs < 6100);
+  assert.equal(String((await platform.drive(messages.next())).value?.payload), 'b:1');
+  assert.ok(platform.seen.includes('a:1 PING') && platform.nowMs < 6100);
   assert.equal(reconnects, 1);
   await store.close();
   assert.equal((await messages.next()).done, true);
@@ -30,9 +30,9 @@ test('a subscription reconnects to the next node when its node stops answering P
 test('subscribe skips a node that is down, and fails with `unavailable` if all nodes are down', async () => {
   const platform = ringOfTwo();
   const store = await platform.drive(connectOnPlatform(platform, { nodes: ['a:1'] }));
-  platform.down.add('b:1');
-  (await platform.drive(store.subscribe('c'))).close();
   platform.down.add('a:1');
+  (await platform.drive(store.subscribe('c'))).close();
+  platform.down.add('b:1');
   await assert.rejects(platform.drive(store.subscribe('c')), { code: 'unavailable' });
   await store.close();
 });

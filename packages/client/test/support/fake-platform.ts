@@ -22,6 +22,10 @@ export class FakePlatform implements ClientPlatform {
   readonly seen: string[] = [];
   /** Addresses that refuse connections. */
   readonly down = new Set<string>();
+  /** Addresses whose packets are dropped, so that an attempt to connect times out. */
+  readonly dropped = new Set<string>();
+  /** The delay of the replies from an address. */
+  readonly delaysMs = new Map<string, number>();
   readonly #script: ReplyScript;
   readonly #timers = new Set<FakeTimer>();
   #drawn = 0;
@@ -51,18 +55,26 @@ export class FakePlatform implements ClientPlatform {
       queueMicrotask(() => events.closed(why));
     };
     if (isDown) end('refused');
+    else if (this.dropped.has(address)) this.clock.setTimer(3000, () => end('timed out'));
     else queueMicrotask(() => events.opened());
+    const deliver = (reply: string): void => {
+      const delayMs = this.delaysMs.get(address);
+      const receive = (): void => (isOver ? undefined : events.data(Buffer.from(reply, 'latin1')));
+      if (delayMs === undefined) queueMicrotask(receive);
+      else this.clock.setTimer(delayMs, receive);
+    };
     return {
       write: (bytes) => {
+        let replies = '';
         decoder.feed(bytes);
         for (let got = decoder.next(); got === COMMAND_READY; got = decoder.next()) {
           const args = argumentsOf(decoder);
           this.seen.push([address, ...args].join(' '));
           const reply = isOver ? 'SILENCE' : this.#script(args, address);
           if (reply === 'BREAK') end('reset');
-          else if (reply !== 'SILENCE')
-            queueMicrotask(() => (isOver ? undefined : events.data(Buffer.from(reply, 'latin1'))));
+          else if (reply !== 'SILENCE') replies += reply;
         }
+        if (replies !== '') deliver(replies);
         assert.notEqual(decoder.next(), PROTOCOL_ERROR, decoder.problem);
         decoder.keep();
       },

@@ -1,5 +1,7 @@
 /** The behaviour of typed views, transactions and watches, which is the same for every form of store and layout. */
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { ReadableStream, WritableStream } from 'node:stream/web';
 import { afterEach, beforeEach, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidValue, type Store, type Transaction } from 'torc';
@@ -422,6 +424,88 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     const last = values.next();
     controller.abort();
     assert.deepEqual(await promptly(last), { done: true, value: undefined });
+  });
+
+  it('calls on a key keep their order behind an asynchronous schema, and other keys do not wait', async () => {
+    const schema = z.number().refine((ms) => store.get('unrelated').then(() => sleep(ms, ms !== 7)));
+    const [view, hash, list] = [store.json('', { schema }), store.hash('h', { schema }), store.list('l', { schema })];
+    const deletes = [
+      () => view.delete('k'),
+      () => store.delete('k'),
+      () => store.command(['DEL', 'k']),
+      () => store.batch([{ do: 'delete', key: 'k' }]),
+      () => store.eval("redis.call('DEL', KEYS[1])", { keys: ['k'] }),
+      () => store.transaction((tx) => tx.delete('k')),
+    ];
+    for (const remove of deletes) {
+      await Promise.all([view.put('k', 10), remove()]);
+      assert.equal(await other.get('k'), undefined, String(remove));
+    }
+    const refused = assert.rejects(view.put('k', 7), INVALID);
+    const calls = [view.put('k', 20), view.put('k', 1), view.get('k'), view.update('k', (n = 0) => n + 1), refused];
+    assert.deepEqual(await Promise.all(calls), [true, true, 1, 2, undefined]);
+    await Promise.all([hash.put('f', 10), hash.delete('f'), list.push(10), list.push(1)]);
+    assert.deepEqual([await hash.size(), await list.range()], [0, [10, 1]]);
+  });
+
+  it('the timeout and the signal of a call cover its asynchronous schema', async () => {
+    const { promise: resume, resolve } = withResolver();
+    const schema = z.number().refine(() => resume.then(() => true));
+    const [view, hash, list] = [store.json('', { schema }), store.hash('h', { schema }), store.list('l', { schema })];
+    await Promise.all([store.put('k', '1'), store.hash('h').put('f', 1), store.list('l').push(1)]);
+    const options = { timeoutMs: 100 };
+    const reads = [view.get('k', options), view.getMany(['k'], options), collect(view.entries(options))];
+    const others = [hash.get('f', options), hash.getAll(options), list.range(0, -1, options)];
+    const writes = [view.put('k', 2, options), view.putMany([['k', 3]], options), list.push(2, options)];
+    await Promise.all([...reads, ...others, ...writes].map((call) => assert.rejects(call, { code: 'timed-out' })));
+    await assert.rejects(view.put('k', 4, { signal: AbortSignal.timeout(10) }), { code: 'aborted' });
+    resolve();
+    await sleep(10);
+    assert.deepEqual([await view.get('k'), await list.range()], [1, [1]]);
+  });
+
+  it('5,000 concurrent writes all succeed', async () => {
+    await times(5000, (at) => store.put(`{one}${at}`, 'v'));
+    assert.equal(await other.command(['DBSIZE']), 5000);
+  });
+
+  it('putMany validates all values first, keeps the order of calls, and reports a partial write', async () => {
+    const view = store.json('', { schema: z.number().int() });
+    const entries = new Map(Array.from({ length: 1100 }, (_, at) => [`k${at}`, at]));
+    await assert.rejects(view.putMany([...entries, ['bad', 0.5]]), InvalidValue);
+    await assert.rejects(view.putMany({ k: 1 } as never), { code: 'invalid', message: /Object\.entries/ });
+    await assert.rejects(view.putMany(entries, { signal: AbortSignal.abort() }), { code: 'aborted' });
+    assert.equal(await other.command(['DBSIZE']), 0);
+    await Promise.all([view.putMany(entries, { expiresInMs: 100_000 }), view.delete('k1099')]);
+    assert.deepEqual(await view.getMany([...entries.keys()]), [...[...entries.values()].slice(0, -1), undefined]);
+    assert.ok((await ttlOf('k1098')) > 0);
+    await store.transaction((tx) => view.in(tx).putMany(Object.entries({ a: 1, b: 2 })));
+    assert.deepEqual(await view.getMany(['a', 'b']), [1, 2]);
+    const partial = store.putMany(Object.entries({ a: 'v', ['k'.repeat(65 * 1024)]: 'v' }));
+    await assert.rejects(partial, { code: 'unknown', message: /written 1 of 2/ });
+  });
+
+  it('cancelling a stream ends the watch or the subscription that it waits for', async () => {
+    const sources = [() => store.json().watch('k'), () => store.watch('k'), () => store.subscribe('c')];
+    for (const source of sources) {
+      const controller = new AbortController();
+      const piped = ReadableStream.from<unknown>(await source()).pipeTo(new WritableStream(), controller);
+      const stream = Readable.from(await source()).resume();
+      await sleep(50);
+      controller.abort();
+      await assert.rejects(piped, { name: 'AbortError' });
+      await new Promise((resolve) => stream.destroy().on('close', resolve));
+    }
+  });
+
+  it('close lets pending reads and writes finish, and refuses new ones', async () => {
+    const slow = store.json('', { schema: z.number().refine(() => sleep(20, true)) });
+    const puts = Array.from({ length: 300 }, (_, at) => ({ do: 'put', key: `b${at}`, value: 'v' }) as const);
+    const writes = [store.put('a', 'v'), slow.put('s', 1), slow.putMany([['m', 1]]), store.batch(puts)];
+    const all = Promise.all([slow.get('s'), ...writes]);
+    await Promise.all([store.close(), assert.rejects(store.put('late', 'v'), { code: 'closed' })]);
+    assert.equal(await other.command(['DBSIZE']), 303);
+    assert.equal((await all)[0], 1);
   });
 
   it('close ends a watch, and fails waiting pops, updates and transactions', async () => {

@@ -2,7 +2,9 @@
  * The interface between a typed view and the place where its commands run: a store, which sends them at once, or a
  * transaction, which defers the writes until its commit.
  */
-import type { CallOptions } from '../call.ts';
+import { CALL_OPTIONS, type CallOptions } from '../call.ts';
+import type { Deadline } from '../deadline.ts';
+import type { KnownOptions } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreBackend } from './store-backend.ts';
 
@@ -11,6 +13,9 @@ export type Word = string | Uint8Array;
 
 export type KeyCommand = readonly [name: string, key: Uint8Array, ...args: Word[]];
 
+/** A command whose value may still wait for an asynchronous schema. */
+export type PendingCommand = readonly [name: string, key: Uint8Array, ...args: (Word | Promise<Word>)[]];
+
 /** When a key expires. At most one of the two may be given. */
 export interface ExpiryOptions {
   /** Time to live in ms, a positive integer. */
@@ -18,6 +23,12 @@ export interface ExpiryOptions {
   /** Expiry as a Unix time in ms. */
   readonly expiresAtMs?: number;
 }
+
+/** The options of `putMany`. The timeout applies to each group of up to 1,024 writes. */
+export interface PutManyOptions extends CallOptions, ExpiryOptions {}
+
+export const EXPIRY_OPTIONS: KnownOptions<ExpiryOptions> = { expiresInMs: 'other', expiresAtMs: 'other' };
+export const WRITE_OPTIONS: KnownOptions<CallOptions & ExpiryOptions> = { ...EXPIRY_OPTIONS, ...CALL_OPTIONS };
 
 /** A change of one string that depends on its value. */
 export interface Change<R> {
@@ -32,9 +43,13 @@ export interface Change<R> {
 export interface ViewBackend {
   /** Returns the store for an operation that cannot be part of a transaction. In one, it throws `invalid`. */
   store(operation: string): StoreBackend;
+  /** Returns the deadline of a call that begins now. */
+  deadline(options: CallOptions): Deadline;
   read(command: KeyCommand, options: CallOptions): Promise<ScriptValue>;
   /** Returns the value of each key, or `null`. */
   readMany(keys: readonly Uint8Array[], options: CallOptions): Promise<readonly ScriptValue[]>;
-  write(prepare: () => KeyCommand | Promise<KeyCommand>, options: CallOptions): Promise<ScriptValue>;
+  write(prepare: () => PendingCommand, options: CallOptions): Promise<ScriptValue>;
+  /** Writes nothing unless all of the commands could be prepared. */
+  writeMany(prepare: () => readonly PendingCommand[], options: CallOptions): Promise<void>;
   update<R>(prepare: () => Change<R>, options: CallOptions): Promise<R>;
 }

@@ -1,10 +1,10 @@
 /** The operations that the views of a hash, a list, a set and a sorted set have in common. */
-import type { CallOptions } from '../call.ts';
+import { CALL_OPTIONS, type CallOptions } from '../call.ts';
+import { warnOfIgnoredOptions } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';
-import type { KeyCommand, ViewBackend, Word } from './backend.ts';
+import type { ViewBackend, Word } from './backend.ts';
 import { durationWord, nameBytes } from './command-words.ts';
 import { listIn, textIn } from './replies.ts';
-import { whenReady } from './json-codec.ts';
 import { PageSizer } from './page-sizer.ts';
 
 /** A collection under one key. As in Redis, a missing key is an empty collection, and an empty one has no key. */
@@ -25,16 +25,19 @@ export abstract class CollectionView {
 
   /** Returns the number of elements. */
   async size(options: CallOptions = {}): Promise<number> {
+    warnOfIgnoredOptions('size', options, CALL_OPTIONS);
     return Number(await this.read(this.#sizeCommand, [], options));
   }
 
   /** Deletes the key with all its elements. */
   async clear(options: CallOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('clear', options, CALL_OPTIONS);
     await this.write('DEL', () => [], options);
   }
 
   /** Sets the time to live of the whole collection. It has no effect on an empty one. */
   async expire(expiresInMs: number, options: CallOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('expire', options, CALL_OPTIONS);
     await this.write('PEXPIRE', () => [durationWord('expiresInMs', expiresInMs)], options);
   }
 
@@ -44,9 +47,8 @@ export abstract class CollectionView {
   }
 
   /** @internal */
-  protected write(name: string, args: () => Word[] | Promise<Word[]>, options: CallOptions): Promise<ScriptValue> {
-    const command = (words: readonly Word[]): KeyCommand => [name, this.#keyBytes, ...words];
-    return this.backend.write(() => whenReady(args(), command), options);
+  protected write(name: string, args: () => (Word | Promise<Word>)[], options: CallOptions): Promise<ScriptValue> {
+    return this.backend.write(() => [name, this.#keyBytes, ...args()], options);
   }
 
   /** Yields the pages of `HSCAN`, `SSCAN` or `ZSCAN`, which return no element twice. @internal */

@@ -1,7 +1,7 @@
 /** Validates the arguments of the views' methods, and converts them to the words of commands. */
 import { bytesOf } from '../bytes.ts';
 import { TorcError } from '../errors.ts';
-import type { Change, ExpiryOptions, KeyCommand } from './backend.ts';
+import type { Change, ExpiryOptions, KeyCommand, PendingCommand } from './backend.ts';
 
 /** Far enough below the server's limit that no expiry fails in the middle of a commit. */
 const MAX_EXPIRY_MS = 2 ** 52;
@@ -39,4 +39,19 @@ export function nameBytes(what: 'key' | 'prefix' | 'field' | 'member', name: str
 /** Returns the command that writes `bytes` only if the key still has the value `old`. Otherwise its reply is `null`. */
 export function conditionalSet(change: Change<unknown>, old: Uint8Array | undefined, bytes: Uint8Array): KeyCommand {
   return ['SET', change.key, bytes, ...(old === undefined ? ['NX'] : ['IFEQ', old]), ...change.expiry];
+}
+
+/** Returns a promise only if a word is one. It may be awaited late, or never if the call fails for another reason. */
+export function whenPrepared(command: PendingCommand): KeyCommand | Promise<KeyCommand> {
+  if (!command.some((word) => word instanceof Promise)) return command as KeyCommand;
+  const prepared = Promise.all(command.map(async (word) => word)) as Promise<unknown> as Promise<KeyCommand>;
+  prepared.catch(() => {});
+  return prepared;
+}
+
+/** Validates the first argument of `putMany`, which `Array.from` would turn into an empty list if it is an object. */
+export function entriesOf<K, V>(entries: Iterable<readonly [K, V]>): (readonly [K, V])[] {
+  const list = Symbol.iterator in Object(entries) ? [...entries] : undefined;
+  if (list?.every((entry) => Array.isArray(entry) && entry.length === 2) === true) return list;
+  throw new TorcError('invalid', 'putMany takes pairs of a key and a value, such as a Map or Object.entries(object)');
 }

@@ -1,12 +1,13 @@
 /** Typed access to a hash whose values are JSON texts. */
 import type { Transaction } from './atomic/transaction.ts';
-import type { CallOptions } from '../call.ts';
+import { CALL_OPTIONS, type CallOptions } from '../call.ts';
+import { warnOfIgnoredOptions } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { ViewBackend, Word } from './backend.ts';
 import { integerWord, nameBytes } from './command-words.ts';
 import { bytesIn, listIn, pairsOf } from './replies.ts';
 import { CollectionView } from './collection-view.ts';
-import { type JsonCodec, whenReady } from './json-codec.ts';
+import type { JsonCodec } from './codec/json-codec.ts';
 
 /** A map from fields to JSON values under one key, created by `Store.hash`. */
 export class HashView<T, Input = T> extends CollectionView {
@@ -19,46 +20,52 @@ export class HashView<T, Input = T> extends CollectionView {
   }
 
   async get(field: string, options: CallOptions = {}): Promise<T | undefined> {
+    warnOfIgnoredOptions('get', options, CALL_OPTIONS);
+    const deadline = this.backend.deadline(options);
     const reply = await this.read('HGET', [nameBytes('field', field)], options);
-    return reply === null ? undefined : this.#decode(reply, field);
+    return reply === null ? undefined : deadline.limit(this.#decode(reply, field));
   }
 
   /** Returns all fields in one reply. Use `entries` for a large hash. */
   async getAll(options: CallOptions = {}): Promise<Record<string, T>> {
+    warnOfIgnoredOptions('getAll', options, CALL_OPTIONS);
+    const deadline = this.backend.deadline(options);
     const entries: [string, T][] = [];
     for (const [field, reply] of pairsOf(listIn(await this.read('HGETALL', [], options)))) {
-      entries.push([field, await this.#decode(reply, field)]);
+      entries.push([field, await deadline.limit(this.#decode(reply, field))]);
     }
     return Object.fromEntries(entries);
   }
 
   async has(field: string, options: CallOptions = {}): Promise<boolean> {
+    warnOfIgnoredOptions('has', options, CALL_OPTIONS);
     return (await this.read('HEXISTS', [nameBytes('field', field)], options)) === 1;
   }
 
   async put(field: string, value: Input, options: CallOptions = {}): Promise<void> {
-    const args = (): Word[] | Promise<Word[]> => {
-      const name = nameBytes('field', field);
-      return whenReady(this.#codec.encode(value, this.key, field), ({ bytes }) => [name, bytes]);
-    };
-    await this.write('HSET', args, options);
+    warnOfIgnoredOptions('put', options, CALL_OPTIONS);
+    await this.write('HSET', () => [nameBytes('field', field), this.#codec.wordOf(value, this.key, field)], options);
   }
 
   /** Deletes a field, and returns whether it existed. */
   async delete(field: string, options: CallOptions = {}): Promise<boolean> {
+    warnOfIgnoredOptions('delete', options, CALL_OPTIONS);
     return (await this.write('HDEL', () => [nameBytes('field', field)], options)) === 1;
   }
 
   /** Adds an integer to a field of a hash of numbers, and returns the sum. The schema does not check the sum. */
   async increment(field: number extends T ? string : never, by = 1, options: CallOptions = {}): Promise<number> {
+    warnOfIgnoredOptions('increment', options, CALL_OPTIONS);
     const args = (): Word[] => [nameBytes('field', field), integerWord('the increment', by)];
     return Number(await this.write('HINCRBY', args, options));
   }
 
   /** Iterates over the fields and values in no particular order, one page at a time. */
   async *entries(options: CallOptions = {}): AsyncGenerator<[field: string, value: T], void, undefined> {
+    warnOfIgnoredOptions('entries', options, CALL_OPTIONS);
     for await (const page of this.pages('HSCAN', options)) {
-      for (const [field, reply] of pairsOf(page)) yield [field, await this.#decode(reply, field)];
+      for (const [field, reply] of pairsOf(page))
+        yield [field, await this.backend.deadline(options).limit(this.#decode(reply, field))];
     }
   }
 

@@ -1,14 +1,23 @@
 /** Typed access to the strings whose keys share a prefix. Each holds one JSON text. */
 import type { Transaction } from './atomic/transaction.ts';
-import { bytesOf } from '../bytes.ts';
-import type { CallOptions } from '../call.ts';
+import { bytesOf, utf8TextOf } from '../bytes.ts';
+import { CALL_OPTIONS, type CallOptions } from '../call.ts';
+import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
 import { TorcError } from '../errors.ts';
 import { type WatchOptions, watchKey } from '../key-wait.ts';
 import type { ScriptValue } from '../script-value.ts';
-import type { Change, ExpiryOptions, KeyCommand, ViewBackend } from './backend.ts';
-import { durationWord, expiryWords } from './command-words.ts';
+import {
+  type Change,
+  type ExpiryOptions,
+  type KeyCommand,
+  type PendingCommand,
+  type PutManyOptions,
+  type ViewBackend,
+  WRITE_OPTIONS,
+} from './backend.ts';
+import { durationWord, entriesOf, expiryWords } from './command-words.ts';
 import { bytesIn } from './replies.ts';
-import { type JsonCodec, utf8TextOf, whenReady } from './json-codec.ts';
+import type { JsonCodec } from './codec/json-codec.ts';
 import { PageSizer } from './page-sizer.ts';
 
 /** The options of `JsonView.put`. */
@@ -16,6 +25,8 @@ export interface JsonPutOptions extends CallOptions, ExpiryOptions {
   /** Writes only if the key does not exist. Default: `false`. */
   readonly ifAbsent?: boolean;
 }
+
+const PUT_OPTIONS: KnownOptions<JsonPutOptions> = { ifAbsent: 'boolean', ...WRITE_OPTIONS };
 
 /** The options of `JsonView.update`. Without an expiry, the key keeps the one that it has. */
 export interface UpdateOptions extends CallOptions, ExpiryOptions {}
@@ -38,42 +49,60 @@ export class JsonView<T, Input = T> {
 
   /** Returns the value, or `undefined` if the key does not exist. */
   async get(id: string, options: CallOptions = {}): Promise<T | undefined> {
-    return this.#decode(await this.#backend.read(['GET', this.#key(id)], options), id);
+    warnOfIgnoredOptions('get', options, CALL_OPTIONS);
+    const deadline = this.#backend.deadline(options);
+    return deadline.limit(this.#decode(await this.#backend.read(['GET', this.#key(id)], options), id));
   }
 
   /** Returns the values in the order of `ids`. In a sharded database, only a transaction reads them at one instant. */
   async getMany(ids: readonly string[], options: CallOptions = {}): Promise<(T | undefined)[]> {
+    warnOfIgnoredOptions('getMany', options, CALL_OPTIONS);
+    const deadline = this.#backend.deadline(options);
     const asked = [...ids];
     const keys = asked.map((id) => this.#key(id));
     const replies = await this.#backend.readMany(keys, options);
     const values: (T | undefined)[] = [];
-    for (const [at, id] of asked.entries()) values.push(await this.#decode(replies[at], id));
+    for (const [at, id] of asked.entries()) values.push(await deadline.limit(this.#decode(replies[at], id)));
     return values;
   }
 
   async has(id: string, options: CallOptions = {}): Promise<boolean> {
+    warnOfIgnoredOptions('has', options, CALL_OPTIONS);
     return (await this.#backend.read(['EXISTS', this.#key(id)], options)) === 1;
   }
 
   /** Replaces the value and its expiry. Returns `false` only if `ifAbsent` is set and the key exists. */
   async put(id: string, value: Input, options: JsonPutOptions = {}): Promise<boolean> {
-    const prepare = (): KeyCommand | Promise<KeyCommand> => {
-      const key = this.#key(id);
+    warnOfIgnoredOptions('put', options, PUT_OPTIONS);
+    const prepare = (): PendingCommand => {
       const expiry = expiryWords(options) ?? [];
-      const words = options.ifAbsent === true ? ['NX', ...expiry] : expiry;
-      const encoded = this.#codec.encode(value, this.prefix + id);
-      return whenReady(encoded, ({ bytes }): KeyCommand => ['SET', key, bytes, ...words]);
+      return this.#setCommand(id, value, options.ifAbsent === true ? ['NX', ...expiry] : expiry);
     };
     return (await this.#backend.write(prepare, options)) !== null;
   }
 
+  /**
+   * Writes any number of pairs of an id and a value. All values are validated first. It is atomic only in a
+   * transaction: otherwise, a failure after the first write has the code `unknown`.
+   */
+  async putMany(entries: Iterable<readonly [id: string, value: Input]>, options: PutManyOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('putMany', options, WRITE_OPTIONS);
+    const prepare = (): PendingCommand[] => {
+      const expiry = expiryWords(options) ?? [];
+      return entriesOf(entries).map(([id, value]) => this.#setCommand(id, value, expiry));
+    };
+    await this.#backend.writeMany(prepare, options);
+  }
+
   /** Deletes the key, and returns whether it existed. */
   async delete(id: string, options: CallOptions = {}): Promise<boolean> {
+    warnOfIgnoredOptions('delete', options, CALL_OPTIONS);
     return (await this.#backend.write(() => ['DEL', this.#key(id)], options)) === 1;
   }
 
   /** Sets the key's time to live, and returns whether the key exists. */
   async expire(id: string, expiresInMs: number, options: CallOptions = {}): Promise<boolean> {
+    warnOfIgnoredOptions('expire', options, CALL_OPTIONS);
     const prepare = (): KeyCommand => ['PEXPIRE', this.#key(id), durationWord('expiresInMs', expiresInMs)];
     return (await this.#backend.write(prepare, options)) === 1;
   }
@@ -81,6 +110,7 @@ export class JsonView<T, Input = T> {
   /**
    * Changes a value atomically, and returns the new one. `change` is called again if another client has written the key
    * meanwhile, so it must have no side effects. If it throws or returns `undefined`, the key stays as it is.
+   * The parts that it does not change keep their stored form, and so do properties that the schema hides.
    */
   update(id: string, change: (value: T | undefined) => Input | Promise<Input>, options?: UpdateOptions): Promise<T>;
   update(
@@ -93,13 +123,12 @@ export class JsonView<T, Input = T> {
     change: (value: T | undefined) => Input | undefined | Promise<Input | undefined>,
     options: UpdateOptions = {},
   ): Promise<T | undefined> {
+    warnOfIgnoredOptions('update', options, WRITE_OPTIONS);
     const apply: Change<T | undefined>['apply'] = async (old) => {
-      const decodeOld = (): T | Promise<T> | undefined => old && this.#codec.decode(old, this.prefix + id);
-      const next = await change(await decodeOld());
+      const next = await this.#codec.update(old, this.prefix + id, change);
+      if (next !== undefined) return { bytes: next.bytes, result: next.value };
       // Decode again, because `change` may have modified its argument.
-      if (next === undefined) return { result: await decodeOld() };
-      const { bytes, value } = await this.#codec.encode(next, this.prefix + id);
-      return { bytes, result: value };
+      return { result: old && (await this.#codec.decode(old, this.prefix + id)) };
     };
     const prepare = (): Change<T | undefined> => ({
       key: this.#key(id),
@@ -114,6 +143,7 @@ export class JsonView<T, Input = T> {
    * keys that hold collections. The timeout applies to each page.
    */
   async *entries(options: CallOptions = {}): AsyncGenerator<[id: string, value: T], void, undefined> {
+    warnOfIgnoredOptions('entries', options, CALL_OPTIONS);
     const store = this.#backend.store('entries');
     const prefix = bytesOf('prefix', this.prefix);
     const sizer = new PageSizer();
@@ -122,7 +152,8 @@ export class JsonView<T, Input = T> {
         const replies = await sizer.fetch((count) => store.readMany(keys.slice(at, at + count), options));
         for (const reply of replies) {
           const id = utf8TextOf((keys[at++] as Uint8Array).subarray(prefix.length));
-          if (id !== undefined && reply !== null) yield [id, (await this.#decode(reply, id)) as T];
+          if (id !== undefined && reply !== null)
+            yield [id, (await store.deadline(options).limit(this.#decode(reply, id))) as T];
         }
       }
     }
@@ -130,17 +161,20 @@ export class JsonView<T, Input = T> {
 
   /**
    * Yields the current value and then later ones, or `undefined` while the key does not exist. It may skip values, but
-   * reaches the latest one, and waits through failures. It ends with its loop, its signal or the store.
+   * reaches the latest one, and waits through failures. It ends with its loop or stream, its signal or the store.
    */
-  async *watch(id: string, options: WatchOptions = {}): AsyncGenerator<T | undefined, void, undefined> {
-    for await (const bytes of watchKey(this.#backend.store('watch').calls, this.#key(id), options)) {
-      yield await this.#decode(bytes ?? null, id);
-    }
+  watch(id: string, options: WatchOptions = {}): AsyncGenerator<T | undefined, void, undefined> {
+    const decode = (bytes: Uint8Array): T | Promise<T> => this.#codec.decode(bytes, this.prefix + id);
+    return watchKey(() => ({ calls: this.#backend.store('watch').calls, key: this.#key(id), decode }), options);
   }
 
   /** Returns this view as a part of a transaction. Only calls on the returned view belong to the transaction. */
   in(transaction: Transaction): Omit<JsonView<T, Input>, 'entries' | 'watch' | 'in'> {
     return new JsonView(transaction.backendFor(this.#backend), this.prefix, this.#codec);
+  }
+
+  #setCommand(id: string, value: Input, options: readonly string[]): PendingCommand {
+    return ['SET', this.#key(id), this.#codec.wordOf(value, this.prefix + id), ...options];
   }
 
   #key(id: string): Uint8Array {

@@ -1,14 +1,16 @@
 /** Typed access to a list whose elements are JSON texts. */
 import type { Transaction } from './atomic/transaction.ts';
-import type { CallOptions } from '../call.ts';
+import { CALL_OPTIONS, type CallOptions } from '../call.ts';
+import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
 import { TorcError } from '../errors.ts';
 import { KeyWait } from '../key-wait.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { ViewBackend, Word } from './backend.ts';
 import { integerWord, nameBytes } from './command-words.ts';
-import { bytesIn, listIn } from './replies.ts';
+import { bytesIn, listIn, textIn } from './replies.ts';
 import { CollectionView } from './collection-view.ts';
-import { type JsonCodec, whenReady } from './json-codec.ts';
+import { InvalidValue } from './codec/invalid-value.ts';
+import type { JsonCodec } from './codec/json-codec.ts';
 import { PageSizer } from './page-sizer.ts';
 
 /** The options of `ListView.shift` and `ListView.pop`. */
@@ -18,6 +20,8 @@ export interface PopOptions extends CallOptions {
   /** Ends the wait with the code `aborted`. An element that is already being removed is still returned. */
   readonly signal?: AbortSignal;
 }
+
+const POP_OPTIONS: KnownOptions<PopOptions> = { waitMs: 'other', ...CALL_OPTIONS };
 
 /** A list of JSON values under one key, created by `Store.list`. Its methods are named like those of an array. */
 export class ListView<T, Input = T> extends CollectionView {
@@ -31,33 +35,40 @@ export class ListView<T, Input = T> extends CollectionView {
 
   /** Adds an element at the end. */
   async push(value: Input, options: CallOptions = {}): Promise<void> {
-    await this.write('RPUSH', () => this.#encode(value), options);
+    warnOfIgnoredOptions('push', options, CALL_OPTIONS);
+    await this.write('RPUSH', () => [this.#codec.wordOf(value, this.key)], options);
   }
 
   /** Adds an element at the start. */
   async unshift(value: Input, options: CallOptions = {}): Promise<void> {
-    await this.write('LPUSH', () => this.#encode(value), options);
+    warnOfIgnoredOptions('unshift', options, CALL_OPTIONS);
+    await this.write('LPUSH', () => [this.#codec.wordOf(value, this.key)], options);
   }
 
   /** Removes and returns the last element, or returns `undefined` if the list is still empty after `waitMs`. */
   pop(options: PopOptions = {}): Promise<T | undefined> {
+    warnOfIgnoredOptions('pop', options, POP_OPTIONS);
     return this.#remove('RPOP', options);
   }
 
   /** Removes and returns the first element, or returns `undefined` if the list is still empty after `waitMs`. */
   shift(options: PopOptions = {}): Promise<T | undefined> {
+    warnOfIgnoredOptions('shift', options, POP_OPTIONS);
     return this.#remove('LPOP', options);
   }
 
   /** Returns the elements from index `first` to index `last`, inclusive. A negative index counts from the end. */
   async range(first = 0, last = -1, options: CallOptions = {}): Promise<T[]> {
+    warnOfIgnoredOptions('range', options, CALL_OPTIONS);
+    const deadline = this.backend.deadline(options);
     const values: T[] = [];
-    for (const reply of await this.#range(first, last, options)) values.push(await this.#decode(reply));
+    for (const reply of await this.#range(first, last, options)) values.push(await deadline.limit(this.#decode(reply)));
     return values;
   }
 
   /** Keeps only the elements that `range(first, last)` would return. */
   async trim(first: number, last: number, options: CallOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('trim', options, CALL_OPTIONS);
     await this.write('LTRIM', () => indexWords(first, last), options);
   }
 
@@ -66,13 +77,14 @@ export class ListView<T, Input = T> extends CollectionView {
    * if the start of the list changes meanwhile.
    */
   async *values(options: CallOptions = {}): AsyncGenerator<T, void, undefined> {
+    warnOfIgnoredOptions('values', options, CALL_OPTIONS);
     this.backend.store('an iteration');
     const sizer = new PageSizer();
     for (let at = 0; ; ) {
       const page = await sizer.fetch((count) => this.#range(at, at + count - 1, options));
       if (page.length === 0) return;
       at += page.length;
-      for (const reply of page) yield await this.#decode(reply);
+      for (const reply of page) yield await this.backend.deadline(options).limit(this.#decode(reply));
     }
   }
 
@@ -97,15 +109,21 @@ export class ListView<T, Input = T> extends CollectionView {
       return size === 0 ? undefined : take();
     };
     const reply = await (wait === undefined ? take() : wait.until(takeIfPresent, take));
-    return reply === undefined ? undefined : this.#decode(reply);
+    return reply === undefined ? undefined : this.#decodeRemoved(reply, unabortable);
   }
 
   async #range(first: number, last: number, options: CallOptions): Promise<readonly ScriptValue[]> {
     return listIn(await this.read('LRANGE', indexWords(first, last), options));
   }
 
-  #encode(value: Input): Word[] | Promise<Word[]> {
-    return whenReady(this.#codec.encode(value, this.key), ({ bytes }) => [bytes]);
+  /** The element is no longer in the list, so an error must carry it. */
+  async #decodeRemoved(reply: ScriptValue, options: CallOptions): Promise<T> {
+    try {
+      return await this.backend.deadline(options).limit(this.#decode(reply));
+    } catch (error) {
+      if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
+      throw new InvalidValue(this.key, [{ message: 'its validation timed out' }], textIn(reply));
+    }
   }
 
   #decode(reply: ScriptValue): T | Promise<T> {

@@ -1,12 +1,18 @@
 /** Runs the commands of typed views on a store, each as one call with its own timeout. */
+import { stripNothingWasWrittenClause } from '@torc/base/errors';
 import { bytesToMapKey } from '../bytes.ts';
 import type { CallOptions } from '../call.ts';
+import { Deadline } from '../deadline.ts';
+import { TorcError, UnknownOutcome } from '../errors.ts';
 import { Retries } from '../retries.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreCalls } from '../store-calls.ts';
-import type { Change, KeyCommand, ViewBackend } from './backend.ts';
-import { conditionalSet } from './command-words.ts';
+import type { Change, KeyCommand, PendingCommand, ViewBackend } from './backend.ts';
+import { conditionalSet, whenPrepared } from './command-words.ts';
 import { bytesIn, listIn } from './replies.ts';
+
+/** The writes of `putMany` that are pending at a time. Published in `docs/reference/limits.md`. */
+const GROUP = { commands: 1024, bytes: 4 * 1024 * 1024 };
 
 export class StoreBackend implements ViewBackend {
   readonly calls: StoreCalls;
@@ -19,6 +25,10 @@ export class StoreBackend implements ViewBackend {
     return this;
   }
 
+  deadline(options: CallOptions): Deadline {
+    return new Deadline(this.calls, options);
+  }
+
   read(command: KeyCommand, options: CallOptions): Promise<ScriptValue> {
     return this.calls.send('read', command[1], command, options);
   }
@@ -27,10 +37,18 @@ export class StoreBackend implements ViewBackend {
     return keys[0] === undefined ? [] : listIn(await this.calls.send('read', keys[0], ['MGET', ...keys], options));
   }
 
-  write(prepare: () => KeyCommand | Promise<KeyCommand>, options: CallOptions): Promise<ScriptValue> {
+  write(prepare: () => PendingCommand, options: CallOptions): Promise<ScriptValue> {
     const command = prepare();
-    if (command instanceof Promise) return command.then((ready) => this.write(() => ready, options));
-    return this.calls.send('write', command[1], command, options);
+    return this.calls.send('write', command[1], whenPrepared(command), options);
+  }
+
+  writeMany(prepare: () => readonly PendingCommand[], options: CallOptions): Promise<void> {
+    const pending = prepare();
+    const keys = pending.map(([, key]) => key);
+    const prepareAll = (): Promise<KeyCommand[]> => Promise.all(pending.map(async (command) => whenPrepared(command)));
+    return this.calls.runSteps(keys, options, async () =>
+      this.#writeInGroups(await this.calls.runStep(options, true, prepareAll), options),
+    );
   }
 
   /**
@@ -47,5 +65,34 @@ export class StoreBackend implements ViewBackend {
       const reply = await this.calls.send('write', key, conditionalSet(change, old, bytes), deadline.callOptions());
       return reply === null ? undefined : { result };
     });
+  }
+
+  /** Stops after a group in which a write has failed. An abort takes effect between groups. */
+  async #writeInGroups(commands: readonly KeyCommand[], { signal, ...unabortable }: CallOptions): Promise<void> {
+    let writtenCount = 0;
+    for (const group of groupsOf(commands)) {
+      const options = signal?.aborted === true ? { signal } : unabortable;
+      const write = (command: KeyCommand): Promise<ScriptValue> =>
+        this.calls.runStep(options, true, (call) => this.calls.command(call, 'write', command[1], command));
+      const outcomes = await Promise.allSettled(group.map(write));
+      const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
+      writtenCount += group.length - errors.length;
+      if (errors.length === 0) continue;
+      const cause = errors.find((error) => error instanceof UnknownOutcome) ?? errors[0];
+      if (writtenCount === 0 || !(cause instanceof TorcError)) throw cause;
+      const text = `putMany failed after it had written ${writtenCount} of ${commands.length} values`;
+      throw new UnknownOutcome(undefined, `${text}: ${stripNothingWasWrittenClause(cause.message)}`, { cause });
+    }
+  }
+}
+
+function* groupsOf(commands: readonly KeyCommand[]): Generator<readonly KeyCommand[], void, undefined> {
+  let [start, sizeBytes] = [0, 0];
+  for (const [at, command] of commands.entries()) {
+    for (const word of command) sizeBytes += word.length;
+    const end = at + 1;
+    if (end < commands.length && end - start < GROUP.commands && sizeBytes < GROUP.bytes) continue;
+    yield commands.slice(start, end);
+    [start, sizeBytes] = [end, 0];
   }
 }

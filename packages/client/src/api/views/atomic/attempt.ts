@@ -11,15 +11,12 @@
 import type { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
 import type { ScriptValue } from '../../script-value.ts';
-import type { Change, KeyCommand, ViewBackend } from '../backend.ts';
-import { conditionalSet } from '../command-words.ts';
+import type { Change, KeyCommand, PendingCommand, ViewBackend } from '../backend.ts';
+import { conditionalSet, whenPrepared } from '../command-words.ts';
 import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
 import { Draft } from './draft.ts';
 import { commitWords, isCommitted } from './scripts.ts';
-
-/** The number of concurrent reads of `readMany`, which is far below a connection's limit of pending requests. */
-const READ_WINDOW = 256;
 
 const NOT_AWAITED =
   "the transaction's function returned before its operations had ended, so nothing was written: await each of them";
@@ -84,26 +81,24 @@ export class Attempt implements ViewBackend {
     throw new TorcError('invalid', `${operation} cannot be used in a transaction`);
   }
 
+  deadline(): Deadline {
+    return this.#deadline;
+  }
+
   read(command: KeyCommand): Promise<ScriptValue> {
     return this.#track(() => this.#read(command));
   }
 
   readMany(keys: readonly Uint8Array[]): Promise<readonly ScriptValue[]> {
-    return this.#track(() =>
-      // Later writes wait, so that they cannot affect the later windows.
-      this.#afterWrites(async () => {
-        const replies: ScriptValue[] = [];
-        for (let at = 0; at < keys.length; at += READ_WINDOW) {
-          const window = keys.slice(at, at + READ_WINDOW);
-          replies.push(...(await Promise.all(window.map((key) => this.draft.read(['GET', key])))));
-        }
-        return replies;
-      }),
-    );
+    return this.#track(() => Promise.all(keys.map((key) => this.#read(['GET', key]))));
   }
 
-  write(prepare: () => KeyCommand | Promise<KeyCommand>): Promise<ScriptValue> {
+  write(prepare: () => PendingCommand): Promise<ScriptValue> {
     return this.#track(() => this.#write(prepare()));
+  }
+
+  async writeMany(prepare: () => readonly PendingCommand[]): Promise<void> {
+    await this.#track(() => Promise.all(prepare().map((command) => this.#write(command))));
   }
 
   /** The comparison fails only if the transaction itself has written the key while `apply` ran. */
@@ -123,14 +118,8 @@ export class Attempt implements ViewBackend {
     return this.#lastWrite.then(() => this.draft.read(command));
   }
 
-  #write(command: KeyCommand | Promise<KeyCommand>): Promise<ScriptValue> {
-    // A validation may fail while earlier writes are pending. The error is reported in this write's turn.
-    if (command instanceof Promise) command.catch(() => {});
-    return this.#afterWrites(async () => this.draft.write(await command));
-  }
-
-  #afterWrites<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#lastWrite.then(work);
+  #write(command: PendingCommand): Promise<ScriptValue> {
+    const done = this.#lastWrite.then(async () => this.draft.write(await whenPrepared(command)));
     this.#lastWrite = done.catch(() => {});
     return done;
   }

@@ -6,8 +6,9 @@ import { type Bytes, bytesOf, type NodeBuffer } from '../../bytes.ts';
 import type { CallOptions } from '../../call.ts';
 import { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
+import { warnOfIgnoredOptions } from '../../options.ts';
 import { Retries } from '../../retries.ts';
-import type { ExpiryOptions, KeyCommand, ViewBackend } from '../backend.ts';
+import { EXPIRY_OPTIONS, type ExpiryOptions, type KeyCommand, type ViewBackend } from '../backend.ts';
 import { durationWord, expiryWords, integerWord } from '../command-words.ts';
 import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
@@ -38,6 +39,7 @@ export class Transaction {
   }
 
   async put(key: Bytes, value: Bytes, options: ExpiryOptions = {}): Promise<void> {
+    warnOfIgnoredOptions("a transaction's put", options, EXPIRY_OPTIONS);
     const expiry = (): readonly string[] => expiryWords(options) ?? [];
     await this.#attempt.write(() => ['SET', bytesOf('key', key), bytesOf('value', value), ...expiry()]);
   }
@@ -46,7 +48,9 @@ export class Transaction {
     return (await this.#attempt.write(() => ['DEL', bytesOf('key', key)])) === 1;
   }
 
-  async increment(key: Bytes, by = 1, { expiresInMs }: Pick<IncrementOptions, 'expiresInMs'> = {}): Promise<number> {
+  async increment(key: Bytes, by = 1, options: Pick<IncrementOptions, 'expiresInMs'> = {}): Promise<number> {
+    warnOfIgnoredOptions("a transaction's increment", options, { expiresInMs: 'other' });
+    const { expiresInMs } = options;
     const commands: (() => KeyCommand)[] = [() => ['INCRBY', bytesOf('key', key), integerWord('the increment', by)]];
     if (expiresInMs !== undefined) {
       commands.push(() => ['PEXPIRE', bytesOf('key', key), durationWord('expiresInMs', expiresInMs), 'NX']);

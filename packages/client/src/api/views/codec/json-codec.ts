@@ -1,0 +1,296 @@
+/**
+ * Converts the values of a view to and from JSON text.
+ *
+ * 1. A value is refused unless a read would return an equal one. The exceptions are harmless: a property that is
+ *    `undefined` is omitted, and -0 becomes 0.
+ * 2. With a schema, every read returns the output that the schema gave when the value was written (`stored-form.ts`).
+ * 3. An update rewrites only the parts that its function has changed (`update-merge.ts`).
+ * 4. `decode` and `encode` are synchronous, unless the schema or the option `encode` is not.
+ */
+import { types } from 'node:util';
+import { bufferOf, utf8TextOf } from '../../bytes.ts';
+import { TorcError } from '../../errors.ts';
+import { type KnownOptions, warnOfIgnoredOptions } from '../../options.ts';
+import { warnOnce } from '../../warnings.ts';
+import { invalidAt, type Place } from './invalid-value.ts';
+import { exactTextOf, findDamage, type FoundDate, parseExactly } from './json-text.ts';
+import { complete, pathOf, runEncode, type SchemaRuns, validate, whenReady } from './schema-runs.ts';
+import type { SchemaIssue, SchemaResult, StandardSchema } from './standard-schema.ts';
+import { storedFormOf } from './stored-form.ts';
+import { UpdateMerge } from './update-merge.ts';
+import { copyTree, type Difference, differencesOf, isSameTree, leavesOf, type Path, partAt } from './value-tree.ts';
+
+/** The options of `Store.json`, `Store.hash` and `Store.list`. */
+export interface ViewOptions<T, Input = T> {
+  /** Validates each value that is written or read, and determines its type. */
+  readonly schema?: StandardSchema<Input, T>;
+}
+
+/** The options of a view whose schema converts the stored JSON. Its reads and its writes both have the type `T`. */
+export interface EncodedViewOptions<T, Stored = unknown> extends ViewOptions<T, Stored> {
+  /** The inverse of the schema: converts a value to the JSON to store. It must not modify its argument. */
+  readonly encode: (value: T) => Stored | Promise<Stored>;
+}
+
+const VIEW_OPTIONS: KnownOptions<EncodedViewOptions<unknown>> = { schema: 'other', encode: 'other' };
+
+/** Limit on the warnings about one schema, whose paths may contain the keys of a record. */
+const MAX_WARNINGS_PER_SCHEMA = 4;
+const MAX_PATHS_SHOWN = 8;
+
+const ADVICE = {
+  date: 'a Date is stored as a string: use a number, or a schema that restores it, such as z.coerce.date()',
+  unstable:
+    'the schema would give another result at each read. Compute this part before the write, or use a default that ' +
+    'the schema accepts back from JSON, such as z.coerce.date().default(…)',
+  computed: 'the schema computes this part, so its change would be lost: give the view the option encode',
+  twice: 'the schema would transform this part a second time: give the view the option encode',
+  misplaced: 'the schema restructures this part, so an update cannot preserve it: write the whole value with put',
+  unstableEncode: 'encode gives another result each time, so an update would change this part',
+};
+
+const warnedPaths = new WeakMap<StandardSchema, Set<string>>();
+
+/** A value that is ready to be stored, and the result of reading it back. */
+export interface Encoded<T> {
+  readonly bytes: Uint8Array;
+  readonly value: T;
+}
+
+/** A value that the application has passed, and the schema's input that was made from it. */
+interface Written {
+  readonly given: unknown;
+  /** The result of the option `encode`, or else `given`. */
+  readonly encoded: unknown;
+  /** In an update, the merge of `encoded` with the stored value. Otherwise `encoded`. */
+  readonly input: unknown;
+}
+
+export class JsonCodec<T, Input> {
+  readonly #name: string;
+  readonly #schema: StandardSchema | undefined;
+  readonly #encode: ((value: never) => unknown) | undefined;
+
+  /** `name` describes the view in warnings. */
+  constructor(options: ViewOptions<T, unknown> & Partial<EncodedViewOptions<T>>, name = 'a view') {
+    if ('~standard' in Object(options)) throw new TorcError('invalid', 'pass the schema as an option: { schema }');
+    warnOfIgnoredOptions('a view', options, VIEW_OPTIONS);
+    const { schema, encode } = options;
+    if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function') {
+      throw new TorcError('invalid', 'the option schema must be a Standard Schema, such as one of Zod or Valibot');
+    }
+    if (encode !== undefined && typeof encode !== 'function') {
+      throw new TorcError('invalid', 'the option encode must be a function');
+    }
+    this.#name = name;
+    this.#schema = schema;
+    this.#encode = encode;
+  }
+
+  /** Parses and validates a stored value. `key`, and the `field` of a hash, are used for errors. */
+  decode(bytes: Uint8Array, key: string, field?: string): T | Promise<T> {
+    const place = { key, field };
+    const text = utf8TextOf(bytes);
+    if (text === undefined) throw invalidAt(place, [{ message: 'it is not UTF-8' }], bufferOf(bytes).toString());
+    let parsed: unknown;
+    try {
+      parsed = JSON.parse(text);
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      throw invalidAt(place, [{ message: 'it is not JSON' }], text);
+    }
+    if (this.#schema === undefined) return parsed as T;
+    return whenReady(validate(this.#schema, parsed), (result) => {
+      if (result.issues !== undefined) throw invalidAt(place, result.issues, text);
+      return result.value as T;
+    });
+  }
+
+  /** Validates and serializes a value. Later changes of `given` have no effect. */
+  encode(given: Input, key: string, field?: string): Encoded<T> | Promise<Encoded<T>> {
+    return complete(this.#put(given, { key, field }));
+  }
+
+  /** Like `encode`, for the argument of a command. */
+  wordOf(given: Input, key: string, field?: string): Uint8Array | Promise<Uint8Array> {
+    const word = whenReady(this.encode(given, key, field), ({ bytes }) => bytes);
+    // The call may fail for another reason before it awaits this.
+    if (word instanceof Promise) word.catch(() => {});
+    return word;
+  }
+
+  /** Passes a stored value to `change`, and serializes the result. Returns `undefined` if `change` does. */
+  async update(
+    old: Uint8Array | undefined,
+    key: string,
+    change: (value: T | undefined) => Input | undefined | Promise<Input | undefined>,
+  ): Promise<Encoded<T> | undefined> {
+    const value = old && (await this.decode(old, key));
+    const text = old && bufferOf(old).toString();
+    if (text === undefined || (this.#encode === undefined && isStoredAs(value, text))) {
+      const given = await change(value);
+      return given === undefined ? undefined : this.encode(given, key);
+    }
+    const seen = copyTree(value);
+    const merge = new UpdateMerge(await complete(this.#encodeTwice(value, { key })), this.#encode !== undefined);
+    const given = await change(value);
+    return given === undefined ? undefined : complete(this.#merge({ text, seen, merge }, given, { key }));
+  }
+
+  *#put(value: unknown, place: Place): SchemaRuns<Encoded<T>> {
+    const given = this.#encode === undefined ? value : copyTree(value);
+    const encoded = yield* this.#encodeOnce(given, place);
+    return yield* this.#serialize({ given, encoded, input: encoded }, place);
+  }
+
+  *#merge(
+    { text, seen, merge }: { readonly text: string; readonly seen: unknown; readonly merge: UpdateMerge },
+    given: unknown,
+    place: Place,
+  ): SchemaRuns<Encoded<T>> {
+    const schema = this.#schema;
+    const encoded = yield* this.#encodeOnce(given, place);
+    datesOfValid(encoded, place);
+    let stored = parseExactly(text);
+    const old = { input: stored, output: seen };
+    if (isSameTree(merge.before, encoded)) {
+      const form = schema && (yield* storedFormOf(schema, old, () => false));
+      if (form?.unstable === undefined) return { bytes: Buffer.from(text), value: seen as T };
+    }
+    const schemaChanges = differencesOf(JSON.parse(text), seen);
+    if (schema !== undefined && schemaChanges.some(isAddition)) {
+      // Another program's value may lack generated defaults. Keep those that the function has seen.
+      const form = yield* storedFormOf(schema, old, isAddition);
+      if (form.unstable === undefined) stored = parseExactly(form.text);
+    }
+    const written = { given, encoded, input: merge.apply(stored, encoded) };
+    const result = yield* this.#serialize(written, place);
+    const issue =
+      schema && (yield* checkMerge(schema, written, { stored, seen, schemaChanges }, copyTree(result.value)));
+    if (issue !== undefined) throw invalidAt(place, [issue]);
+    return result;
+  }
+
+  *#encodeOnce(value: unknown, place: Place): SchemaRuns<unknown> {
+    if (this.#encode === undefined) return value;
+    const result = yield runEncode(this.#encode, value);
+    if (result.issues !== undefined) throw invalidAt(place, result.issues);
+    return result.value;
+  }
+
+  /** An update finds its changes by comparing results of `encode`, so those must be repeatable. */
+  *#encodeTwice(value: unknown, place: Place): SchemaRuns<unknown> {
+    if (this.#encode === undefined) return value;
+    const first = copyTree(yield* this.#encodeOnce(value, place));
+    const second = yield* this.#encodeOnce(value, place);
+    const [difference] = differencesOf(first, copyTree(second));
+    if (difference !== undefined) throw invalidAt(place, [{ message: ADVICE.unstableEncode, path: difference.path }]);
+    return second;
+  }
+
+  *#serialize({ given, encoded, input }: Written, place: Place): SchemaRuns<Encoded<T>> {
+    const schema = this.#schema;
+    const dates = datesOfValid(input, place);
+    const text = exactTextOf(input);
+    const result: SchemaResult<unknown> = schema
+      ? yield validate(schema, JSON.parse(text))
+      : { value: input === given ? given : JSON.parse(text) };
+    if (result.issues !== undefined) throw invalidAt(place, Array.from(result.issues, withDateAdvice(dates)));
+    const value = result.value as T;
+    const lost = lostDate(dates, schema && value);
+    if (lost !== undefined) throw invalidAt(place, [{ message: ADVICE.date, path: lost }]);
+    if (schema === undefined || isStoredAs(value, text)) return { bytes: Buffer.from(text), value };
+
+    const isAllowed = (change: Difference): boolean =>
+      input === encoded || isAddition(change) || areSameAt(change.path, input, encoded);
+    const form = yield* storedFormOf(schema, { input: parseExactly(text), output: copyTree(value) }, isAllowed);
+    if (form.unstable !== undefined) throw invalidAt(place, [{ message: ADVICE.unstable, path: form.unstable }]);
+    // A part that `encode` has converted is stored as the application intends, and a date hides nothing.
+    const hidden = form.unstored.filter(
+      ({ path, from, to }) =>
+        from !== undefined && !types.isDate(to) && (encoded === given || areSameAt(path, encoded, given)),
+    );
+    if (hidden.length > 0) this.#warnOfStoredInput(schema, hidden);
+    return { bytes: Buffer.from(form.text), value };
+  }
+
+  #warnOfStoredInput(schema: StandardSchema, changes: readonly Difference[]): void {
+    const nameOf = (path: Path): string =>
+      path.length === 0
+        ? 'the value'
+        : JSON.stringify(path.map((name) => (typeof name === 'number' ? '*' : name)).join('.'));
+    const paths = [...new Set(changes.map(({ path }) => nameOf(path)))].slice(0, MAX_PATHS_SHOWN).join(', ');
+    const warned = warnedPaths.get(schema) ?? new Set();
+    if (warned.has(paths) || warned.size >= MAX_WARNINGS_PER_SCHEMA) return;
+    warnedPaths.set(schema, warned.add(paths));
+    warnOnce(
+      'TORC_INPUT_STORED',
+      `the schema of ${this.#name} transforms ${paths} at each read, so its input is stored, not its output. ` +
+        'Hash or encrypt a secret before the write. For a conversion, pass its inverse as the option encode, ' +
+        'or a value that you compute from a read and write back is converted twice',
+    );
+  }
+}
+
+/**
+ * Returns an issue if a read of the merged value, `output`, differs from the function's result for a reason other than
+ * the schema's normal treatment of new input. The merge cannot follow every way in which a schema or a function
+ * restructures a value.
+ */
+function* checkMerge(
+  schema: StandardSchema,
+  { given, encoded, input }: Written,
+  old: { readonly stored: unknown; readonly seen: unknown; readonly schemaChanges: readonly Difference[] },
+  output: unknown,
+): SchemaRuns<SchemaIssue | undefined> {
+  const transformed = new Set(old.schemaChanges.flatMap((change) => (isAddition(change) ? [] : leavesOf(change.to))));
+  const misplaced: Path[] = [];
+  for (const { path, from, to } of differencesOf(copyTree(given), output)) {
+    if (from === undefined || to === undefined || partAt(input, path) === undefined) continue;
+    if (!areSameAt(path, input, encoded)) misplaced.push(path);
+    else if (encoded !== given || areSameAt(path, input, old.stored)) continue;
+    else if (transformed.has(from)) return { message: ADVICE.twice, path };
+    else if (partAt(old.stored, path) === undefined && areSameAt(path, output, old.seen)) {
+      return { message: ADVICE.computed, path };
+    }
+  }
+  if (misplaced.length === 0) return undefined;
+  const unmerged = yield validate(schema, JSON.parse(JSON.stringify(encoded)));
+  const path = misplaced.find((one) => unmerged.issues !== undefined || !areSameAt(one, output, unmerged.value));
+  return path && { message: ADVICE.misplaced, path };
+}
+
+/** Whether `text` is exactly the JSON of `value`. */
+function isStoredAs(value: unknown, text: string): boolean {
+  return findDamage(value) === undefined && JSON.stringify(value) === text;
+}
+
+function isAddition({ from }: Difference): boolean {
+  return from === undefined;
+}
+
+function areSameAt(path: Path, a: unknown, b: unknown): boolean {
+  return isSameTree(partAt(a, path), partAt(b, path));
+}
+
+/** Returns the dates in a value. Throws if JSON would damage any other part. */
+function datesOfValid(value: unknown, place: Place): FoundDate[] {
+  const dates: FoundDate[] = [];
+  const damage = findDamage(value, dates);
+  if (damage !== undefined) throw invalidAt(place, [damage]);
+  return dates;
+}
+
+/** Returns the path of the first of the dates that `restored` does not have. It may be an instance of a class. */
+function lostDate(dates: readonly FoundDate[], restored: unknown): Path | undefined {
+  return dates.find(([path, timeMs]) => {
+    const part = path.reduce((parent, name) => (parent as Record<string, unknown> | undefined)?.[name], restored);
+    return !types.isDate(part) || part.getTime() !== timeMs;
+  })?.[0];
+}
+
+/** A schema that expects a `Date` complains of a string, which would puzzle a caller who has passed a `Date`. */
+function withDateAdvice(dates: readonly FoundDate[]): (issue: SchemaIssue) => SchemaIssue {
+  const paths = new Set(dates.map(([path]) => path.join()));
+  return (issue) => (paths.has(pathOf(issue).join()) ? { message: ADVICE.date, path: issue.path } : issue);
+}

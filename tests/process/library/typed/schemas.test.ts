@@ -1,0 +1,155 @@
+/** Tests that defaults, transformations and other programs' JSON never change a value silently. */
+import assert from 'node:assert/strict';
+import { createHash, randomUUID } from 'node:crypto';
+import { after, beforeEach, it, mock } from 'node:test';
+import { open, type StandardSchema } from 'torc';
+import { z } from 'zod';
+
+const store = await open({ timeoutMs: 60_000 });
+const warn = mock.method(process, 'emitWarning', () => {});
+beforeEach(() => warn.mock.resetCalls());
+after(() => store.close());
+
+const warnings = () => warn.mock.calls.map((call) => String(call.arguments[0]));
+const stored = async (key = 'k'): Promise<unknown> => JSON.parse(String(await store.get(key)));
+const cents = z.number().transform((price) => price * 100);
+const sha = (text: string) => createHash('sha256').update(text).digest('hex');
+
+/** Stores `text` as another program would, updates it, and returns the new text. */
+async function updated<T>(schema: StandardSchema<unknown, T>, text: string, change: (value: T) => unknown) {
+  await store.put('k', text);
+  await store.json('', { schema }).update('k', (value) => change(value as T));
+  return String(await store.get('k'));
+}
+
+it('a value whose reads would disagree is refused with the cure, in every kind of view', async () => {
+  const id = z.uuid().default(randomUUID);
+  const schemas: StandardSchema<object, unknown>[] = [
+    z.object({ id, at: z.date().default(() => new Date()) }),
+    z.object({ at: z.date().default(() => new Date(new Date().toDateString())) }),
+    z.object({ at: id.transform((text) => `user-${text}`) }),
+    z.object({}).transform(() => ({ at: Date.now() })),
+    z.object({}).transform(async () => ({ at: new Set([Math.random()]) })),
+  ];
+  for (const schema of schemas) {
+    const expected = { name: 'InvalidValue', message: / at (f\.)?at: .*z\.coerce\.date/ };
+    await assert.rejects(store.json('', { schema }).put('refused', {}), expected);
+    await assert.rejects(
+      store.json('', { schema }).update('refused', () => ({})),
+      expected,
+    );
+    await assert.rejects(store.hash('refused', { schema }).put('f', {}), expected);
+    await assert.rejects(store.list('refused', { schema }).push({}), expected);
+  }
+  assert.equal(await store.json().has('refused'), false);
+});
+
+it('beside a transformation, defaults are stored and unknown properties are not', async () => {
+  const at = z.coerce.date().default(() => new Date());
+  const view = store.json('', { schema: z.object({ id: z.uuid().default(randomUUID), at, price: cents }) });
+  await view.put('k', { price: 5, secret: 'x' } as never);
+  const value = await view.get('k');
+  assert.deepEqual(await stored(), { id: value?.id, at: value?.at.toJSON(), price: 5 });
+});
+
+it('an update keeps a transformed field, also in a transaction', async () => {
+  const view = store.json('', { schema: z.object({ price: cents, n: z.number() }) });
+  await view.put('k', { price: 5, n: 0 });
+  assert.deepEqual(await view.update('k', (old) => old && { ...old, n: 1 }), { price: 500, n: 1 });
+  await store.transaction((tx) => view.in(tx).update('k', (old) => old && Object.assign(old, { n: 2 })));
+  assert.deepEqual(await stored(), { price: 5, n: 2 });
+  assert.deepEqual(await view.update('k', (old) => old && { price: old.price / 100, n: 3 }), { price: 500, n: 3 });
+  assert.deepEqual(await view.update('k', (old) => old && { ...old, price: 7 }), { price: 700, n: 3 });
+});
+
+it("an update keeps another program's numbers, spellings and unknown properties", async () => {
+  const rest =
+    '"id":12345678901234567891,"ratio":1.0,"day":"2020-01-02","name":" \\"1.0 ","mode":7,"__proto__":{"a":1e2}}';
+  const fields = { id: z.number(), ratio: z.number(), day: z.coerce.date(), name: z.string().trim() };
+  const schema = z.object({ n: z.number(), ...fields, mode: z.string().catch('plain') });
+  assert.equal(await updated(schema, `{"n":0,${rest}`, (old) => ({ ...old, n: 1 })), `{"n":1,${rest}`);
+  await store.json<object>().update('k', (old) => ({ ...old, n: 2 }));
+  assert.equal(String(await store.get('k')), `{"n":2,${rest}`);
+});
+
+it('an update stores the generated default that its function saw', async () => {
+  let id = '';
+  const text = await updated(z.object({ id: z.uuid().default(randomUUID) }), '{}', (old) => ((id = old.id), old));
+  assert.equal(text, JSON.stringify({ id }));
+});
+
+it('an element keeps its stored form when it is moved, edited, or sorted by the schema', async () => {
+  const items = z.array(z.object({ id: z.number(), price: cents }));
+  const [one, two] = ['{"id":1,"price":5,"x":"one"}', '{"id":2,"price":6,"x":"two"}'];
+  const list = `[${one},${two}]`;
+  assert.equal(await updated(items, list, (old) => structuredClone(old).reverse()), `[${two},${one}]`);
+  assert.equal(await updated(items, list, (old) => [{ ...old[1], price: 9 }]), '[{"id":2,"price":9,"x":"two"}]');
+  assert.equal(await updated(items, list, (old) => [old[0], { id: 3, price: 9 }]), `[${one},{"id":3,"price":9}]`);
+  const lists = z.record(z.string(), items);
+  assert.equal(await updated(lists, `{"a":${list}}`, ({ a }) => ({ b: a?.slice(1) })), `{"b":[${two}]}`);
+  const descending = items.transform((all) => all.toSorted((a, b) => b.id - a.id));
+  assert.equal(await updated(descending, list, (old) => old.slice(1)), `[${one}]`);
+});
+
+it('an update is refused if it copies a transformed value, or changes a computed one', async () => {
+  const prices = z.object({ a: cents, b: cents });
+  await assert.rejects(
+    updated(prices, '{"a":1,"b":2}', ({ a }) => ({ a, b: a })),
+    /at b: .*second time.*encode/,
+  );
+  const renamed = z.object({ n_a: z.number() }).transform(({ n_a }) => ({ nA: n_a }));
+  await assert.rejects(
+    updated(renamed, '{"n_a":1}', () => ({ nA: 2 })),
+    /at nA: .*would be lost.*encode/,
+  );
+});
+
+it('schemas that rename or compute properties still work without encode', async () => {
+  const renamed = z.object({ n_a: z.number(), n_b: z.number().optional() }).transform((n) => ({ a: n.n_a, b: n.n_b }));
+  assert.equal(await updated(renamed, '{"n_a":1,"n_b":1}', ({ a }) => ({ n_a: a + 1 })), '{"n_a":2}');
+  const view = store.json('', { schema: z.object({ n: z.number() }).transform(({ n }) => ({ n, twice: 2 * n })) });
+  await view.put('k', { n: 1 });
+  await view.update('k', (old) => ({ ...old, n: 2 }));
+  assert.deepEqual(await stored(), { n: 2, twice: 4 });
+});
+
+it('a transformation whose input is stored warns once, without showing the value', async () => {
+  const Login = z.object({ password: z.string() });
+  const hashed = z.object({ password: z.string().transform(sha) });
+  const views = [
+    store.json('a:', { schema: hashed }),
+    store.json('b:', { schema: Login.transform(({ password }) => ({ hash: sha(password) })) }),
+    store.json('c:', { schema: hashed.clone(), encode: (login) => ({ ...login }) }),
+  ];
+  for (const view of [...views, ...views]) await view.put('k', { password: 'hunter2' });
+  assert.equal(warnings().length, 3);
+  for (const text of warnings())
+    assert.ok(/"password".*input is stored.*encode/.test(text) && !text.includes('hunter'));
+});
+
+it('with encode, writes and updates take the type that reads return', async () => {
+  const schema = z.object({ price: cents, tags: z.array(z.string()).transform((tags) => new Set(tags)) });
+  const view = store.json('', { schema, encode: ({ price, tags }) => ({ price: price / 100, tags: [...tags] }) });
+  await view.put('k', { price: 500, tags: new Set(['a']) });
+  assert.deepEqual(await stored(), { price: 5, tags: ['a'] });
+  // 0.007 * 100 / 100 is not 0.007.
+  await store.put('k', '{"price":0.007,"tags":["a"],"x":1}');
+  await view.update('k', (old) => (old?.tags.add('b'), old));
+  assert.deepEqual(await stored(), { price: 0.007, tags: ['a', 'b'], x: 1 });
+  assert.equal((await view.update('k', (old) => old && { ...old, price: 600 }))?.price, 600);
+  const big = z.codec(z.string(), z.bigint(), { decode: BigInt, encode: String });
+  const list = store.list('big', { schema: big, encode: (value) => big.encodeAsync(value) });
+  await list.push(2n ** 70n);
+  assert.deepEqual([await list.pop(), warnings()], [2n ** 70n, []]);
+});
+
+it('an update is refused if encode is not repeatable', async () => {
+  const view = store.json('', {
+    encode: (login: { password: string }) => ({ password: sha(login.password + randomUUID()) }),
+  });
+  await view.put('k', { password: 'x' });
+  await assert.rejects(
+    view.update('k', (old) => old),
+    /at password: encode gives another result/,
+  );
+});
