@@ -22,8 +22,8 @@ export interface ConnectOptions {
    */
   readonly url?: string | undefined;
   /**
-   * Whether to connect to the addresses that the ring reports for its nodes, which saves a hop. With `false`, the client
-   * uses only the given addresses, such as that of a load balancer. Default: `true`.
+   * Whether to connect to the addresses that the ring reports for its nodes, which saves a hop. With `false`, the
+   * client uses only the given addresses, such as that of a load balancer. Default: `true`.
    */
   readonly discover?: boolean;
   /** User name. Default: `default`. */

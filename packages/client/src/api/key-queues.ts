@@ -16,6 +16,13 @@ interface Queue {
   callCount: number;
 }
 
+export interface QueuePlace {
+  /** Resolves when all earlier calls have left. `undefined` if there are none. */
+  readonly turn: Promise<unknown> | undefined;
+  /** May be called at any time, and more than once. */
+  readonly leave: () => void;
+}
+
 export class KeyQueues {
   readonly #queues = new Map<string, Queue>();
 
@@ -27,35 +34,30 @@ export class KeyQueues {
     return this.#queues.has(name);
   }
 
-  /** Runs `work` in its turn, synchronously if the keys are free. Otherwise `wait` is called, and may give up. */
-  async run<T>(
-    names: readonly string[],
-    wait: (turn: Promise<unknown>) => unknown,
-    work: () => Promise<T>,
-  ): Promise<T> {
+  join(names: readonly string[]): QueuePlace {
     if (names.some((name) => (this.#queues.get(name)?.callCount ?? 0) >= MAX_CALLS_PER_KEY)) {
       throw new TorcError('busy', `${MAX_CALLS_PER_KEY} calls on one key are already waiting: nothing was written`);
     }
-    const queues = names.map((name) => this.#join(name));
+    const queues = names.map((name) => this.#joinOne(name));
     const earlier = queues.flatMap(({ tail }) => tail ?? []);
-    let leave = (): void => {};
-    const left = new Promise<void>((resolve) => (leave = resolve));
-    const turn = Promise.all(earlier);
-    const tail = turn.then(() => left);
+    let onLeft: (() => void) | undefined;
+    const left = new Promise<void>((resolve) => (onLeft = resolve));
+    const turn = earlier.length === 0 ? undefined : Promise.all(earlier);
+    const tail = turn?.then(() => left) ?? left;
     for (const queue of queues) queue.tail = tail;
-    try {
-      if (earlier.length > 0) await wait(turn);
-      return await work();
-    } finally {
-      leave();
+    const leave = (): void => {
+      if (onLeft === undefined) return;
+      onLeft();
+      onLeft = undefined;
       for (const [at, queue] of queues.entries()) {
         queue.callCount -= 1;
         if (queue.callCount === 0) this.#queues.delete(names[at] as string);
       }
-    }
+    };
+    return { turn, leave };
   }
 
-  #join(name: string): Queue {
+  #joinOne(name: string): Queue {
     const queue = this.#queues.get(name) ?? { tail: undefined, callCount: 0 };
     this.#queues.set(name, queue);
     queue.callCount += 1;

@@ -9,8 +9,9 @@ import { bytesToMapKey } from './bytes.ts';
 import { type CallOptions, type CallTimeoutClock, PendingCall } from './call.ts';
 import type { StoreDriver } from './driver.ts';
 import { TorcError } from './errors.ts';
-import { KeyQueues } from './key-queues.ts';
+import { KeyQueues, type QueuePlace } from './key-queues.ts';
 import type { RawCommand } from './raw-command.ts';
+import { isInsideSchema } from './schema-context.ts';
 import type { ScriptValue } from './script-value.ts';
 
 type Words = RawCommand['words'];
@@ -63,9 +64,9 @@ export class StoreCalls {
 
   /** Like `submit`, for a call that `close` interrupts. Of `words`, any bytes count as a key. */
   inOrder<T>(call: PendingCall, words: Words, send: () => T | Promise<T>): T | Promise<T> {
-    if (this.#unsent.isEmpty) return send();
-    const names = namesOf(words);
-    return names.some((name) => this.#unsent.isBusy(name)) ? this.#sendLater(call, names, undefined, send) : send();
+    if (this.#unsent.isEmpty || isInsideSchema()) return send();
+    const mustWait = namesOf(words).some((name) => this.#unsent.isBusy(name));
+    return mustWait ? this.#sendLater(call, words, undefined, send) : send();
   }
 
   /** Sends a command that the library has built itself to the node of `key`. Copy any bytes that you pass on. */
@@ -77,7 +78,7 @@ export class StoreCalls {
   ): Promise<ScriptValue> {
     return this.run(options, access === 'write', (call) => {
       const send = (ready: Words): ScriptValue | Promise<ScriptValue> => this.command(call, access, key, ready);
-      if (words instanceof Promise) return this.#delayClose(call, this.#sendLater(call, namesOf([key]), words, send));
+      if (words instanceof Promise) return this.#delayClose(call, this.#sendLater(call, [key], words, send));
       const reply = this.inOrder(call, keysOf(words, key), () => send(words));
       // Such a read belongs to a wait or to an atomic change, which end when the store closes.
       return access === 'current-read' ? reply : this.#delayClose(call, reply);
@@ -95,15 +96,20 @@ export class StoreCalls {
     return this.driver.command({ words, key, access, mayBlock: false, runsScript: false }, call);
   }
 
-  /** Runs a call of several steps, for which `close` waits. Later commands on `keys` wait for it too. */
-  async runSteps<T>(keys: Words, options: CallOptions, work: () => Promise<T>): Promise<T> {
+  /** Runs a call of several steps, for which `close` waits. */
+  async runSteps<T>(work: () => Promise<T>): Promise<T> {
     if (this.isClosed) throw closedError();
     this.#pendingCount += 1;
     try {
-      return await this.#unsent.run(namesOf(keys), (turn) => this.runStep(options, true, () => turn), work);
+      return await work();
     } finally {
       this.#onCallEnd();
     }
+  }
+
+  /** Takes a place among the commands on `keys`. Send when `turn` has resolved, and call `leave` in any case. */
+  reserve(keys: Words): QueuePlace {
+    return this.#unsent.join(namesOf(keys));
   }
 
   /** Yields pages of the keys that start with `prefix`. The timeout applies to each page. */
@@ -115,14 +121,20 @@ export class StoreCalls {
   }
 
   /** Runs `work` after this store's earlier updates of the keys have ended. `options` apply only to the wait. */
-  inTurn<T>(names: readonly string[], options: CallOptions, work: () => Promise<T>): Promise<T> {
+  async inTurn<T>(names: readonly string[], options: CallOptions, work: () => Promise<T>): Promise<T> {
     const failed = (error: unknown): never => {
       if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
       const text =
         "the call timed out while it waited for this store's earlier updates of the key: nothing was written";
       throw new TorcError('timed-out', text);
     };
-    return this.queues.run(names, (turn) => this.run(options, true, () => turn).catch(failed), work);
+    const { turn, leave } = this.queues.join(names);
+    try {
+      if (turn !== undefined) await this.run(options, true, () => turn).catch(failed);
+      return await work();
+    } finally {
+      leave();
+    }
   }
 
   close(): Promise<void> {
@@ -136,18 +148,20 @@ export class StoreCalls {
 
   async #sendLater<A, T>(
     call: PendingCall,
-    names: readonly string[],
+    keys: Words,
     argument: A | Promise<A>,
     send: (argument: A) => T | Promise<T>,
   ): Promise<T> {
-    const interrupted = new Promise<void>((resolve) => call.whenInterrupted(resolve));
-    const wait = async <R>(event: R | Promise<R>): Promise<R> => {
-      const result = await Promise.race([event, interrupted]);
+    const { turn, leave } = this.reserve(keys);
+    call.whenInterrupted(leave);
+    let reply: T | Promise<T>;
+    try {
+      const [ready] = await Promise.all([argument, turn]);
       call.check();
-      return result as R;
-    };
-    // The reply is wrapped, so that the next command does not wait for it.
-    const { reply } = await this.#unsent.run(names, wait, async () => ({ reply: send(await wait(argument)) }));
+      reply = send(ready);
+    } finally {
+      leave();
+    }
     return reply;
   }
 

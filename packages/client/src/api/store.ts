@@ -267,9 +267,7 @@ export class Store {
     if (this.#calls.isClosed) return copied.map(() => ({ do: 'failed', error: closedError() }));
     const run = (operation: BatchOperation): Promise<BatchResult> =>
       this.#runOperation(operation, { ...options, timeoutMs: endMs - clock.monotonicMs() });
-    return this.#calls.runSteps([], options, () =>
-      runSequentiallyPerKey(copied, ({ key }) => bytesToMapKey(key), batchWindow, run),
-    );
+    return this.#calls.runSteps(() => runSequentiallyPerKey(copied, ({ key }) => bytesToMapKey(key), batchWindow, run));
   }
 
   /**

@@ -15,6 +15,18 @@ const stored = async (key = 'k'): Promise<unknown> => JSON.parse(String(await st
 const cents = z.number().transform((price) => price * 100);
 const sha = (text: string) => createHash('sha256').update(text).digest('hex');
 
+class Box {
+  readonly #content: unknown;
+
+  constructor(content: unknown) {
+    this.#content = content;
+  }
+
+  get content() {
+    return this.#content;
+  }
+}
+
 /** Stores `text` as another program would, updates it, and returns the new text. */
 async function updated<T>(schema: StandardSchema<unknown, T>, text: string, change: (value: T) => unknown) {
   await store.put('k', text);
@@ -29,6 +41,13 @@ it('a value whose reads would disagree is refused with the cure, in every kind o
     z.object({ at: z.date().default(() => new Date(new Date().toDateString())) }),
     z.object({ at: id.transform((text) => `user-${text}`) }),
     z.object({}).transform(() => ({ at: Date.now() })),
+    z.object({}).transform(() => ({ at: Date.now() - 1_000_000_000_000 })),
+    z.object({
+      at: z
+        .number()
+        .default(Date.now)
+        .transform((ms) => new Box(ms)),
+    }),
     z.object({}).transform(async () => ({ at: new Set([Math.random()]) })),
   ];
   for (const schema of schemas) {
@@ -152,4 +171,48 @@ it('an update is refused if encode is not repeatable', async () => {
     view.update('k', (old) => old),
     /at password: encode gives another result/,
   );
+});
+
+it('constant defaults and instances of classes are accepted', async () => {
+  const launch = new Date(Date.now() - 30 * 86_400_000);
+  const schema = z.object({ at: z.date().default(launch), box: z.number().transform((n) => new Box(n)) });
+  await store.json('', { schema }).put('k', { box: 1 });
+  assert.deepEqual(await stored(), { box: 1 });
+});
+
+it('an update of a value that its schema migrates stores the new form', async () => {
+  const scaled = z.object({ v: z.number(), p: z.number() }).transform((o) => (o.v === 1 ? { v: 2, p: o.p * 100 } : o));
+  assert.equal(await updated(scaled, '{"v":1,"p":5,"x":0}', (o) => ({ ...o, p: o.p + 1 })), '{"v":2,"p":501,"x":0}');
+  const V2 = z.strictObject({ v: z.literal(2), tags: z.array(z.string()) });
+  const V1 = z.object({ v: z.literal(1), tag: z.string() }).transform(({ tag }) => ({ v: 2, tags: [tag] }));
+  assert.equal(await updated(V2.or(V1), '{"v":1,"tag":"a"}', (o) => ({ ...o, tags: [] })), '{"v":2,"tags":[]}');
+});
+
+it('a hidden property neither undoes a change, nor passes to another element', async () => {
+  const text = z.string().optional();
+  const nick = z.object({ nick: text, old: text }).transform((o) => ({ nick: o.nick ?? o.old }));
+  assert.equal(await updated(nick, '{"old":"a","x":0}', () => ({})), '{"x":0}');
+  const kinds = z.object({ t: z.literal(1) }).or(z.object({ t: z.literal(2), admin: z.boolean().default(false) }));
+  assert.equal(await updated(kinds, '{"t":1,"admin":true}', () => ({ t: 2 })), '{"t":2,"admin":false}');
+  const users = z.array(z.object({ id: z.number(), n: z.number() }));
+  assert.equal(await updated(users, '[{"id":1,"n":0,"token":1}]', () => [{ id: 2, n: 0 }]), '[{"id":2,"n":0}]');
+  const rows = z.array(z.object({ name: z.string(), at: z.number() }));
+  const reversed = await updated(rows, '[{"name":"a","at":0,"x":"A"},{"name":"b","at":1,"x":"B"}]', (old) =>
+    old.reverse().map((row, at) => ({ ...row, at })),
+  );
+  assert.equal(reversed, '[{"name":"b","at":0,"x":"B"},{"name":"a","at":1,"x":"A"}]');
+});
+
+it('a long number that an update copies stays exact, or the update is refused', async () => {
+  const move = (text: string) => updated(z.record(z.string(), z.number()), text, ({ a }) => ({ c: a }));
+  assert.equal(await move('{"a":1234567890123456789}'), '{"c":1234567890123456789}');
+  await assert.rejects(move('{"a":1234567890123456789,"b":1234567890123456788}'), /cannot tell/);
+});
+
+it('an asynchronous schema may read keys whose writes are being validated', async () => {
+  const schema = z.string().refine((id) => Promise.resolve().then(() => store.json().has(id)));
+  const view = store.json('', { schema });
+  await store.putMany(Object.entries({ a: '""', b: '""' }));
+  await Promise.all([view.put('a', 'b'), view.put('b', 'a'), view.putMany([['a', 'a']])]);
+  assert.deepEqual(await view.getMany(['a', 'b']), ['a', 'a']);
 });

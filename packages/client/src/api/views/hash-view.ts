@@ -30,11 +30,9 @@ export class HashView<T, Input = T> extends CollectionView {
   async getAll(options: CallOptions = {}): Promise<Record<string, T>> {
     warnOfIgnoredOptions('getAll', options, CALL_OPTIONS);
     const deadline = this.backend.deadline(options);
-    const entries: [string, T][] = [];
-    for (const [field, reply] of pairsOf(listIn(await this.read('HGETALL', [], options)))) {
-      entries.push([field, await deadline.limit(this.#decode(reply, field))]);
-    }
-    return Object.fromEntries(entries);
+    const pairs = pairsOf(listIn(await this.read('HGETALL', [], options)));
+    const entries = pairs.map(async ([field, reply]) => [field, await this.#decode(reply, field)] as const);
+    return Object.fromEntries(await deadline.limit(Promise.all(entries)));
   }
 
   async has(field: string, options: CallOptions = {}): Promise<boolean> {

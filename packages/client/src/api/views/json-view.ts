@@ -61,9 +61,7 @@ export class JsonView<T, Input = T> {
     const asked = [...ids];
     const keys = asked.map((id) => this.#key(id));
     const replies = await this.#backend.readMany(keys, options);
-    const values: (T | undefined)[] = [];
-    for (const [at, id] of asked.entries()) values.push(await deadline.limit(this.#decode(replies[at], id)));
-    return values;
+    return deadline.limit(Promise.all(asked.map(async (id, at) => this.#decode(replies[at], id))));
   }
 
   async has(id: string, options: CallOptions = {}): Promise<boolean> {

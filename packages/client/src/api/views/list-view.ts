@@ -61,9 +61,8 @@ export class ListView<T, Input = T> extends CollectionView {
   async range(first = 0, last = -1, options: CallOptions = {}): Promise<T[]> {
     warnOfIgnoredOptions('range', options, CALL_OPTIONS);
     const deadline = this.backend.deadline(options);
-    const values: T[] = [];
-    for (const reply of await this.#range(first, last, options)) values.push(await deadline.limit(this.#decode(reply)));
-    return values;
+    const replies = await this.#range(first, last, options);
+    return deadline.limit(Promise.all(replies.map(async (reply) => this.#decode(reply))));
   }
 
   /** Keeps only the elements that `range(first, last)` would return. */

@@ -4,6 +4,7 @@ import { bytesToMapKey } from '../bytes.ts';
 import type { CallOptions } from '../call.ts';
 import { Deadline } from '../deadline.ts';
 import { TorcError, UnknownOutcome } from '../errors.ts';
+import type { QueuePlace } from '../key-queues.ts';
 import { Retries } from '../retries.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreCalls } from '../store-calls.ts';
@@ -13,6 +14,12 @@ import { bytesIn, listIn } from './replies.ts';
 
 /** The writes of `putMany` that are pending at a time. Published in `docs/reference/limits.md`. */
 const GROUP = { commands: 1024, bytes: 4 * 1024 * 1024 };
+/** The assumed size of a value that still waits for an asynchronous schema. */
+const UNVALIDATED_BYTES = 16 * 1024;
+
+interface Group<Command> extends QueuePlace {
+  readonly commands: readonly Command[];
+}
 
 export class StoreBackend implements ViewBackend {
   readonly calls: StoreCalls;
@@ -43,12 +50,22 @@ export class StoreBackend implements ViewBackend {
   }
 
   writeMany(prepare: () => readonly PendingCommand[], options: CallOptions): Promise<void> {
-    const pending = prepare();
-    const keys = pending.map(([, key]) => key);
-    const prepareAll = (): Promise<KeyCommand[]> => Promise.all(pending.map(async (command) => whenPrepared(command)));
-    return this.calls.runSteps(keys, options, async () =>
-      this.#writeInGroups(await this.calls.runStep(options, true, prepareAll), options),
-    );
+    return this.calls.runSteps(async () => {
+      const groups: Group<PendingCommand>[] = [];
+      try {
+        for (const commands of groupsOf(prepare())) {
+          groups.push({ commands, ...this.calls.reserve(commands.map(([, key]) => key)) });
+        }
+        const validated: Group<KeyCommand>[] = [];
+        for (const group of groups) {
+          const all = (): Promise<KeyCommand[]> => Promise.all(group.commands.map(async (one) => whenPrepared(one)));
+          validated.push({ ...group, commands: await this.calls.runStep(options, true, all) });
+        }
+        await this.#writeGroups(validated, options);
+      } finally {
+        for (const { leave } of groups) leave();
+      }
+    });
   }
 
   /**
@@ -68,28 +85,34 @@ export class StoreBackend implements ViewBackend {
   }
 
   /** Stops after a group in which a write has failed. An abort takes effect between groups. */
-  async #writeInGroups(commands: readonly KeyCommand[], { signal, ...unabortable }: CallOptions): Promise<void> {
+  async #writeGroups(groups: readonly Group<KeyCommand>[], options: CallOptions): Promise<void> {
+    const { signal: _, ...unabortable } = options;
     let writtenCount = 0;
-    for (const group of groupsOf(commands)) {
-      const options = signal?.aborted === true ? { signal } : unabortable;
-      const write = (command: KeyCommand): Promise<ScriptValue> =>
-        this.calls.runStep(options, true, (call) => this.calls.command(call, 'write', command[1], command));
-      const outcomes = await Promise.allSettled(group.map(write));
-      const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
-      writtenCount += group.length - errors.length;
-      if (errors.length === 0) continue;
-      const cause = errors.find((error) => error instanceof UnknownOutcome) ?? errors[0];
+    const write = async (command: KeyCommand): Promise<void> => {
+      await this.calls.runStep(unabortable, true, (call) => this.calls.command(call, 'write', command[1], command));
+      writtenCount += 1;
+    };
+    try {
+      for (const { commands, leave, turn } of groups) {
+        await this.calls.runStep(options, true, () => turn);
+        const outcomes = Promise.allSettled(commands.map(write));
+        leave();
+        const errors = (await outcomes).flatMap((one): unknown[] => (one.status === 'rejected' ? [one.reason] : []));
+        if (errors.length > 0) throw errors.find((error) => error instanceof UnknownOutcome) ?? errors[0];
+      }
+    } catch (cause) {
       if (writtenCount === 0 || !(cause instanceof TorcError)) throw cause;
-      const text = `putMany failed after it had written ${writtenCount} of ${commands.length} values`;
+      const count = groups.reduce((sum, { commands }) => sum + commands.length, 0);
+      const text = `putMany failed after it had written ${writtenCount} of ${count} values`;
       throw new UnknownOutcome(undefined, `${text}: ${stripNothingWasWrittenClause(cause.message)}`, { cause });
     }
   }
 }
 
-function* groupsOf(commands: readonly KeyCommand[]): Generator<readonly KeyCommand[], void, undefined> {
+function* groupsOf(commands: readonly PendingCommand[]): Generator<readonly PendingCommand[], void, undefined> {
   let [start, sizeBytes] = [0, 0];
   for (const [at, command] of commands.entries()) {
-    for (const word of command) sizeBytes += word.length;
+    for (const word of command) sizeBytes += word instanceof Promise ? UNVALIDATED_BYTES : word.length;
     const end = at + 1;
     if (end < commands.length && end - start < GROUP.commands && sizeBytes < GROUP.bytes) continue;
     yield commands.slice(start, end);

@@ -4,7 +4,7 @@
  * 1. A value is refused unless a read would return an equal one. The exceptions are harmless: a property that is
  *    `undefined` is omitted, and -0 becomes 0.
  * 2. With a schema, every read returns the output that the schema gave when the value was written (`stored-form.ts`).
- * 3. An update rewrites only the parts that its function has changed (`update-merge.ts`).
+ * 3. An update rewrites only the parts that its function has changed (`value-update.ts`).
  * 4. `decode` and `encode` are synchronous, unless the schema or the option `encode` is not.
  */
 import { types } from 'node:util';
@@ -14,11 +14,20 @@ import { type KnownOptions, warnOfIgnoredOptions } from '../../options.ts';
 import { warnOnce } from '../../warnings.ts';
 import { invalidAt, type Place } from './invalid-value.ts';
 import { exactTextOf, findDamage, type FoundDate, parseExactly } from './json-text.ts';
-import { complete, pathOf, runEncode, type SchemaRuns, validate, whenReady } from './schema-runs.ts';
+import { complete, pathOf, runEncode, type SchemaRuns, validate, validateText, whenReady } from './schema-runs.ts';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './standard-schema.ts';
 import { storedFormOf } from './stored-form.ts';
 import { UpdateMerge } from './update-merge.ts';
-import { copyTree, type Difference, differencesOf, isSameTree, leavesOf, type Path, partAt } from './value-tree.ts';
+import {
+  areSameAt,
+  copyTree,
+  type Difference,
+  differencesOf,
+  isAddition,
+  isSameTree,
+  type Path,
+} from './value-tree.ts';
+import { serializeUpdate, type ValueUpdate } from './value-update.ts';
 
 /** The options of `Store.json`, `Store.hash` and `Store.list`. */
 export interface ViewOptions<T, Input = T> {
@@ -43,9 +52,6 @@ const ADVICE = {
   unstable:
     'the schema would give another result at each read. Compute this part before the write, or use a default that ' +
     'the schema accepts back from JSON, such as z.coerce.date().default(…)',
-  computed: 'the schema computes this part, so its change would be lost: give the view the option encode',
-  twice: 'the schema would transform this part a second time: give the view the option encode',
-  misplaced: 'the schema restructures this part, so an update cannot preserve it: write the whole value with put',
   unstableEncode: 'encode gives another result each time, so an update would change this part',
 };
 
@@ -55,6 +61,11 @@ const warnedPaths = new WeakMap<StandardSchema, Set<string>>();
 export interface Encoded<T> {
   readonly bytes: Uint8Array;
   readonly value: T;
+}
+
+interface Serialized<T> extends Encoded<T> {
+  /** The parts whose stored input no read shows. */
+  readonly hidden?: readonly Difference[];
 }
 
 /** A value that the application has passed, and the schema's input that was made from it. */
@@ -132,7 +143,9 @@ export class JsonCodec<T, Input> {
       return given === undefined ? undefined : this.encode(given, key);
     }
     const seen = copyTree(value);
-    const merge = new UpdateMerge(await complete(this.#encodeTwice(value, { key })), this.#encode !== undefined);
+    const merge = new UpdateMerge(await complete(this.#encodeTwice(value, { key })), this.#encode !== undefined, {
+      key,
+    });
     const given = await change(value);
     return given === undefined ? undefined : complete(this.#merge({ text, seen, merge }, given, { key }));
   }
@@ -140,35 +153,26 @@ export class JsonCodec<T, Input> {
   *#put(value: unknown, place: Place): SchemaRuns<Encoded<T>> {
     const given = this.#encode === undefined ? value : copyTree(value);
     const encoded = yield* this.#encodeOnce(given, place);
-    return yield* this.#serialize({ given, encoded, input: encoded }, place);
+    return this.#warnOfStoredInput(yield* this.#serialize({ given, encoded, input: encoded }, place));
   }
 
   *#merge(
-    { text, seen, merge }: { readonly text: string; readonly seen: unknown; readonly merge: UpdateMerge },
+    { text, seen, merge }: Pick<ValueUpdate, 'text' | 'seen' | 'merge'>,
     given: unknown,
     place: Place,
   ): SchemaRuns<Encoded<T>> {
     const schema = this.#schema;
     const encoded = yield* this.#encodeOnce(given, place);
     datesOfValid(encoded, place);
-    let stored = parseExactly(text);
-    const old = { input: stored, output: seen };
     if (isSameTree(merge.before, encoded)) {
-      const form = schema && (yield* storedFormOf(schema, old, () => false));
+      const form = schema && (yield* storedFormOf(schema, { input: parseExactly(text), output: seen }, () => false));
       if (form?.unstable === undefined) return { bytes: Buffer.from(text), value: seen as T };
     }
-    const schemaChanges = differencesOf(JSON.parse(text), seen);
-    if (schema !== undefined && schemaChanges.some(isAddition)) {
-      // Another program's value may lack generated defaults. Keep those that the function has seen.
-      const form = yield* storedFormOf(schema, old, isAddition);
-      if (form.unstable === undefined) stored = parseExactly(form.text);
-    }
-    const written = { given, encoded, input: merge.apply(stored, encoded) };
-    const result = yield* this.#serialize(written, place);
-    const issue =
-      schema && (yield* checkMerge(schema, written, { stored, seen, schemaChanges }, copyTree(result.value)));
-    if (issue !== undefined) throw invalidAt(place, [issue]);
-    return result;
+    const serialize = (input: unknown): SchemaRuns<Serialized<T>> => this.#serialize({ given, encoded, input }, place);
+    if (schema === undefined) return yield* serialize(merge.apply(parseExactly(text), encoded));
+    return this.#warnOfStoredInput(
+      yield* serializeUpdate(schema, { place, text, seen, given, encoded, merge }, serialize),
+    );
   }
 
   *#encodeOnce(value: unknown, place: Place): SchemaRuns<unknown> {
@@ -188,12 +192,12 @@ export class JsonCodec<T, Input> {
     return second;
   }
 
-  *#serialize({ given, encoded, input }: Written, place: Place): SchemaRuns<Encoded<T>> {
+  *#serialize({ given, encoded, input }: Written, place: Place): SchemaRuns<Serialized<T>> {
     const schema = this.#schema;
     const dates = datesOfValid(input, place);
     const text = exactTextOf(input);
     const result: SchemaResult<unknown> = schema
-      ? yield validate(schema, JSON.parse(text))
+      ? yield validateText(schema, text)
       : { value: input === given ? given : JSON.parse(text) };
     if (result.issues !== undefined) throw invalidAt(place, Array.from(result.issues, withDateAdvice(dates)));
     const value = result.value as T;
@@ -210,18 +214,19 @@ export class JsonCodec<T, Input> {
       ({ path, from, to }) =>
         from !== undefined && !types.isDate(to) && (encoded === given || areSameAt(path, encoded, given)),
     );
-    if (hidden.length > 0) this.#warnOfStoredInput(schema, hidden);
-    return { bytes: Buffer.from(form.text), value };
+    return { bytes: Buffer.from(form.text), value, hidden };
   }
 
-  #warnOfStoredInput(schema: StandardSchema, changes: readonly Difference[]): void {
+  #warnOfStoredInput(result: Serialized<T>): Encoded<T> {
+    const [schema, changes] = [this.#schema, result.hidden];
+    if (schema === undefined || changes === undefined || changes.length === 0) return result;
     const nameOf = (path: Path): string =>
       path.length === 0
         ? 'the value'
         : JSON.stringify(path.map((name) => (typeof name === 'number' ? '*' : name)).join('.'));
     const paths = [...new Set(changes.map(({ path }) => nameOf(path)))].slice(0, MAX_PATHS_SHOWN).join(', ');
     const warned = warnedPaths.get(schema) ?? new Set();
-    if (warned.has(paths) || warned.size >= MAX_WARNINGS_PER_SCHEMA) return;
+    if (warned.has(paths) || warned.size >= MAX_WARNINGS_PER_SCHEMA) return result;
     warnedPaths.set(schema, warned.add(paths));
     warnOnce(
       'TORC_INPUT_STORED',
@@ -229,48 +234,13 @@ export class JsonCodec<T, Input> {
         'Hash or encrypt a secret before the write. For a conversion, pass its inverse as the option encode, ' +
         'or a value that you compute from a read and write back is converted twice',
     );
+    return result;
   }
-}
-
-/**
- * Returns an issue if a read of the merged value, `output`, differs from the function's result for a reason other than
- * the schema's normal treatment of new input. The merge cannot follow every way in which a schema or a function
- * restructures a value.
- */
-function* checkMerge(
-  schema: StandardSchema,
-  { given, encoded, input }: Written,
-  old: { readonly stored: unknown; readonly seen: unknown; readonly schemaChanges: readonly Difference[] },
-  output: unknown,
-): SchemaRuns<SchemaIssue | undefined> {
-  const transformed = new Set(old.schemaChanges.flatMap((change) => (isAddition(change) ? [] : leavesOf(change.to))));
-  const misplaced: Path[] = [];
-  for (const { path, from, to } of differencesOf(copyTree(given), output)) {
-    if (from === undefined || to === undefined || partAt(input, path) === undefined) continue;
-    if (!areSameAt(path, input, encoded)) misplaced.push(path);
-    else if (encoded !== given || areSameAt(path, input, old.stored)) continue;
-    else if (transformed.has(from)) return { message: ADVICE.twice, path };
-    else if (partAt(old.stored, path) === undefined && areSameAt(path, output, old.seen)) {
-      return { message: ADVICE.computed, path };
-    }
-  }
-  if (misplaced.length === 0) return undefined;
-  const unmerged = yield validate(schema, JSON.parse(JSON.stringify(encoded)));
-  const path = misplaced.find((one) => unmerged.issues !== undefined || !areSameAt(one, output, unmerged.value));
-  return path && { message: ADVICE.misplaced, path };
 }
 
 /** Whether `text` is exactly the JSON of `value`. */
 function isStoredAs(value: unknown, text: string): boolean {
   return findDamage(value) === undefined && JSON.stringify(value) === text;
-}
-
-function isAddition({ from }: Difference): boolean {
-  return from === undefined;
-}
-
-function areSameAt(path: Path, a: unknown, b: unknown): boolean {
-  return isSameTree(partAt(a, path), partAt(b, path));
 }
 
 /** Returns the dates in a value. Throws if JSON would damage any other part. */

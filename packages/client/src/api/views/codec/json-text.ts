@@ -25,6 +25,11 @@ export function parseExactly(text: string): unknown {
   return JSON.parse(marked);
 }
 
+/** Returns the nearest JavaScript number for such a leaf, and `undefined` for any other value. */
+export function roundedNumberOf(leaf: unknown): number | undefined {
+  return typeof leaf === 'string' && leaf.startsWith(MARK) ? Number(leaf.slice(MARK.length)) : undefined;
+}
+
 export function exactTextOf(value: unknown): string {
   const text = JSON.stringify(value);
   return text.includes(MARK) ? text.replaceAll(MARKED_NUMBER, '$1') : text;

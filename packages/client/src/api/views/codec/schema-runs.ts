@@ -2,11 +2,14 @@
  * Runs the application's schema, which may be asynchronous. Code that needs several runs is a generator that yields
  * each result, so that it stays synchronous with a synchronous schema.
  */
+import { runAsSchema } from '../../schema-context.ts';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './standard-schema.ts';
 
 type Pending = SchemaResult<unknown> | Promise<SchemaResult<unknown>>;
 
 export type SchemaRuns<R> = Generator<Pending, R, SchemaResult<unknown>>;
+
+const asynchronousSchemas = new WeakSet<StandardSchema>();
 
 /** Runs the generator to its end. The result is a promise only if one of the runs was asynchronous. */
 export function complete<R>(runs: SchemaRuns<R>, first: IteratorResult<Pending, R> = runs.next()): R | Promise<R> {
@@ -18,11 +21,21 @@ export function complete<R>(runs: SchemaRuns<R>, first: IteratorResult<Pending, 
 }
 
 export function validate(schema: StandardSchema, value: unknown): Pending {
-  return guarded(
-    'the schema',
-    () => schema['~standard'].validate(value),
-    (result) => result,
-  );
+  const run = (): Pending =>
+    guarded(
+      'the schema',
+      () => schema['~standard'].validate(value),
+      (result) => result,
+    );
+  return asynchronousSchemas.has(schema) ? runAsSchema(run) : run();
+}
+
+/** The first run of a write. It is repeated if it shows that the schema is asynchronous, and needs a context. */
+export function validateText(schema: StandardSchema, text: string): Pending {
+  const result = validate(schema, JSON.parse(text));
+  if (!(result instanceof Promise) || asynchronousSchemas.has(schema)) return result;
+  asynchronousSchemas.add(schema);
+  return validate(schema, JSON.parse(text));
 }
 
 export function runEncode(encode: (value: never) => unknown, value: unknown): Pending {

@@ -11,14 +11,22 @@ import { types } from 'node:util';
 import { exactTextOf, findDamage } from './json-text.ts';
 import { pathOf, type SchemaRuns, validate } from './schema-runs.ts';
 import type { StandardSchema } from './standard-schema.ts';
-import { copyTree, type Difference, differencesOf, leavesOf, type Path, partAt, withChanges } from './value-tree.ts';
+import {
+  copyTree,
+  type Difference,
+  differencesOf,
+  isAddition,
+  leavesOf,
+  type Path,
+  partAt,
+  withChanges,
+} from './value-tree.ts';
 
-/** A time within this distance from the present may have come from the clock. It allows for an expiry in a year. */
-const RECENT_MS = 400 * 86_400_000;
+const DAY_MS = 86_400_000;
 /** Limit on the pauses for one schema. Published in `docs/reference/limits.md`. */
 const MAX_CLOCK_CHECKS = 16;
 
-/** For each schema, the names of the properties that hold a recent time, and do not follow the clock. */
+/** For each schema, the names of the properties that were found not to follow the clock. */
 const clockChecked = new WeakMap<StandardSchema, Set<unknown>>();
 
 export type StoredForm =
@@ -46,7 +54,7 @@ export function* storedFormOf(
   );
   if (all.length === 0) return { text: inputText, unstored: [] };
   const checked = clockChecked.get(schema) ?? new Set();
-  const names = all.filter(hasRecentTime).map(({ path }) => path.findLast((name) => typeof name === 'string'));
+  const names = all.filter(mayFollowClock).map(({ path }) => path.findLast((name) => typeof name === 'string'));
   const checksClock = checked.size < MAX_CLOCK_CHECKS && names.some((name) => !checked.has(name));
   // Two runs within one millisecond would agree even if the schema reads the clock.
   if (checksClock) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.1);
@@ -72,9 +80,9 @@ function* search(
 
   // An added property is a default only if the schema reads it. Otherwise it is computed from others. Likewise, a
   // removed property that the schema reads is not unknown, but the source of others.
-  const read = yield* propertiesRead(schema, value, all);
-  const isDefault = (change: Difference): boolean => change.from === undefined && read.has(change);
-  let changes = storable.filter((change) => isDefault(change) || (change.from !== undefined && !read.has(change)));
+  const read = yield* propertiesRead(schema, value.input, all);
+  const isDefault = (change: Difference): boolean => isAddition(change) && read.has(change);
+  let changes = storable.filter((change) => isDefault(change) || (!isAddition(change) && !read.has(change)));
   let unstable: Path = [];
   // Issues hide wrong outputs, so it can take two failures to find all changes that are at fault.
   for (const fallback of [undefined, undefined, undefined, changes.filter(isDefault), []]) {
@@ -82,7 +90,7 @@ function* search(
     trial = yield* tryChanges(schema, value, changes, trial);
     const stored = new Set(changes);
     // A default from a coarse clock, such as today's date, gives the same result twice.
-    const lostTime = all.find((change) => isDefault(change) && !stored.has(change) && hasRecentTime(change));
+    const lostTime = all.find((change) => isDefault(change) && !stored.has(change) && hasTimeWithin(DAY_MS, change));
     const wrong = trial.wrong[0] ?? lostTime?.path;
     if (wrong === undefined) return { text: trial.text, unstored: allowed.filter((change) => !stored.has(change)) };
     if (fallback === undefined) unstable = wrong;
@@ -111,9 +119,9 @@ function* tryChanges(
 }
 
 /** Returns those of the added and removed properties that the schema reads from its input. */
-function* propertiesRead(
+export function* propertiesRead(
   schema: StandardSchema,
-  { input }: Validated,
+  input: unknown,
   changes: readonly Difference[],
 ): SchemaRuns<ReadonlySet<Difference>> {
   const read = new Set<Difference>();
@@ -126,7 +134,9 @@ function* propertiesRead(
       enumerable: value !== undefined,
       configurable: true,
       get: () => (read.add(change), value),
-      set: (next: unknown) => (value = next),
+      set(next: unknown): void {
+        value = next;
+      },
     });
   }
   yield validate(schema, probe);
@@ -140,12 +150,19 @@ function withoutOverlap(changes: readonly Difference[], parts: readonly Path[]):
   return changes.filter(({ path }) => !above.has(path.join('.')) && !prefixesOf(path).some((one) => exact.has(one)));
 }
 
-/** Whether the new part has a `Date`, an ISO date or a Unix time that is close to the present. */
-function hasRecentTime({ to }: Difference): boolean {
-  const isRecent = (timeMs: number): boolean => Math.abs(timeMs - Date.now()) < RECENT_MS;
+/** Whether the part is an added number, such as an age, or has an instance or a time within about a year. */
+function mayFollowClock(change: Difference): boolean {
+  const isSuspect = (leaf: unknown): boolean =>
+    Object(leaf) === leaf || (isAddition(change) && typeof leaf === 'number');
+  return leavesOf(change.to).some(isSuspect) || hasTimeWithin(400 * DAY_MS, change);
+}
+
+/** Whether the new part has a `Date`, an ISO date or a Unix time within this distance from the present. */
+function hasTimeWithin(distanceMs: number, { to }: Difference): boolean {
+  const isNear = (timeMs: number): boolean => Math.abs(timeMs - Date.now()) <= distanceMs;
   return leavesOf(to).some((leaf) => {
-    if (typeof leaf === 'number') return isRecent(leaf) || isRecent(leaf * 1000);
-    if (typeof leaf === 'string') return /^\d{4}-\d\d-\d\d/.test(leaf) && isRecent(Date.parse(leaf));
-    return types.isDate(leaf) && isRecent(leaf.getTime());
+    if (typeof leaf === 'number') return isNear(leaf) || isNear(leaf * 1000);
+    if (typeof leaf === 'string') return /^\d{4}-\d\d-\d\d/.test(leaf) && isNear(Date.parse(leaf));
+    return types.isDate(leaf) && isNear(leaf.getTime());
   });
 }

@@ -8,6 +8,9 @@
  * A part that is equal in `before` and `after` keeps its stored form, even if it has moved. A stored property that the
  * function never saw stays too.
  */
+import { groupBy } from '@torc/base/group-by';
+import { invalidAt, type Place } from './invalid-value.ts';
+import { roundedNumberOf } from './json-text.ts';
 import {
   childOf,
   type Container,
@@ -15,6 +18,7 @@ import {
   isContainer,
   isReordered,
   isSameTree,
+  leavesOf,
   matchElements,
   namesOf,
 } from './value-tree.ts';
@@ -23,19 +27,25 @@ export class UpdateMerge {
   /** A copy, because the function may modify its argument. */
   readonly before: unknown;
   readonly #isEncoded: boolean;
+  readonly #place: Place;
+  /** The stored numbers that JavaScript cannot represent, by their rounded values. */
+  #exactNumbers: ReadonlyMap<number | undefined, readonly unknown[]> = new Map();
   /** Maps each container that the function received to its copy. */
   readonly #copies = new Map<unknown, unknown>();
   /** Maps each container of `before` to its stored form, with the elements of an array in the order of `before`. */
   readonly #storedForms = new Map<unknown, { readonly whole: unknown; readonly children: unknown }>();
 
   /** `isEncoded` says that both values have passed through the view's `encode`, so that any part can be stored. */
-  constructor(before: unknown, isEncoded: boolean) {
+  constructor(before: unknown, isEncoded: boolean, place: Place) {
+    this.#place = place;
     this.before = copyTree(before, (original, copy) => this.#copies.set(original, copy));
     this.#isEncoded = isEncoded;
   }
 
   /** Returns the schema's new input. */
   apply(stored: unknown, after: unknown): unknown {
+    const isLong = (leaf: unknown): boolean => Math.abs(roundedNumberOf(leaf) ?? 0) > Number.MAX_SAFE_INTEGER;
+    this.#exactNumbers = groupBy([...new Set(leavesOf(stored).filter(isLong))], roundedNumberOf);
     this.#pair(stored, this.before);
     return this.#merge(stored, this.before, after);
   }
@@ -59,12 +69,21 @@ export class UpdateMerge {
     // Encoded values are merged further, because they may have defaults that are not stored yet.
     const isWhole = !(this.#isEncoded && isObject(stored) && isObject(after));
     if (stored !== undefined && isWhole && (isSameTree(before, after) || isSameTree(stored, after))) return stored;
-    if (!isContainer(after)) return after;
+    if (!isContainer(after)) return typeof after === 'number' ? this.#unrounded(after) : after;
     if (Array.isArray(after))
       return this.#mergeArray(Array.isArray(stored) && Array.isArray(before) ? before : [], after);
     return isObject(stored) && isObject(before)
       ? this.#mergeObject(stored, before, after)
       : this.#mergeObject({}, {}, after);
+  }
+
+  /** Restores a long number that the function has copied to another place. */
+  #unrounded(value: number): unknown {
+    const [exact = value, other] = this.#exactNumbers.get(value) ?? [];
+    if (other === undefined) return exact;
+    const message =
+      'JavaScript cannot tell two of its long numbers apart: change their objects in place, without copying';
+    throw invalidAt(this.#place, [{ message }]);
   }
 
   #mergeArray(before: readonly unknown[], after: readonly unknown[]): unknown[] {

@@ -9,6 +9,8 @@ import { groupBy } from '@torc/base/group-by';
 export const MAX_DEPTH = 1000;
 
 const TOO_DEEP = Symbol('circular or too deep');
+/** The properties that identify an element of an array, in order of preference. */
+const ID_NAMES = ['id', '_id', 'uuid', 'key'];
 const IN_FULL = { depth: null, maxArrayLength: null, maxStringLength: null };
 
 export type Path = readonly (string | number)[];
@@ -76,6 +78,14 @@ export function isSameTree(a: unknown, b: unknown): boolean {
   return true;
 }
 
+export function areSameAt(path: Path, a: unknown, b: unknown): boolean {
+  return isSameTree(partAt(a, path), partAt(b, path));
+}
+
+export function isAddition({ from }: Difference): boolean {
+  return from === undefined;
+}
+
 /** Lists the smallest parts that differ. An array whose length or order has changed is one such part. */
 export function differencesOf(from: unknown, to: unknown, path: Path = [], found: Difference[] = []): Difference[] {
   if (haveSameShape(from, to)) {
@@ -103,8 +113,8 @@ export function isReordered(from: readonly unknown[], to: readonly unknown[]): b
 
 /**
  * Returns, for each element of `to`, the index of the element of `from` that it stems from, if any. `known` has the
- * matches that are certain. The others go by equality, then by properties that identify an element, such as an id, and
- * last by position.
+ * matches that are certain. The others go by equality, and then by id. Elements without ids go by other unique
+ * properties, and last by position.
  */
 export function matchElements(
   from: readonly unknown[],
@@ -128,11 +138,28 @@ export function matchElements(
   const equals = groupBy(free.reverse(), (at) => String(old[at]));
   match((at) => equals.get(String(fresh[at]))?.pop());
 
+  const byId = ID_NAMES.map((name) => ({
+    name,
+    indexes: new Map(from.map((one, at) => [childOf(one, name), at])),
+  })).find(
+    ({ indexes }) => indexes.size === from.length && [...indexes.keys()].every((id) => /string|number/.test(typeof id)),
+  );
+  if (byId !== undefined) {
+    match((at) => byId.indexes.get(childOf(to[at], byId.name)));
+    return sources;
+  }
+
   const owners = new Map<string, number | undefined>();
   for (const [at, traits] of old.entries()) {
     for (const trait of traits) owners.set(trait, owners.has(trait) || taken.has(at) ? undefined : at);
   }
-  match((at) => clearWinnerOf((fresh[at] ?? []).flatMap((trait) => owners.get(trait) ?? [])));
+  const ownerOf = (traits: readonly string[] = []): number | undefined => {
+    const [owner, other] = new Set(traits.flatMap((trait) => owners.get(trait) ?? []));
+    return other === undefined ? owner : undefined;
+  };
+  // Strings and long numbers come first, because a small number is often a position that has been reassigned.
+  match((at) => ownerOf(fresh[at]?.filter((trait) => trait.endsWith('"') || /^\d{7}$/.test(trait.slice(-7)))));
+  match((at) => ownerOf(fresh[at]));
 
   if (from.length === to.length) match((at) => (mayBeEdited(old[at] ?? [], fresh[at] ?? []) ? at : undefined));
   return sources;
@@ -143,11 +170,6 @@ function traitsOf(value: unknown, path = ''): string[] {
   if (isContainer(value)) return Object.entries(value).flatMap(([name, child]) => traitsOf(child, `${path}.${name}`));
   if (typeof value === 'string' || types.isDate(value)) return [`${path}=${JSON.stringify(value)}`];
   return typeof value === 'number' || typeof value === 'boolean' || value === null ? [`${path}=${value}`] : [];
-}
-
-function clearWinnerOf(votes: readonly number[]): number | undefined {
-  const [first = [], second = []] = [...groupBy(votes, (vote) => vote).values()].sort((a, b) => b.length - a.length);
-  return first.length > second.length ? first[0] : undefined;
 }
 
 /** An element in which all of several leaves have changed is taken for a new one. */
@@ -168,5 +190,20 @@ function isSameLeaf(a: unknown, b: unknown): boolean {
   if (Object(a) !== a || Object(b) !== b) return a === b || Object.is(a, b);
   if (isContainer(a) || isContainer(b)) return false;
   // Two runs of a schema create different closures, which are equal only in their descriptions.
-  return isDeepStrictEqual(a, b) || inspect(a, IN_FULL) === inspect(b, IN_FULL);
+  if (!isDeepStrictEqual(a, b) && inspect(a, IN_FULL) !== inspect(b, IN_FULL)) return false;
+  const [first, other, again] = [exposedStateOf(a as object), exposedStateOf(b as object), exposedStateOf(a as object)];
+  return first.every((part, at) => Object.is(part, other[at]) || !Object.is(part, again[at]));
+}
+
+/** Returns the results of the getters and of `toJSON` of an instance's class, which may show its private fields. */
+function exposedStateOf(instance: object): unknown[] {
+  if (typeof instance === 'function' || types.isDate(instance) || ArrayBuffer.isView(instance)) return [];
+  const members = Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance) ?? {}));
+  return members.map(([name, member]) => {
+    try {
+      return JSON.stringify(name === 'toJSON' ? instance : member.get?.call(instance));
+    } catch (error) {
+      return String(error);
+    }
+  });
 }
