@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
@@ -41,8 +41,8 @@ describe('open', () => {
     await assert.rejects(torc.put('\ud800', 'x'), has('invalid'));
   });
 
-  it("fits the default memory budget to the container's limit", async (context) => {
-    context.mock.method(process, 'constrainedMemory', () => 512 * 2 ** 20);
+  it("fits the default memory budget to the machine's memory", async (context) => {
+    context.mock.method(os, 'totalmem', () => 512 * 2 ** 20);
     const small = await open(join(folder, 'small'));
     context.after(() => small.close());
     using client = await RawRespClient.connect((await small.listen()).port);

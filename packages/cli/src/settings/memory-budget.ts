@@ -1,4 +1,4 @@
-/** Applies the container's memory limit to the setting `memory`. */
+/** Applies the memory limit of the machine or container to the setting `memory`. */
 import { loweredMemoryBudget, RUNTIME_OVERHEAD_BYTES } from '@torc/server/process/memory-limit';
 import { sizeText } from '../flags/flag-values.ts';
 import { type RawSettingsBySource, type ResolvedSettings, resolveSettings, sourceOf } from './resolve-settings.ts';
@@ -24,6 +24,6 @@ export function memoryLimitWarnings({ engine }: StartOptions, limitBytes: number
   if (neededBytes <= limitBytes) return [];
   const canLower = memoryBytes > (loweredMemoryBudget(limitBytes) ?? 0);
   return [
-    `--memory ${sizeText(memoryBytes)} does not fit the memory limit of ${sizeText(limitBytes)}, so the node may be killed under load: raise the limit to at least ${sizeText(neededBytes)}${canLower ? ', or lower --memory' : ''}`,
+    `--memory ${sizeText(memoryBytes)} does not fit the memory limit of ${sizeText(limitBytes)}, so the node may be killed under load: give the machine or container at least ${sizeText(neededBytes)}${canLower ? ', or lower --memory' : ''}`,
   ];
 }

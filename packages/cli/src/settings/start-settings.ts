@@ -354,7 +354,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
     settings: [
       sizeSetting(
         'memory',
-        "memory budget for memtables, indexes and caches; the default is lowered to fit a container's memory limit",
+        'memory budget for memtables, indexes and caches; the default is lowered to fit the machine or container',
         USUAL.memoryBytes,
         [MIB, 1024 * GIB],
         mapSettingToStorageEngineOption('memoryBytes'),

@@ -1,6 +1,6 @@
 /** The settings that the nodes of `torc dev` get from its flags and environment. */
 import assert from 'node:assert/strict';
-import process from 'node:process';
+import os from 'node:os';
 import { test } from 'node:test';
 import type { ServeOptions } from '@torc/server/server';
 import { devCommand } from '../../src/commands/dev.ts';
@@ -48,8 +48,8 @@ test('the nodes share no port or socket', () => {
   assert.throws(() => optionOfNodes('advertise', '--advertise localhost:7000'), /only a host/);
 });
 
-test("the nodes divide the container's memory limit among them", ({ mock }) => {
-  mock.method(process, 'constrainedMemory', () => 1024 * MIB);
+test("the nodes divide the machine's memory among them", ({ mock }) => {
+  mock.method(os, 'totalmem', () => 1024 * MIB);
   assert.equal(optionOfNodes('engine', '--nodes 2')[1]?.memoryBytes, 208 * MIB);
   assert.equal(optionOfNodes('engine', '--memory 300mb')[1]?.memoryBytes, 300 * MIB);
 });

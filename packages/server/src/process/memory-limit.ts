@@ -1,10 +1,11 @@
 /**
- * Fits the default memory budget to the limit of the process's control group, as set by a container or by systemd, and
- * derives the defaults that depend on the budget.
+ * Fits the default memory budget to the machine and to the limit of the process's control group, as set by a container
+ * or by systemd, and derives the defaults that depend on the budget.
  */
-import { availableParallelism } from 'node:os';
+import os from 'node:os';
 import process from 'node:process';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
+import { cgroupMemoryLimitBytes } from './cgroup-memory.ts';
 
 const MIB = 1024 * 1024;
 
@@ -23,10 +24,11 @@ const BUDGET_SHARE = 2 / 3;
 /** The default memtable size is at most this fraction of the memory budget. */
 const MEMTABLE_SHARE = 1 / 8;
 
+/** The memory that the process can use, rounded down to whole MiB. */
 export function memoryLimitBytes(): number {
-  // Without a limit, Node.js returns `undefined`, 0 or 2^64, depending on its version.
-  const bytes = process.constrainedMemory();
-  return bytes > 0 ? bytes : Number.POSITIVE_INFINITY;
+  const limits = [os.totalmem(), cgroupMemoryLimitBytes() ?? process.constrainedMemory()];
+  // For an unknown size, Node.js returns `undefined`, 0 or 2^64, depending on its version.
+  return Math.floor(Math.min(...limits.filter((bytes) => bytes > 0)) / MIB) * MIB;
 }
 
 /**
@@ -47,7 +49,7 @@ const MEMORY_PER_COMPACTION_THREAD_BYTES = 512 * 1024 * 1024;
 const MAX_DEFAULT_COMPACTION_THREADS = 4;
 
 /** One core serves the clients, and another one flushes. Each thread's memory is taken from the caches. */
-export function defaultCompactionThreads(memoryBytes: number, cores: number = availableParallelism()): number {
+export function defaultCompactionThreads(memoryBytes: number, cores: number = os.availableParallelism()): number {
   const affordable = Math.floor(memoryBytes / MEMORY_PER_COMPACTION_THREAD_BYTES);
   return Math.max(0, Math.min(cores - 2, affordable, MAX_DEFAULT_COMPACTION_THREADS));
 }
