@@ -27,8 +27,9 @@ USER node
 ENV TORC_DATA=/data TORC_METRICS_PORT=9464 TORC_CONFIG=/etc/torc.toml
 VOLUME /data
 # The metrics port needs no password, and stays on loopback whatever the client port is.
+# `agent: false` bypasses the proxy that NODE_USE_ENV_PROXY would apply.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=10m \
-  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.TORC_METRICS_PORT}/health`).then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "-e", "require('node:http').get(`http://127.0.0.1:${process.env.TORC_METRICS_PORT}/health`, { agent: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)).on('error', () => process.exit(1))"]
 # The script replaces itself with torc, as PID 1, so that the node receives SIGTERM and shuts down cleanly.
 ENTRYPOINT ["torc-entrypoint"]
 CMD ["start"]

@@ -18,7 +18,7 @@ x-node: &node
       - CMD
       - node
       - -e
-      - "fetch('http://127.0.0.1:9464/ready').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"
+      - "require('node:http').get('http://127.0.0.1:9464/ready', { agent: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)).on('error', () => process.exit(1))"
     interval: 5s
     timeout: 5s
     start_period: 10m

@@ -124,8 +124,13 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
           .join('')
           .replace(/^.* CMD /, ''),
       ) as string[];
+      // Like the image's Node.js, and unlike Node.js 20, the one that runs the tests supports proxies.
+      assert.equal(probe, 'node');
+      // The probe must ignore the container's proxy. The node itself stands in for one that does not work.
+      const proxy = { NODE_USE_ENV_PROXY: '1', http_proxy: `https://127.0.0.1:${metricsPort}`, no_proxy: 'none' };
       const ask = (port: string): number | null =>
-        spawnSync(probe, probeArgs, { env: { ...env, TORC_METRICS_PORT: port }, timeout: limitMs }).status;
+        spawnSync(process.execPath, probeArgs, { env: { ...env, ...proxy, TORC_METRICS_PORT: port }, timeout: limitMs })
+          .status;
       assert.equal(ask(metricsPort), 0);
       child.kill('SIGTERM');
       const [code] = (await once(child, 'exit')) as [number | null];

@@ -2,8 +2,8 @@
  * Reaches an object store through the proxy that HTTP_PROXY, HTTPS_PROXY and NO_PROXY choose, as the AWS CLI does.
  * Node.js 20 has no support for proxies.
  */
-import { type ClientRequest, request as httpRequest } from 'node:http';
-import { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
+import http, { type ClientRequest, request as httpRequest } from 'node:http';
+import https, { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
 import { BlockList, isIP, isIPv6 } from 'node:net';
 import { unescape } from 'node:querystring';
 import type { Duplex } from 'node:stream';
@@ -16,10 +16,22 @@ export interface ProxySettings {
   readonly exceptions: string | undefined;
 }
 
+/**
+ * Turns off Node.js's own proxy support (NODE_USE_ENV_PROXY) for `node:http` and `node:https`. It would send requests
+ * for the proxy through the proxy again, and reads NO_PROXY differently. The global agents are replaced, because the
+ * AWS SDK accepts no other agent for the instance metadata service, whose credentials must not pass through a proxy.
+ */
+export function disableBuiltInProxy(): void {
+  // These are the options of Node.js's global agents.
+  const options = { keepAlive: true, timeout: 5000 };
+  http.globalAgent = new http.Agent(options);
+  https.globalAgent = new Agent(options);
+}
+
 /** Returns `undefined` for a direct connection. Throws an `S3Error` if the proxy that applies is invalid. */
-export function proxyFor(origin: URL, { http, https, exceptions = '' }: ProxySettings): URL | undefined {
-  const [name, text] = origin.protocol === 'https:' ? ['HTTPS_PROXY', https] : ['HTTP_PROXY', http];
-  const patterns = exceptions.toLowerCase().match(/[^\s,]+/g) ?? [];
+export function proxyFor(origin: URL, settings: ProxySettings): URL | undefined {
+  const [name, text] = origin.protocol === 'https:' ? ['HTTPS_PROXY', settings.https] : ['HTTP_PROXY', settings.http];
+  const patterns = settings.exceptions?.toLowerCase().match(/[^\s,]+/g) ?? [];
   if (text === undefined || patterns.some((pattern) => matches(origin, pattern))) return undefined;
   const url = text.includes('://') ? text : `http://${text}`;
   if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);

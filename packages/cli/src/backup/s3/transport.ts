@@ -8,7 +8,7 @@ import { request as httpsRequest, type RequestOptions } from 'node:https';
 import type { LookupFunction } from 'node:net';
 import { Readable } from 'node:stream';
 import { errorCodeOf } from '@torc/server/process/error-code';
-import { proxyFor, type ProxySettings, requestToProxy, TunnelAgent } from './proxy.ts';
+import { disableBuiltInProxy, proxyFor, type ProxySettings, requestToProxy, TunnelAgent } from './proxy.ts';
 import { S3Error } from './s3-error.ts';
 
 export const IDLE_TIMEOUT_MS = 30_000;
@@ -50,6 +50,7 @@ export type Transport = (request: HttpRequest, limits: OptionalLimits) => Promis
 
 /** `ca` replaces the trusted certificate authorities. A request does not keep the process alive. */
 export function createTransport(ca: string | undefined, proxies: ProxySettings): Transport {
+  disableBuiltInProxy();
   let tunnels: TunnelAgent | undefined;
   const open = (origin: URL, proxy: URL | undefined, options: RequestOptions): ClientRequest => {
     if (origin.protocol === 'https:') {

@@ -1,7 +1,7 @@
 /** Reaches mock stores through a proxy on loopback. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http';
+import http, { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
 import { type Duplex, pipeline } from 'node:stream';
@@ -13,6 +13,13 @@ import { RETRY_TIMING } from '../../../src/backup/s3/request-retrier.ts';
 import { S3Target } from '../../../src/backup/s3/s3-target.ts';
 
 const LOGIN = 'ann:p%40ss@';
+/** The mock store then also acts as the instance metadata service. */
+const INSTANCE_ROLE: AwsVariables = {
+  AWS_ACCESS_KEY_ID: undefined,
+  AWS_SECRET_ACCESS_KEY: undefined,
+  AWS_CONTAINER_CREDENTIALS_FULL_URI: undefined,
+  AWS_EC2_METADATA_DISABLED: 'false',
+};
 const authority = await TestCertificateAuthority.make();
 const { pem } = await authority.node('s3');
 const [plain, secure] = [new MockS3(), new MockS3(pem)];
@@ -35,7 +42,7 @@ async function listenAsProxy(server: Server): Promise<string> {
   server.on('request', (incoming: IncomingMessage, response: ServerResponse) => {
     const { method, url: path, headers } = incoming;
     const answer = (reply: IncomingMessage): unknown => reply.pipe(response.writeHead(reply.statusCode ?? 0));
-    if (admits(incoming)) incoming.pipe(request(plainUrl, { method, path, headers }, answer));
+    if (admits(incoming)) incoming.pipe(request(plainUrl, { method, path, headers, agent: false }, answer));
     else response.writeHead(407).end();
   });
   server.on('connect', (incoming: IncomingMessage, socket: Duplex) => {
@@ -66,6 +73,27 @@ test('requests go through HTTP_PROXY, or through one tunnel of HTTPS_PROXY', asy
     assert.deepEqual(await roundTrip(secureUrl, { HTTPS_PROXY: url }), [`CONNECT ${new URL(secureUrl).host}`]);
   }
   assert.ok(secure.requests.every(({ headers }) => !('proxy-authorization' in headers)));
+});
+
+test("Node.js's own proxy support, which NODE_USE_ENV_PROXY enables, changes no route", async (context) => {
+  const url = `http://${LOGIN}${proxy}`;
+  // The types are those of the oldest supported Node.js, which lacks this function.
+  const { setGlobalProxyFromEnv } = http as unknown as { setGlobalProxyFromEnv: (env: object) => () => void };
+  const routes: readonly (readonly [string, AwsVariables])[] = [
+    [plainUrl, { HTTP_PROXY: url }],
+    [plainUrl, { HTTP_PROXY: `https://${LOGIN}${tlsProxy}` }],
+    [secureUrl, { HTTPS_PROXY: url }],
+    [plainUrl, { HTTP_PROXY: url, NO_PROXY: '127.0.0.0/8' }],
+    [secureUrl, { HTTPS_PROXY: url, NO_PROXY: '127.0.0.0/8' }],
+    [plainUrl, { HTTP_PROXY: url, ...INSTANCE_ROLE }],
+  ];
+  for (const [at, [endpoint, variables]] of routes.entries()) {
+    await context.test(`route ${at}`, async (route) => {
+      const expected = await roundTrip(endpoint, variables);
+      route.after(setGlobalProxyFromEnv({ HTTP_PROXY: url, HTTPS_PROXY: url }));
+      assert.deepEqual(await roundTrip(endpoint, variables), expected);
+    });
+  }
 });
 
 test('the variable in lower case wins, and that of the other scheme is ignored', async () => {
