@@ -218,27 +218,34 @@ spec:
                   - --eval
                   - |
                     import { readFileSync } from 'node:fs';
-                    import { get } from 'node:https';
+                    import http from 'node:http';
+                    import https from 'node:https';
+                    import { text } from 'node:stream/consumers';
+
+                    // `agent: false` bypasses the proxy that NODE_USE_ENV_PROXY would apply.
+                    const get = (client, url, options) => new Promise((resolve, reject) => {
+                      client.get(url, { ...options, agent: false }, resolve).on('error', reject);
+                    });
 
                     // 404: the StatefulSet is gone. 401: so is the service account.
-                    const isRingDeleted = () => new Promise((resolve, reject) => {
+                    const isRingDeleted = async () => {
                       const read = (name) => readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
                       const path = `/apis/apps/v1/namespaces/${read('namespace')}/statefulsets/torc/scale`;
                       const headers = { authorization: `Bearer ${read('token')}` };
                       const options = { headers, ca: read('ca.crt'), signal: AbortSignal.timeout(10_000) };
-                      get(`https://kubernetes.default.svc${path}`, options, (answer) => {
-                        resolve([401, 404].includes(answer.resume().statusCode));
-                      }).on('error', reject);
-                    });
+                      const answer = await get(https, `https://kubernetes.default.svc${path}`, options);
+                      return [401, 404].includes(answer.resume().statusCode);
+                    };
 
                     for (;;) {
                       try {
                         const signal = AbortSignal.timeout(30_000);
-                        const answer = await fetch('http://127.0.0.1:9464/can-stop', { signal });
-                        if (answer.ok) break;
-                        console.log(await answer.text());
+                        const answer = await get(http, 'http://127.0.0.1:9464/can-stop', { signal });
+                        const reason = await text(answer);
+                        if (answer.statusCode === 200) break;
+                        console.log(reason);
                       } catch (error) {
-                        if (error.cause?.code === 'ECONNREFUSED') break;
+                        if (error.code === 'ECONNREFUSED') break;
                         console.log(`no answer from the node: ${error.cause ?? error}`);
                       }
                       if (await isRingDeleted().catch((error) => console.log(`no answer from Kubernetes: ${error}`))) break;

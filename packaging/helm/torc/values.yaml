@@ -58,7 +58,7 @@ tls:
   enabled: false
   # Your own secret with ca.crt, and POD.crt and POD.key for each pod. Default: generated, and valid for ten years.
   existingSecret: ''
-  # Further host names for generated certificates, such as that of a load balancer.
+  # Further host names or IP addresses for generated certificates, such as that of a load balancer.
   extraHosts: []
 
 backup:

@@ -22,6 +22,7 @@ import { ALL_FEATURES, IMAGE } from './chart-values.ts';
 const ENTRY_POINT = join(root, 'packaging/docker/entrypoint.sh');
 
 type Strings = Readonly<Record<string, string>>;
+type Values = Readonly<Record<string, unknown>>;
 
 interface PodTemplate {
   readonly metadata: { readonly labels: Strings; readonly annotations?: Strings };
@@ -85,6 +86,18 @@ async function settingsOfFirstPod(resources: readonly Resource[], zone = ''): Pr
   }
 }
 
+/** Adds the other names in `defaults` to `given`, as null. Maps are entered for `depth` levels, and null below. */
+function withNulls(given: Values, defaults: Values, depth: number): Values {
+  const entries = Object.entries(defaults).map(([name, value]): [string, unknown] => {
+    const isEntered = value?.constructor === Object && depth > 0 && given[name] !== null;
+    return [
+      name,
+      isEntered ? withNulls((given[name] ?? {}) as Values, value as Values, depth - 1) : (given[name] ?? null),
+    ];
+  });
+  return { ...given, ...Object.fromEntries(entries) };
+}
+
 const MISTAKES: readonly (readonly [values: object, message: RegExp])[] = [
   [{ image: { repository: '' } }, /image\.repository is not set: build packaging\/docker\/Dockerfile/],
   [{ image: { repository: 'registry.example.com:5000/torc:0.3.0' } }, /image.repository.*[Dd]oes not match/],
@@ -104,6 +117,13 @@ const MISTAKES: readonly (readonly [values: object, message: RegExp])[] = [
   [{ auth: { password: 'p', existingSecret: 's' } }, /no effect with auth\.existingSecret/],
   [{ auth: { existingSecret: 's', passwordKey: '' } }, /needs auth\.passwordKey or auth\.aclKey/],
   [{ tls: { existingSecret: 's' } }, /set tls\.enabled=true/],
+  [{ settings: { reserve: null } }, /settings.reserve.*null/],
+  [{ image: null }, /image\.repository is not set/],
+  [{ auth: { password: 123 } }, /auth.password.*string/],
+  [{ image: { repository: 'torc', tag: 0.4 } }, /image.tag.*string/],
+  [{ fullnameOverride: 'no' }, /cannot be named no/],
+  [{ tls: { enabled: true, extraHosts: ['cache.example.com:6379'] } }, /tls.extraHosts.*[Dd]oes not match/s],
+  [{ http: { extraHosts: ['192.0.2.7:8080'] } }, /http.extraHosts.*[Dd]oes not match/s],
   [{ autoscaling: { minNodes: 12 } }, /maxNodes \(9\) must be at least autoscaling\.minNodes \(12\)/],
   [{ autoscaling: { policy: { grow: { disk: '70' } } } }, /grow.disk.*%/],
   [{ backup: { enabled: true } }, /backup\.location is not set/],
@@ -188,6 +208,50 @@ describe('the Helm chart', { skip: helmMissing }, () => {
     for (const { kind, metadata } of resources) {
       if (kind === 'Secret') assert.equal(metadata.annotations?.['helm.sh/resource-policy'], 'keep');
     }
+  });
+
+  test('issues certificates that are valid for IP addresses among the extra hosts', async () => {
+    const addresses = ['192.0.2.7', '2001:db8::7'];
+    const feature = { enabled: true, extraHosts: [...addresses, '192.0.2.7.example.com'] };
+    const resources = await render({ tls: feature, http: feature });
+    const certificate = new X509Certificate(atob(find(resources, 'Secret', 'torc-tls').data?.['torc-0.crt'] ?? ''));
+    for (const address of [...addresses, '127.0.0.1']) assert.equal(certificate.checkIP(address), address);
+    assert.ok(certificate.checkHost('192.0.2.7.example.com'));
+    assert.match(await settingsOfFirstPod(resources), /^http-hosts = .*2001:db8::7/m);
+  });
+
+  test('uses the default for a name without a value', async () => {
+    const all = parse(readFileSync(join(CHART, 'values.yaml'), 'utf8')) as Values;
+    const { resources: _, podSecurityContext: __, zoneAware: ___, ...defaults } = all;
+    const features = {
+      ...IMAGE,
+      backup: { enabled: true, location: 's3://b', resources: null },
+      metrics: { serviceMonitor: { enabled: true } },
+      autoscaling: { enabled: true },
+      http: { enabled: true },
+      resources: null,
+    };
+    const textOf = async (values: object): Promise<string> =>
+      JSON.stringify(await render(values), undefined, 1).replaceAll(/"(password|peer-secret)": ".{56,}"/g, 'random');
+    for (const given of [IMAGE as Values, features]) {
+      const expected = await textOf(given);
+      for (const depth of [0, 1, 2]) assert.equal(await textOf(withNulls(given, defaults, depth)), expected);
+    }
+  });
+
+  test("lets null remove the resources, a field of the security context, or a secret's key", async () => {
+    for (const keys of [{ aclKey: null }, { aclKey: 'acl', passwordKey: null }]) {
+      const auth = { existingSecret: 'users', ...keys };
+      const text = JSON.stringify(await render({ auth, resources: null, podSecurityContext: { runAsUser: null } }));
+      assert.doesNotMatch(text, /null|runAsUser|limits/);
+      assert.equal(text.match(/TORC_ACLFILE|TORC_REQUIREPASS_FILE/g)?.length, 1);
+    }
+  });
+
+  test('keeps the names of secrets strings, even if they look like numbers', async () => {
+    const auth = { existingSecret: '2027', existingPeerSecret: '2028' };
+    const resources = await render({ auth, backup: { enabled: true, existingSecret: '2029' } });
+    assert.doesNotMatch(JSON.stringify(resources), /:202\d/);
   });
 
   test('spreads the pods over zones, and passes the zone and the replication factor to each node', async () => {

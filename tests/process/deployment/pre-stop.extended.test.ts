@@ -37,7 +37,10 @@ async function runHook(port: number, apiPort?: number): Promise<void> {
     assert.ok(script.includes(real), real);
     script = script.replaceAll(real, local);
   }
-  await promisify(execFile)(process.execPath, [...args, script], { timeout: 120_000 });
+  // The hook must ignore the pod's proxy. Nothing listens on this one.
+  const proxy = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const env = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
+  await promisify(execFile)(process.execPath, [...args, script], { env, timeout: 120_000 });
 }
 
 test('the preStop hook retries failed requests until the node reports that it can stop', async (context) => {

@@ -30,6 +30,9 @@
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,39}$" $name) -}}
   {{- fail (print "the ring cannot be named " $name ": set fullnameOverride to at most 40 letters, digits and dashes, beginning with a letter") -}}
 {{- end -}}
+{{- if ne (toYaml $name) $name -}}
+  {{- fail (print "the ring cannot be named " $name ", which YAML does not read as a string: change fullnameOverride") -}}
+{{- end -}}
 
 {{- /* The schema admits a string only so that a value such as east=3 gets this explanation. */ -}}
 {{- if kindIs "string" .Values.replicationFactor -}}

@@ -48,12 +48,12 @@ labels:
 {{- end -}}
 
 {{- define "torc.passwordKey" -}}
-{{ if .Values.auth.existingSecret }}{{ .Values.auth.passwordKey }}{{ else }}password{{ end }}
+{{ if .Values.auth.existingSecret }}{{ .Values.auth.passwordKey | default "" }}{{ else }}password{{ end }}
 {{- end -}}
 
 {{/* The generated file is used even if it is empty. Without an ACL file, nodes would keep the users that it had. */}}
 {{- define "torc.aclKey" -}}
-{{ if .Values.auth.existingSecret }}{{ .Values.auth.aclKey }}{{ else }}users.acl{{ end }}
+{{ if .Values.auth.existingSecret }}{{ .Values.auth.aclKey | default "" }}{{ else }}users.acl{{ end }}
 {{- end -}}
 
 {{/* The secret with which nodes authenticate each other: their certificates, or else a shared secret. */}}
@@ -88,7 +88,6 @@ securityContext:
   capabilities: { drop: [ALL] }
 {{- end -}}
 
-{{/* `helm upgrade --reuse-values` from a chart before 0.4 leaves this value unset. */}}
 {{- define "torc.replicationFactor" -}}
-{{ .Values.replicationFactor | default 3 | int }}
+{{ int .Values.replicationFactor }}
 {{- end -}}

@@ -1,3 +1,4 @@
+{{- include "torc.restoreDefaults" . -}}
 {{- $name := include "torc.name" . -}}
 {{- $scales := or .Values.autoscaling.enabled .Values.plainManifest -}}
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "torc.restoreDefaults" . -}}
 {{- if or .Values.autoscaling.enabled .Values.plainManifest }}
 # The autoscaler policy. It takes effect once TORC_AUTOSCALE points to it: docs/operating/autoscaling.md.
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "torc.restoreDefaults" . -}}
 {{- if .Values.backup.enabled -}}
 {{- $name := include "torc.name" . -}}
 {{- $backup := .Values.backup -}}
@@ -57,11 +58,11 @@ spec:
                 {{- end }}
                 {{- with and (not $backup.user) (include "torc.passwordKey" .) }}
                 - name: TORC_PASSWORD
-                  valueFrom: { secretKeyRef: { name: {{ include "torc.authSecret" $ }}, key: {{ quote . }} } }
+                  valueFrom: { secretKeyRef: { name: {{ include "torc.authSecret" $ | toYaml }}, key: {{ quote . }} } }
                 {{- end }}
               {{- with $backup.existingSecret }}
               envFrom:
-                - secretRef: { name: {{ . }} }
+                - secretRef: { name: {{ toYaml . }} }
               {{- end }}
               resources:
                 {{- toYaml $backup.resources | nindent 16 }}
@@ -71,7 +72,7 @@ spec:
           volumes:
             - name: ca
               secret:
-                secretName: {{ include "torc.peerSecret" . }}
+                secretName: {{ include "torc.peerSecret" . | toYaml }}
                 items: [{ key: ca.crt, path: ca.crt }]
           {{- end }}
 {{- end }}

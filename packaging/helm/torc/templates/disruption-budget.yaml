@@ -1,3 +1,4 @@
+{{- include "torc.restoreDefaults" . -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

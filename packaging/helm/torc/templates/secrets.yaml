@@ -1,3 +1,4 @@
+{{- include "torc.restoreDefaults" . -}}
 {{- /*
 The generated credentials. Each is taken from the cluster if it exists there, and outlives the release like the volumes,
 so that clients can log in after an upgrade and after a reinstall.
@@ -45,8 +46,18 @@ data:
   {{- end }}
   {{- $ca = genCA (print "Torc authority " $name) $days }}
 {{- end }}
-{{- $hosts := concat (include "torc.serviceHosts" . | splitList ",") .Values.tls.extraHosts (list "localhost") }}
-{{- $issuedFor := print $ca.Cert $hosts | sha256sum }}
+{{- $hosts := include "torc.serviceHosts" . | splitList "," }}
+{{- /* Clients look for an IP address only among a certificate's addresses, and not among its names. */}}
+{{- $addresses := list }}
+{{- range .Values.tls.extraHosts }}
+  {{- if regexMatch "^[0-9]+([.][0-9]+){3}$|:" . }}
+    {{- $addresses = append $addresses . }}
+  {{- else }}
+    {{- $hosts = append $hosts . }}
+  {{- end }}
+{{- end }}
+{{- $hosts = append $hosts "localhost" }}
+{{- $issuedFor := print $ca.Cert $hosts (join "," $addresses) | sha256sum }}
 {{- $live := lookup "v1" "Secret" $namespace (print $name "-tls") }}
 {{- $issued := ternary $live.data dict (eq $issuedFor (dig "metadata" "annotations" "torc/issued-for" "" $live)) }}
 ---
@@ -78,7 +89,7 @@ data:
   {{- else }}
   {{- $host := print $pod "." $name "-peers." $namespace ".svc" }}
   {{- $names := concat (list $host (print $host "." $.Values.clusterDomain)) $hosts }}
-  {{- $pair := genSignedCert $pod (list "127.0.0.1" "::1") $names $days $ca }}
+  {{- $pair := genSignedCert $pod (concat (list "127.0.0.1" "::1") $addresses) $names $days $ca }}
   {{ $pod }}.crt: {{ b64enc $pair.Cert }}
   {{ $pod }}.key: {{ b64enc $pair.Key }}
   {{- end }}

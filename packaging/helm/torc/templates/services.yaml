@@ -1,3 +1,4 @@
+{{- include "torc.restoreDefaults" . -}}
 apiVersion: v1
 kind: Service
 metadata:
