@@ -44,7 +44,7 @@ export function readKey(call: Call, arg: number, db: number = call.db): boolean 
  * event.
  */
 export function countHitOrMiss(call: Call, arg: number, isHit: boolean): void {
-  if (call.node.evictor.isActive && !call.session.noTouch) touchKey(call, arg);
+  if (call.node.evictor.isActive && !call.session.noTouch && !call.session.isLivePage) touchKey(call, arg);
   countLookup(call, arg, isHit);
 }
 
@@ -60,6 +60,7 @@ export function countWrite({ args, keyspace, node, session }: Call, arg: number,
 }
 
 function countLookup(call: Call, arg: number, isHit: boolean): void {
+  if (call.session.isLivePage) return;
   const { stats } = call.server;
   if (isHit) stats.keyspaceHits += 1;
   else {

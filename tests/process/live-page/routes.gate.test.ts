@@ -193,6 +193,30 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     assert.deepEqual(unknownCommands, ['CLIENT NOSUCH', 'JSON.GET']);
   });
 
+  test("the page's own reads, and the probes of client libraries, are not shown as activity", async () => {
+    await using quiet = await TorcProcess.start('--http-port', '0');
+    using library = await RawRespClient.connect(quiet.port);
+    using feed = await DashboardFeedClient.open(dashboardUrlOf(quiet));
+    await feed.next('a first snapshot');
+    const body = JSON.stringify({ db: 0, key: 'viewed', cursor: null });
+    for (let n = 0; n < 20; n += 1)
+      assert.ok((await fetch(`${dashboardUrlOf(quiet)}page/value`, { method: 'POST', body })).ok);
+    const probes = [
+      'client maint_notifications on',
+      'CLIENT CAPA redirect',
+      'CLIENT SETINFO a b',
+      'CLUSTER INFO',
+      'HELLO 4',
+    ];
+    for (const line of ['SELECT x', ...probes, 'EVALSHA 0 0']) await library.command(...line.split(' '));
+    const shown = await feed.next('the last error', ({ errors }) => errors.some(({ code }) => code === 'NOSCRIPT'));
+    const errors = shown.errors.map(({ code, count, command }) => `${count} ${code} ${command}`).sort();
+    assert.deepEqual([errors, shown.unknownCommands, shown.hotKeys], [['1 ERR SELECT', '1 NOSCRIPT EVALSHA'], [], []]);
+    const info = ((await library.command('INFO', 'stats')) as Buffer).toString();
+    assert.match(info, /^keyspace_misses:0\r$/m);
+    assert.match(info, /^total_error_replies:7\r$/m);
+  });
+
   test('a restricted user sees only permitted keys, and its event stream ends when access is revoked', async () => {
     await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
     await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');

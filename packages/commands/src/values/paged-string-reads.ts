@@ -92,7 +92,7 @@ export function answerFromPages(call: Call, arg: number, answer: (value: PagedSt
     if (steps !== undefined) runTimeSlicedSteps(call, steps);
   } catch (error) {
     // The command runs again, and counts its hit then.
-    call.server.stats.keyspaceHits -= 1;
+    if (!call.session.isLivePage) call.server.stats.keyspaceHits -= 1;
     throw error;
   }
 }

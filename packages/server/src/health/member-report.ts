@@ -4,7 +4,6 @@
  */
 import type { CommandStats } from '@torc/commands/admin/info/command-stats';
 import type { UnknownCommand } from '@torc/commands/admin/info/unknown-commands';
-import { type UnflushedDatabaseSize, unflushedDatabaseSizes } from '@torc/node/databases/stored-databases';
 import type { EvictionStatus } from '@torc/node/eviction/budget';
 import type { BudgetReport } from '@torc/node/eviction/budget-report';
 import type { ServerInfo } from '../admin/server-info.ts';
@@ -72,10 +71,9 @@ export interface MemberHealthReportDetails {
   }[];
   /** The latest decisions of this node's autoscaler. Absent if the node has no scaling policy. */
   readonly decisions?: readonly { readonly timeMs: number; readonly text: string }[];
-  /** Release 0.2 omits these three. */
+  /** Release 0.2 omits these two. */
   readonly freeDiskBytes?: number | null;
   readonly eviction?: EvictionStatus;
-  readonly unflushed?: readonly UnflushedDatabaseSize[];
   /** The member's part of the reply to TORC.BUDGETS. Absent before release 0.4. */
   readonly budgets?: BudgetReport;
   /** Absent before release 0.4. */
@@ -97,11 +95,12 @@ export class MemberHealthReporter {
     this.#measureSizes(nowMs);
     const { user, system } = info.cpuSeconds();
     const eviction = info.node.evictor.status();
+    const errorCodes = errorCountsOf(info.stats);
     return {
       runId: info.runId,
       monotonicMs: nowMs,
       commands: info.totalCommands,
-      errors: info.stats.errorReplies,
+      errors: errorCodes.reduce((sum, { count }) => sum + count, 0),
       cpuMs: 1000 * (user + system),
       p99Ms: info.stats.sampler.meter.p99Ms(nowMs),
       ...this.#sizes,
@@ -109,7 +108,7 @@ export class MemberHealthReporter {
       misses: info.stats.keyspaceMisses,
       evictedKeys: eviction.evictedKeys,
       clients: info.connections(),
-      errorCodes: errorCountsOf(info.stats),
+      errorCodes,
       ...(isDetailed && { details: { ...this.#details(nowMs), eviction } }),
     };
   }
@@ -130,10 +129,6 @@ export class MemberHealthReporter {
     return {
       status: nodeStatusOf(node, this.#info, ringHost, this.#sizes),
       freeDiskBytes: node.freeDiskBytes() ?? null,
-      unflushed: unflushedDatabaseSizes(
-        node.engine,
-        node.buckets.map(({ db }) => db),
-      ),
       budgets: node.evictor.budgetReport(),
       unknownCommands: stats.unknownCommands.entries,
       queuedRepairs: ringHost?.ring.queuedRepairs ?? 0,
@@ -149,6 +144,7 @@ export class MemberHealthReporter {
   }
 }
 
+/** Leaves out the errors that client libraries expect while they connect. */
 function errorCountsOf(stats: CommandStats): ErrorCount[] {
   const named = [...stats.errors]
     .filter(([code]) => ERROR_CODE.test(code))
@@ -158,7 +154,8 @@ function errorCountsOf(stats: CommandStats): ErrorCount[] {
       command: stats.lastFailedWith(code)?.name.replace('|', ' ').toUpperCase() ?? null,
     }));
   const others = named.reduce((rest, { count }) => rest - count, stats.errorReplies);
-  return others === 0 ? named : [...named, { code: null, count: others, command: null }];
+  const unexpected = named.map((one) => ({ ...one, count: one.count - stats.probeErrorsWith(one.code) }));
+  return [...unexpected, { code: null, count: others, command: null }].filter(({ count }) => count !== 0);
 }
 
 /** Returns the function that answers peers' requests for this node's report. */

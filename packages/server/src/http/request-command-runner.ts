@@ -18,7 +18,7 @@ export interface DbAndConsistencyOptions {
 
 export class RequestCommandRunner {
   readonly user: string;
-  /** Set for requests of the live page, whose commands are kept out of the slow log. */
+  /** Set for requests of the live page, whose commands are kept out of the slow log, the hot keys and the hit rate. */
   isLivePage = false;
   readonly #connection: HttpConnection;
   readonly #outgoing: ServerResponse;

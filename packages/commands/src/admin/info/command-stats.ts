@@ -10,6 +10,7 @@ import type { Call, CommandStatsObserver } from '../../call.ts';
 import type { CallArgsAndSession, Command } from '../../command.ts';
 import { firstLineOf } from '../../routing/reply-parsing.ts';
 import { CommandHeatSampler, type FinishCommandSampleCallback } from '../heat/command-heat-sampler.ts';
+import { isProbeError, isUnknownProbe } from './handshake-probes.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 import { UnknownCommands } from './unknown-commands.ts';
@@ -52,6 +53,7 @@ export class CommandStats implements CommandStatsObserver {
   totalsAtReset: Readonly<Record<string, number>> = {};
   #counts = new Map<Command, CommandCallStats>();
   readonly #errors = new Map<string, number>();
+  readonly #probeErrors = new Map<string, number>();
   readonly #lastFailed = new Map<string, Command | undefined>();
   readonly #nowMs: () => number;
   readonly #wallMs: () => number;
@@ -81,7 +83,12 @@ export class CommandStats implements CommandStatsObserver {
     return this.#errors;
   }
 
-  /** The command that last got an error with this code. Undefined if its name was unknown. */
+  /** The number of `errors` with this code that answered the handshake probes of client libraries. */
+  probeErrorsWith(code: string): number {
+    return this.#probeErrors.get(code) ?? 0;
+  }
+
+  /** The command, other than a probe, that last got an error with this code. Undefined if its name was unknown. */
   lastFailedWith(code: string): Command | undefined {
     return this.#lastFailed.get(code);
   }
@@ -91,6 +98,7 @@ export class CommandStats implements CommandStatsObserver {
     this.#lastCommand = undefined;
     this.#counts = new Map();
     this.#errors.clear();
+    this.#probeErrors.clear();
     this.#lastFailed.clear();
     this.lastCrossSlotError = undefined;
     this.unknownCommands.entries = [];
@@ -242,6 +250,10 @@ export class CommandStats implements CommandStatsObserver {
 
   /** Records a command that was rejected before it ran. */
   rejected(command: Command | undefined, call: Call): void {
+    if (command === undefined && isUnknownProbe(call)) {
+      this.errorReplies += 1;
+      return this.#countCode(command, 'ERR', true);
+    }
     if (command === undefined) this.unknownCommands.add(call, this.#wallMs());
     else this.#countsOf(command).rejected += 1;
     this.#countError(command, call.reply.bytes, call.replyBegin);
@@ -271,18 +283,19 @@ export class CommandStats implements CommandStatsObserver {
     for (let at = begin + 1; at < reply.length && (reply[at] as number) > SPACE; at += 1) {
       code += String.fromCharCode(reply[at] as number);
     }
-    this.#countCode(command, code);
+    this.#countCode(command, code, command !== undefined && isProbeError(command, reply, begin));
     const cause = code === 'EXECABORT' ? causeOfError(new ErrorReply(firstLineOf(reply.subarray(begin)))).code : code;
     if (cause === 'CROSSSLOT' && command) this.lastCrossSlotError = { command, monotonicMs: this.#nowMs() };
     // Alerts must see a fault of the node even if it only appears as the cause of a discarded transaction.
-    if (cause !== code && NODE_FAULTS.includes(cause)) this.#countCode(command, cause);
+    if (cause !== code && NODE_FAULTS.includes(cause)) this.#countCode(command, cause, false);
   }
 
-  #countCode(command: Command | undefined, code: string): void {
+  #countCode(command: Command | undefined, code: string, isProbe: boolean): void {
     const count = this.#errors.get(code);
     if (count === undefined && this.#errors.size >= MAX_ERROR_CODES) return;
     this.#errors.set(code, (count ?? 0) + 1);
-    this.#lastFailed.set(code, command);
+    if (isProbe) this.#probeErrors.set(code, this.probeErrorsWith(code) + 1);
+    else this.#lastFailed.set(code, command);
   }
 }
 

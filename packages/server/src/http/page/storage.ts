@@ -26,16 +26,9 @@ export function databaseSummaries(
       layout,
       leader,
       keys,
-      sizeBytes: bytes === null ? null : bytes + unflushedBytesOf(db, keys ?? 0, details),
+      sizeBytes: bytes,
       liveBytes: highestLiveBytes(reported, db),
     }));
-}
-
-/** Estimates the unflushed bytes of one replica: the average per key over all nodes, multiplied by `keys`. */
-function unflushedBytesOf(db: number, keys: number, details: HealthReportDetailsByNode): number {
-  const sizes = [...details.values()].flatMap(({ unflushed = [] }) => unflushed.filter((one) => one.db === db));
-  const sum = (figure: 'keys' | 'bytes'): number => sizes.reduce((total, one) => total + one[figure], 0);
-  return sizes.length === 0 ? 0 : Math.round((sum('bytes') * keys) / sum('keys'));
 }
 
 function highestLiveBytes(reported: readonly Pick<BudgetUse, 'db' | 'liveBytes'>[], db: number | null): number | null {
