@@ -165,7 +165,7 @@ export interface DatabaseSummary {
   readonly leader: string | null;
   /** `keys` and `sizeBytes` count each key once, not once per replica. They are null if no replica answered. */
   readonly keys: number | null;
-  /** The estimated size of the table files, as in `torc db`, plus the unflushed writes. */
+  /** The estimated size of one copy, as in `torc db`. */
   readonly sizeBytes: number | null;
   /** The live data on the fullest node. Null without a budget, because it is then not counted. */
   readonly liveBytes: number | null;

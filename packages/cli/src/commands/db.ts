@@ -130,7 +130,7 @@ function listText(all: readonly DatabaseStatus[]): string {
     'IF SHARDED': shardingSafetyText(use),
   }));
   const notes = [
-    'KEYS and SIZE are estimates for one copy. SIZE omits recent writes that are not yet flushed to tables.',
+    'KEYS and SIZE are estimates for one copy. SIZE counts recent writes before compression.',
     ...pendingShardingLayoutChangeLines(all),
     ...shardingWarnings(all),
     ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),

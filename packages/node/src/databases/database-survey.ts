@@ -10,7 +10,7 @@ import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { keyRangeOfBucket } from '../store/ranges.ts';
-import { storedDatabaseSize } from './stored-databases.ts';
+import { storedDatabaseSizes } from './stored-databases.ts';
 
 const TIMEOUT_MS = 1000;
 
@@ -63,7 +63,7 @@ export class DatabaseSurvey {
     if (leaders.trusted === undefined)
       return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
     const { epoch, databases } = leaders.partitions;
-    const stored = databases.map((db) => storedDatabaseSize(engine, db));
+    const stored = storedDatabaseSizes(engine, databases);
     // A layout change waits for these pages to be freed, and the collector may have forgotten their ids.
     const emptied = stored.filter(({ keys, pages }) => keys === 0 && pages > 0);
     if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => keyRangeOfBucket(collectionPageBucketOf(db))));

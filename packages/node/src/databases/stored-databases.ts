@@ -1,26 +1,35 @@
 /** Measures what one node stores in each database. It reads nothing from disk. */
-import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
+import { estimateRangeBytes, estimateSmallRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Engine } from '@torc/storage/engine';
 import { collectionPageBucketOf, flushMarkBucketOf, transactionBucketOf } from '@torc/storage/key';
-import { estimateBucketBytes } from '@torc/storage/memtable/bucket-sizes';
+import { type BucketSize, estimateBucketSizes } from '@torc/storage/memtable/bucket-sizes';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
 import { keyRangeOfBucket } from '../store/ranges.ts';
 
-export function storedDatabaseSize(engine: Engine, db: number): NodeDatabaseStats {
+/** A database's size is that of its part of the tables, plus the uncompressed writes that are not in a table yet. */
+export function storedDatabaseSizes(engine: Engine, databases: readonly number[]): NodeDatabaseStats[] {
+  const { active, frozen } = engine.parts.memtables;
+  const memtables = [active, ...frozen].map(({ memtable }) => estimateBucketSizes(memtable));
+  return databases.map((db) => {
+    const keys = engine.keyCount(db);
+    // A database with an intent is not empty: a renamed key may exist only there. Neither is one with a pending flush.
+    const buckets = [...dataBucketsOf(db), transactionBucketOf(db), flushMarkBucketOf(db)];
+    const records = sumOf(buckets, (bucket) => engine.valueCount(bucket));
+    const bytes =
+      keys === 0
+        ? tableBytesOfDatabase(engine, db)
+        : sumOf(dataBucketsOf(db), (bucket) => bucketBytes(engine, bucket, memtables));
+    return { db, keys, pages: records - keys, bytes };
+  });
+}
+
+export function tableBytesOfDatabase(engine: Engine, db: number): number {
   const { runs } = engine.parts.versionSet.current;
-  const bytes = Math.round(
-    estimateRangeBytes(runs, keyRangeOfBucket(db)) +
-      estimateRangeBytes(runs, keyRangeOfBucket(collectionPageBucketOf(db))),
-  );
-  const keys = engine.keyCount(db);
-  // A database with an intent is not empty: a renamed key may exist only there. Neither is one with a pending flush.
-  const buckets = [db, collectionPageBucketOf(db), transactionBucketOf(db), flushMarkBucketOf(db)];
-  const records = buckets.reduce((sum, bucket) => sum + engine.valueCount(bucket), 0);
-  return { db, keys, pages: records - keys, bytes };
+  return Math.round(sumOf(dataBucketsOf(db), (bucket) => estimateRangeBytes(runs, keyRangeOfBucket(bucket))));
 }
 
 /**
- * Divides all of a node's `storedBytes` among its databases. The bytes that are not in tables yet are divided by the
+ * Divides all of a node's `storedBytes` among its databases. The bytes that their sizes leave out are divided by the
  * number of records, so a database without records gets none.
  */
 export function bytesByDatabase(stored: readonly NodeDatabaseStats[], storedBytes: number): Map<number, number> {
@@ -32,20 +41,18 @@ export function bytesByDatabase(stored: readonly NodeDatabaseStats[], storedByte
   return new Map(stored.map(({ db, keys, pages, bytes }) => [db, bytes + (restBytes * (keys + pages)) / recordCount]));
 }
 
-export interface UnflushedDatabaseSize {
-  readonly db: number;
-  /** All keys of the database on this node, whether or not they are flushed. */
-  readonly keys: number;
-  /** The uncompressed size of the writes that are not in a table yet. */
-  readonly bytes: number;
+function bucketBytes(engine: Engine, bucket: number, memtables: readonly ReadonlyMap<number, BucketSize>[]): number {
+  const { runs } = engine.parts.versionSet.current;
+  const unflushed = memtables.flatMap((sizes) => sizes.get(bucket) ?? []);
+  const flushedCount = Math.max(0, engine.valueCount(bucket) - sumOf(unflushed, ({ keys }) => keys));
+  const tableBytes = estimateRangeBytes(runs, keyRangeOfBucket(bucket)) || estimateSmallRangeBytes(runs, flushedCount);
+  return Math.round(tableBytes + sumOf(unflushed, ({ bytes }) => bytes));
 }
 
-/** Estimates what `storedDatabaseSize` leaves out. Databases without keys are omitted. */
-export function unflushedDatabaseSizes(engine: Engine, databases: readonly number[]): UnflushedDatabaseSize[] {
-  const { active, frozen } = engine.parts.memtables;
-  const sizes = [active, ...frozen].map(({ memtable }) => estimateBucketBytes(memtable));
-  const bytesOf = (bucket: number): number => sizes.reduce((sum, one) => sum + (one.get(bucket) ?? 0), 0);
-  return databases
-    .map((db) => ({ db, keys: engine.keyCount(db), bytes: bytesOf(db) + bytesOf(collectionPageBucketOf(db)) }))
-    .filter(({ keys }) => keys > 0);
+function dataBucketsOf(db: number): number[] {
+  return [db, collectionPageBucketOf(db)];
+}
+
+function sumOf<T>(items: readonly T[], amountOf: (item: T) => number): number {
+  return items.reduce((sum, item) => sum + amountOf(item), 0);
 }

@@ -8,7 +8,7 @@ import {
 import { placementClassNamed, type Bucket } from '@torc/cluster/topology/topology';
 import type { MemberDatabaseStatsReport } from '../databases/database-survey.ts';
 import type { DatabaseMultiSlotUsage } from '../databases/multi-slot-usage-record.ts';
-import { storedDatabaseSize } from '../databases/stored-databases.ts';
+import { storedDatabaseSizes, tableBytesOfDatabase } from '../databases/stored-databases.ts';
 import type { BudgetStatus } from '../eviction/budget.ts';
 import type { RingMember } from '../member.ts';
 import type { TorcNode } from '../node.ts';
@@ -29,7 +29,7 @@ export interface DatabaseStatus {
   /** Whether the database rejects commands, because a change of its layout has not finished. */
   readonly isClosed: boolean;
   /**
-   * The keys and table bytes of one replica of the database. They are estimated from the members that answered, and are
+   * The keys and the size of one replica of the database. They are estimated from the members that answered, and are
    * null if none of its replicas did.
    */
   readonly keys: number | null;
@@ -97,7 +97,7 @@ export function databaseStatus(
 export function shardingLayoutStatus({ databases, heat, node, ring: { topology } }: RingMember): ShardingLayoutStatus {
   return {
     closed: databasesClosedForShardingChange(topology)?.databases ?? [],
-    unsharded: unshardedDatabases(topology).map((db) => ({ db, bytes: storedDatabaseSize(node.engine, db).bytes })),
+    unsharded: unshardedDatabases(topology).map((db) => ({ db, bytes: tableBytesOfDatabase(node.engine, db) })),
     freeBytes: databases.freeBytes ?? null,
     accesses: heat.survey.databaseAccesses(),
   };
@@ -112,8 +112,12 @@ export function unshardedDatabaseUsage({ buckets, member, uses }: TorcNode): Map
 /** Lists the databases of a standalone node. All are unsharded, because one node runs every command. */
 export function standaloneDatabases(node: TorcNode): DatabaseStatus[] {
   const { buckets, engine, uses } = node;
-  return buckets.map(({ db, name }) => {
-    const { keys, bytes } = storedDatabaseSize(engine, db);
+  const sizes = storedDatabaseSizes(
+    engine,
+    buckets.map(({ db }) => db),
+  );
+  return sizes.map(({ db, keys, bytes }, at) => {
+    const { name } = buckets[at] as Bucket;
     const use = uses.of(db);
     return {
       db,

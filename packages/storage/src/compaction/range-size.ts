@@ -18,6 +18,8 @@ import type { LiveTable, SortedRun } from '../version/version.ts';
 
 const NO_KEY = new Uint8Array(0);
 
+const RESOLUTION_BYTES = 2 * 1024 * 1024;
+
 /**
  * Estimates how many bytes the sorted runs hold in the key range. Data in key ranges that have already been compacted
  * or dropped from a table is not counted.
@@ -26,6 +28,17 @@ export function estimateRangeBytes(runs: readonly SortedRun[], range: KeyRange):
   let bytes = 0;
   for (const { tables } of runs) for (const live of tables) bytes += liveBytes(live, range);
   return bytes;
+}
+
+/**
+ * Estimates the size of a range that lies within one index partition of each run, where `estimateRangeBytes` returns 0.
+ * Its entries are assumed to be of average size.
+ */
+export function estimateSmallRangeBytes(runs: readonly SortedRun[], entryCount: number): number {
+  const tables = runs.flatMap((run) => run.tables);
+  const total = (figure: 'fileBytes' | 'entries'): number =>
+    tables.reduce((sum, { placed }) => sum + placed.meta[figure], 0);
+  return Math.min((entryCount * total('fileBytes')) / Math.max(1, total('entries')), runs.length * RESOLUTION_BYTES);
 }
 
 export function estimateLiveBytes(live: LiveTable): number {

@@ -13,7 +13,7 @@ export interface NodeDatabaseStats {
   readonly keys: number;
   /** The number of pages of collections, including those of deleted collections that are not freed yet. */
   readonly pages: number;
-  /** The estimated size in the sender's tables, without recent writes that are only in memory and in the log: u53. */
+  /** The estimated size: u53. Up to release 0.4, it omits the writes that are not in a table yet. */
   readonly bytes: number;
 }
 
