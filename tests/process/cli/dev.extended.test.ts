@@ -35,7 +35,8 @@ interface Dev {
 /** Starts `torc dev` and waits until its output matches `wanted`. */
 async function dev(port: number, wanted = /^torc cluster ready/m, data = folder): Promise<Dev> {
   const args = torcArgs('dev', '--port', String(port), '--data', data);
-  const child = spawn(process.execPath, args, { cwd: checkout, stdio: ['ignore', 'pipe', 'pipe'] });
+  const env = { ...process.env, TORC_HINTS: '1' };
+  const child = spawn(process.execPath, args, { cwd: checkout, env, stdio: ['ignore', 'pipe', 'pipe'] });
   started.push(child);
   const running: Dev = { child, output: '' };
   for (const stream of [child.stdout, child.stderr]) {
@@ -95,6 +96,9 @@ test('torc dev starts three nodes, which stop cleanly when torc dev gets SIGTERM
   const last = first.output.match(/^torc .*/gm)?.at(-1);
   assert.equal(last, `torc cluster ready nodes=3 resp=127.0.0.1:${port}-${port + 2}`);
   assert.equal(await ask(port + 2, 'GET greeting'), 'hello');
+  const page = /^torc http (\S+)/m.exec(first.output)?.[1];
+  assert.ok(first.output.split('Try:')[1]?.includes(`${page}  (the live page`), first.output);
+  assert.match(torc('db', '--port', String(port)).out, /^ *0 .* [1-9]\d+ B /m);
   const firstPids = pids();
   first.child.kill('SIGTERM');
   await once(first.child, 'exit');

@@ -16,6 +16,7 @@ import { isDaemon } from '../daemon.ts';
 import { setExitCode } from '../exit.ts';
 import type { RingCreateOrJoinOptions } from '../settings/ring-formation.ts';
 import { startErrorMessage } from '../settings/start-error-message.ts';
+import { printSuggestions } from '../suggestions.ts';
 
 /**
  * How long a member waits for its peers before printing the ready line. The wait is bounded because a script may start
@@ -69,7 +70,8 @@ async function serve(options: ServeOptions, listening: () => void): Promise<Torc
   const node = peering?.node;
   listening();
   printMetrics(server);
-  printHttp(server);
+  const httpUrl = httpUrlOf(server);
+  if (httpUrl !== undefined) process.stdout.write(`torc http ${httpUrl}\n`);
   if (server.tlsPort !== undefined)
     process.stdout.write(`torc tls resp=${endpointText({ host: server.host, port: server.tlsPort })}\n`);
   if (unixSocket !== undefined) process.stdout.write(`torc socket resp=${unixSocket}\n`);
@@ -78,8 +80,8 @@ async function serve(options: ServeOptions, listening: () => void): Promise<Torc
     return server;
   }
   process.stdout.write(`torc ready resp=${isPortClosed ? unixSocket : endpointText(server)}\n`);
-  if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1')
-    printHints(isPortClosed ? `redis-cli -s ${unixSocket}` : `redis-cli -p ${server.port}`);
+  const cli = isPortClosed ? `redis-cli -s ${unixSocket}` : `redis-cli -p ${server.port}`;
+  printSuggestions([`${cli} set greeting hello`, `${cli} get greeting`, `${cli} set code 42 ex 60`], httpUrl);
   return server;
 }
 
@@ -164,14 +166,9 @@ function printMetrics({ metricsHost: host, metricsPort: port }: TorcServer): voi
   if (port !== undefined) process.stdout.write(`torc metrics http://${endpointText({ host, port })}/metrics\n`);
 }
 
-function printHttp({ host, httpPort: port, tlsPort }: TorcServer): void {
+function httpUrlOf({ host, httpPort: port, tlsPort }: TorcServer): string | undefined {
   const scheme = tlsPort === undefined ? 'http' : 'https';
-  if (port !== undefined) process.stdout.write(`torc http ${scheme}://${endpointText({ host, port })}/\n`);
-}
-
-/** Suggests three commands to a first-time user. */
-function printHints(cli: string): void {
-  process.stdout.write(`\nTry:\n  ${cli} set greeting hello\n  ${cli} get greeting\n  ${cli} set code 42 ex 60\n\n`);
+  return port === undefined ? undefined : `${scheme}://${endpointText({ host, port })}/`;
 }
 
 /**

@@ -16,6 +16,7 @@ import { MembershipError, requireNotRemovedFromRing } from '@torc/server/join/pe
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
+import { printSuggestions } from '../suggestions.ts';
 import { httpPortArgsForNode, type HttpFlags } from './dev-http.ts';
 import { shardingArgsForNode, type ShardingFlags } from './dev-layouts.ts';
 import type { DevNodeSettings } from './dev-settings.ts';
@@ -43,6 +44,7 @@ interface DevNode {
   readonly lines: string[];
   isReady: boolean;
   isJoined: boolean;
+  pageUrl?: string | undefined;
 }
 
 export class DevCluster {
@@ -127,13 +129,14 @@ export class DevCluster {
     const isJoined = line.startsWith('torc joined');
     node.isReady ||= isReady;
     node.isJoined ||= isJoined;
+    node.pageUrl ??= /^torc http (\S+)/.exec(line)?.[1];
     if (!isJoined) node.lines.push(line);
     const areTogether = this.#nodes.every((one) => one.isReady && one.isJoined);
     if (areTogether || this.#isShown) this.#flushOutput();
     if (!areTogether || !(isReady || isJoined)) return;
     const { nodes, port } = this.#flags;
     process.stdout.write(`torc cluster ready nodes=${nodes} resp=127.0.0.1:${port}-${port + nodes - 1}\n`);
-    if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') this.#printSuggestions();
+    this.#printSuggestions();
   }
 
   #onConnectTimeout(): void {
@@ -150,13 +153,17 @@ export class DevCluster {
     for (const { lines } of this.#nodes) for (const line of lines.splice(0)) process.stdout.write(`${line}\n`);
   }
 
-  /** Suggests three commands to a first-time user. */
   #printSuggestions(): void {
     const { nodes, port } = this.#flags;
     const torc = process.env['TORC_HINTS'] === '1' ? 'npm run torc --' : 'torc';
     const other = port === DEFAULT_PORT ? '' : ` --port ${port}`;
-    process.stdout.write(
-      `\nTry:\n  redis-cli -p ${port} set greeting hello\n  redis-cli -p ${port + nodes - 1} get greeting\n  ${torc} ring${other}\n\n`,
+    printSuggestions(
+      [
+        `redis-cli -p ${port} set greeting hello`,
+        `redis-cli -p ${port + nodes - 1} get greeting`,
+        `${torc} ring${other}`,
+      ],
+      this.#nodes.find(({ pageUrl }) => pageUrl !== undefined)?.pageUrl,
     );
   }
 
