@@ -99,6 +99,13 @@ groups:
         annotations:
           summary: 'p99 log sync latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}'
 
+      - alert: TorcSyncStuck
+        expr: torc_log_sync_pending_seconds >= 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} has been waiting {{ $value | humanizeDuration }} for a log sync'
+
       - alert: TorcEventLoopLate
         expr: histogram_quantile(0.99, rate(torc_event_loop_lag_seconds_bucket[5m])) > 0.25
         for: 5m

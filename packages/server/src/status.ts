@@ -5,6 +5,7 @@ import type { MemberAddress } from '@torc/base/address';
 import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
 import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/membership/change-results';
 import type { RingStatus } from '@torc/node/status/ring-status';
+import type { SlowSyncs } from '@torc/storage/commit-log/recent-syncs';
 
 export type { MembershipChangeStatus, RefusedTopologyChange };
 export type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
@@ -30,6 +31,10 @@ export interface EngineStatus {
   readonly memoryBytes: number;
   readonly memtableUsedBytes: number;
   readonly syncP99Ms: number;
+  /** The age of the unfinished log sync, or 0. Older releases omit it. */
+  readonly pendingSyncMs?: number;
+  /** Present if the disk has been slow in the last minute. Older releases omit it. */
+  readonly slowSyncs?: SlowSyncs;
   readonly readP99Ms: number;
   readonly damagedRanges: number;
   readonly isDiskFull: boolean;

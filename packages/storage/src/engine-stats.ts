@@ -2,8 +2,9 @@
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Engine } from './engine.ts';
 import type { MemoryReport } from './cache/memory-budget.ts';
+import type { SyncSummary } from './commit-log/recent-syncs.ts';
 
-export interface EngineStats {
+export interface EngineStats extends SyncSummary {
   readonly memtableUsedBytes: number;
   readonly memtableHeldBytes: number;
   readonly memtableKeys: number;
@@ -46,7 +47,6 @@ export interface EngineStats {
    */
   readonly memoryBytes: number;
   readonly memory: MemoryReport;
-  readonly syncP99Ms: number;
   readonly readP99Ms: number;
   readonly diskFull: boolean;
   readonly damagedRanges: number;
@@ -86,7 +86,7 @@ export function engineStatsOf(engine: Engine): EngineStats {
     recordCacheMisses: records.misses,
     memoryBytes: engine.parts.memoryBytes,
     memory: budget.report(),
-    syncP99Ms: engine.log.pace.p99Ms,
+    ...engine.log.syncSummary(),
     readP99Ms: blocks.pace.p99Ms,
     diskFull: engine.isFull,
     damagedRanges: tables.reduce((sum, { placed }) => sum + placed.damaged.length, 0),

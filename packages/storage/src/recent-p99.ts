@@ -7,16 +7,17 @@ export class RecentP99Latency {
   #count = 0;
 
   /**
-   * Keeps the last `window` durations. The percentiles are recomputed each time `updateEvery` more have been recorded.
+   * Keeps the last `window` durations. `isBelow` is updated each time `updateEvery` more have been recorded.
    */
   constructor({ window, updateEvery }: { window: number; updateEvery: number }) {
     this.#recentMs = new Float64Array(window);
     this.#updateEvery = updateEvery;
   }
 
-  /** The 99th percentile as of the last update, or 0 before the first. */
+  /** The current 99th percentile, or 0 without a duration. */
   get ms(): number {
-    return this.#snapshotMs.sort()[Math.floor(this.#snapshotMs.length * 0.99)] ?? 0;
+    const sortedMs = this.#recentMs.slice(0, this.#count).sort();
+    return sortedMs[Math.floor(sortedMs.length * 0.99)] ?? 0;
   }
 
   /**

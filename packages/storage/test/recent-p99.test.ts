@@ -1,7 +1,4 @@
-/**
- * Tests the p99 latency that decides whether reads and syncs move to the thread pool. It covers only recent samples,
- * and is recomputed only periodically.
- */
+/** Tests the recent latencies that decide whether reads and syncs move to the thread pool. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RecentP99Latency } from '../src/recent-p99.ts';
@@ -11,11 +8,11 @@ function observe(into: { observe(durationMs: number): void }, times: number, dur
   for (let n = 0; n < times; n += 1) into.observe(durationMs);
 }
 
-test('the p99 latency is recomputed only periodically, and covers only the most recent samples', () => {
+test('the p99 latency is always current, and covers only the most recent samples', () => {
   const p99 = new RecentP99Latency({ window: 200, updateEvery: 100 });
   observe(p99, 98, 1);
   observe(p99, 1, 50);
-  assert.equal(p99.ms, 0);
+  assert.equal(p99.ms, 50);
   observe(p99, 1, 1);
   assert.equal(p99.ms, 50, 'the slowest of a hundred');
   observe(p99, 100, 2);

@@ -29,12 +29,15 @@ describe('monitoring a standalone node', { skip: skipUnlessTorc }, () => {
   before(async () => (torc = await TorcProcess.start('--metrics-port', '0')));
   after(() => torc.remove());
 
-  test('the first disk-full, corruption or I/O error fires its alert', { skip: promtoolMissing }, async () => {
+  test('the first full disk, corruption, I/O error or stuck sync fires its alert', {
+    skip: promtoolMissing,
+  }, async () => {
     const silent = alertsThatDoNotFire(await scrape(torc), [
       { alert: 'TorcDiskFull', series: 'torc_errors_total{code="DISKFULL"}' },
       { alert: 'TorcDiskFull', series: 'torc_batches_refused_total' },
       { alert: 'TorcDamage', series: 'torc_errors_total{code="DAMAGED"}' },
       { alert: 'TorcDamage', series: 'torc_errors_total{code="IOERR"}' },
+      { alert: 'TorcSyncStuck', series: 'torc_log_sync_pending_seconds' },
     ]);
     assert.deepEqual(silent, []);
   });

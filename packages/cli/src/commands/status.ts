@@ -2,9 +2,9 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
+import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '@torc/server/health/problems';
 import { crossSlotSummaryOf } from '@torc/server/health/cross-slot-summary';
-import { crossSlotWarnings, unshardedDatabaseWarnings } from '@torc/server/health/database-text';
+import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { fetchNodeStatus } from '../ask-node.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
@@ -42,7 +42,7 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
     const nodes = view === undefined ? undefined : [...view.answers].map(([node, answer]) => nodeJson(node, answer));
     printJson(
       view === undefined
-        ? { ...asked, problems }
+        ? { ...asked, warnings: standaloneWarnings(asked), problems }
         : {
             ring,
             places,
@@ -51,7 +51,7 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
             pending: replicationBacklogOf(view),
             crossSlot: crossSlotSummaryOf(view),
             limits: unshardedDatabaseWarnings(view),
-            warnings: crossSlotWarnings(view),
+            warnings: ringWarnings(view),
             problems,
           },
     );

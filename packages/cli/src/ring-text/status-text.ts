@@ -4,7 +4,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { NodeStatus } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
 import { crossSlotSummaryOf, intentText } from '@torc/server/health/cross-slot-summary';
-import { crossSlotWarnings, unshardedDatabaseWarnings } from '@torc/server/health/database-text';
+import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { durationText, partitionsText } from '@torc/base/quantity-text';
 import {
   replicationBacklogTotal,
@@ -12,7 +12,7 @@ import {
   replicationBacklogOf,
   backlogText,
 } from '@torc/server/health/replication-backlog';
-import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
+import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '@torc/server/health/problems';
 import { type ClusterView, partitionCountsOf, type ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { changeStateText, utcTimeText } from '../membership-changes/change-text.ts';
 import { countWithNounText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
@@ -39,7 +39,7 @@ export function statusText(view: ClusterView): string {
       KEYS: own && numericCell(own.engine.keys.toLocaleString('en')),
       DISK: sizeCell(own?.diskBytes ?? own?.engine.tableBytes),
       MEMORY: sizeCell(own?.residentBytes),
-      'SYNC P99': own && numericCell(`${own.engine.syncP99Ms.toFixed(2)} ms`),
+      'SYNC P99': own && numericCell(own.engine.syncP99Ms === 0 ? '-' : `${own.engine.syncP99Ms.toFixed(2)} ms`),
       ...(hasTls && { CERTIFICATE: own && certificateExpiryText(own) }),
       UPTIME: own && durationText(own.uptimeSeconds),
       GOSSIP: gossip?.health,
@@ -47,7 +47,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = ringProblems(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${partitionsText(partitionCountsOf(ring))}, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, crossSlotWarnings(view))}`;
+  return `${head}${renderTable(rows)}\n${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, ringWarnings(view))}`;
 }
 
 export function standaloneStatusText(status: NodeStatus): string {
@@ -57,7 +57,7 @@ export function standaloneStatusText(status: NodeStatus): string {
     `${countWithNounText(engine.keys, 'key')}, ${sizeText(diskBytes)} on disk, ${countWithNounText(engine.tables, 'table')}, ${countWithNounText(connections, 'connection')}`,
     ...(status.tls === undefined ? [] : [`certificate validity: ${certificateExpiryText(status)}`]),
   ];
-  return `${facts.join('\n')}\n${verdict(standaloneProblems(status))}`;
+  return `${facts.join('\n')}\n${verdict(standaloneProblems(status), standaloneWarnings(status))}`;
 }
 
 function lagText(node: string, view: ClusterView): string | undefined {
@@ -121,7 +121,7 @@ function stateOf(
   return dcState ?? (quiescedUntilMs === undefined ? 'up' : 'quiesced');
 }
 
-function verdict(problems: readonly string[], warnings: readonly string[] = []): string {
+function verdict(problems: readonly string[], warnings: readonly string[]): string {
   const lines = [
     ...warnings.map((warning) => `${colourText('yellow', 'warning:')} ${warning}\n`),
     ...problems.map((problem) => `${colourText('yellow', 'problem:')} ${problem}\n`),

@@ -252,3 +252,12 @@ test('clock skew of a second or more is reported as a problem, and so is a clock
   assert.match(first, /^n2 expires keys 3600\.0 s ahead of its system clock, because that clock was set back/);
   assert.deepEqual(more, []);
 });
+
+test("one member's slow syncs are a problem if they are severe, and otherwise a warning", () => {
+  const ring = ringOf();
+  const viewWith = (isSevere: boolean): ClusterView =>
+    viewOf(ring, [['n3', statusOf(ring, { slowSyncs: { count: 4, medianMs: 1000.2, isSevere } })]]);
+  assert.match(statusText(viewWith(true)), /\n\nproblem: n3 has a slow disk, whose syncs take 1000 ms: .*\n$/);
+  assert.match(statusText(viewWith(false)), /\n\nwarning: n3 recently had 4 slow disk syncs of about 1000 ms: .*\n$/);
+  assert.deepEqual(ringProblems(viewWith(false)), []);
+});

@@ -49,6 +49,8 @@ export function nodeStatusOf(
       memoryBytes: engine.memoryBytes,
       memtableUsedBytes: engine.memtableUsedBytes,
       syncP99Ms: engine.syncP99Ms,
+      pendingSyncMs: engine.pendingSyncMs,
+      ...(engine.slowSyncs && { slowSyncs: engine.slowSyncs }),
       readP99Ms: engine.readP99Ms,
       damagedRanges: engine.damagedRanges,
       isDiskFull: engine.diskFull,

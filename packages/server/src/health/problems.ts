@@ -1,4 +1,4 @@
-/** Derives the list of problems from the status of a ring or of a standalone node. */
+/** Derives the problems and warnings from the status of a ring or of a standalone node. */
 import { countWithNounText, durationText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
@@ -6,7 +6,10 @@ import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
 import { inDoubtProblems } from './cross-slot-summary.ts';
-import { shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
+import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
+
+const STUCK_SYNC_MS = 5000;
+const SLOW_DISK_REMEDY = 'look for other users of the disk with iostat -x 1, or use a faster one';
 
 /** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
 export function ringProblems({ ring, answers }: ClusterView): string[] {
@@ -43,7 +46,11 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
         `${node} is at topology epoch ${answer.ring.epoch}, but ${ring.node} is at ${ring.epoch}: wait for the change to propagate`,
       );
     problems.push(...leaderProblems(node, answer.ring?.leaders, ring), ...certificateProblems(node, answer));
-    problems.push(...databaseSizeProblems(node, answer), ...inDoubtProblems(node, answer));
+    problems.push(
+      ...syncProblems(node, answer),
+      ...databaseSizeProblems(node, answer),
+      ...inDoubtProblems(node, answer),
+    );
     problems.push(
       ...clockSetBackProblem(node, answer),
       ...clockSkewProblem(node, answer, ring.node, answers.get(ring.node)),
@@ -61,9 +68,35 @@ export function standaloneProblems(status: NodeStatus): string[] {
   return [
     ...(engine.isDiskFull ? ['the disk is full: free some space; reads and deletes still work'] : []),
     ...(engine.damagedRanges > 0 ? ['some key ranges are damaged: stop the node and run torc fsck'] : []),
+    ...syncProblems('the node', status),
     ...clockSetBackProblem('the node', status),
     ...certificateProblems('the node', status),
   ];
+}
+
+/** Like `ringProblems`, for findings that do not change the exit code of `torc status`, on which scripts wait. */
+export function ringWarnings(view: ClusterView): string[] {
+  const slow = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : syncWarnings(node, one)));
+  return [...slow, ...crossSlotWarnings(view)];
+}
+
+export function standaloneWarnings(status: NodeStatus): string[] {
+  return syncWarnings('the node', status);
+}
+
+function syncProblems(node: string, { engine: { pendingSyncMs = 0, slowSyncs } }: NodeStatus): string[] {
+  if (pendingSyncMs >= STUCK_SYNC_MS) {
+    const span = durationText(pendingSyncMs / 1000);
+    return [`${node} has been waiting ${span} for a disk sync: check its disk and the kernel's log`];
+  }
+  if (slowSyncs?.isSevere !== true) return [];
+  return [`${node} has a slow disk, whose syncs take ${Math.round(slowSyncs.medianMs)} ms: ${SLOW_DISK_REMEDY}`];
+}
+
+function syncWarnings(node: string, { engine: { slowSyncs } }: NodeStatus): string[] {
+  if (slowSyncs === undefined || slowSyncs.isSevere) return [];
+  const syncs = countWithNounText(slowSyncs.count, 'slow disk sync');
+  return [`${node} recently had ${syncs} of about ${Math.round(slowSyncs.medianMs)} ms: ${SLOW_DISK_REMEDY}`];
 }
 
 function leaderProblems(

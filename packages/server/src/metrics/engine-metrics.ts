@@ -127,6 +127,10 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'Duration of commit log syncs. Every write waits for a sync unless --sync-every is set.',
     durations: ({ engine }) => [[{}, engine.syncs]],
   },
+  torc_log_sync_pending_seconds: {
+    help: 'Age of the unfinished commit log sync, or 0. The histogram counts a sync only once it has ended.',
+    read: ({ engine }) => engine.pendingSyncMs / 1000,
+  },
   torc_block_reads_total: {
     help: 'Table blocks read from disk to serve commands.',
     read: ({ engine }) => engine.blockReads,

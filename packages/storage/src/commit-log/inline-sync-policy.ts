@@ -3,7 +3,6 @@
  * event loop, but avoids a round trip to another thread, which takes longer than the sync when all cores are busy.
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
-import { RecentP99Latency } from '../recent-p99.ts';
 import { type FastDiskLatencyLimits, InlineIoPolicy } from '../inline-io-policy.ts';
 
 export interface InlineSyncLimits {
@@ -53,7 +52,6 @@ export class InlineSyncPolicy {
    * are excluded.
    */
   readonly syncs: DurationHistogram = new DurationHistogram();
-  readonly #recent = new RecentP99Latency({ window: 512, updateEvery: 64 });
   #limits = DEFAULT_SYNC_LIMITS;
   #policy = new InlineIoPolicy(DEFAULT_SYNC_LIMITS.fastMs);
 
@@ -66,11 +64,6 @@ export class InlineSyncPolicy {
     this.#policy = new InlineIoPolicy(limits.fastMs);
   }
 
-  /** The 99th percentile of the last 512 syncs, both inline and on the thread pool. */
-  get p99Ms(): number {
-    return this.#recent.ms;
-  }
-
   /** Whether the next sync should run on the main thread instead of the thread pool. Read it exactly once per sync. */
   get isInline(): boolean {
     return this.#policy.isInline;
@@ -78,7 +71,6 @@ export class InlineSyncPolicy {
 
   observe(durationMs: number, isInline: boolean): void {
     this.syncs.observe(durationMs * 1000);
-    this.#recent.observe(durationMs);
     if (isInline) this.#policy.observe(durationMs);
   }
 }

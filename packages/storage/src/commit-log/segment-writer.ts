@@ -64,6 +64,7 @@ export class SegmentWriter {
   #syncedBytes: number;
   #writtenBytes = 0;
   #roll: LogRollover | undefined;
+  #rollBeganMs = 0;
   /** Whether a rollover is pending because there was no space for the new segment. */
   #needsRollover = false;
   /** The format version that the segment of the next batch must have. */
@@ -114,6 +115,11 @@ export class SegmentWriter {
 
   get isRolling(): boolean {
     return this.#roll !== undefined;
+  }
+
+  /** The start time of the rollover in progress, if there is one. */
+  get rollBeganMs(): number | undefined {
+    return this.isRolling ? this.#rollBeganMs : undefined;
   }
 
   /** Whether the next batch must wait for a new segment, which could not be created earlier or has a higher version. */
@@ -230,6 +236,7 @@ export class SegmentWriter {
   #begin(): LogRollover {
     const old = this.#file;
     this.#needsRollover = false;
+    this.#rollBeganMs = this.#ports.clock.monotonicMs();
     this.#roll = new LogRollover(this.#ports, old, this.nextFrame, this.#version, {
       oldSynced: () => {
         this.#syncedBytes = old.endBytes;

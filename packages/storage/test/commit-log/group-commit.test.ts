@@ -93,7 +93,7 @@ test('syncs move to the thread pool when the disk is slow, and run inline again 
   assert.deepEqual([syncs.now, syncs.later], [32, 0]);
   await write(128);
   assert.deepEqual([syncs.now, syncs.later], [34, 126], 'one in 64 is tried in the turn');
-  assert.ok(log.pace.p99Ms >= 3);
+  assert.ok(log.syncSummary().syncP99Ms >= 3);
   world.disk.faults.set({ nowMs: 0 });
   await write(256 * 64);
   const { now, later } = syncs;

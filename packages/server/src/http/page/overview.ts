@@ -10,10 +10,9 @@ import {
   partitionCountsOf,
 } from '../../health/cluster-view.ts';
 import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
-import { standaloneProblems, ringProblems } from '../../health/problems.ts';
+import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
 import { crossSlotSummaryOf, intentText } from '../../health/cross-slot-summary.ts';
-import { crossSlotWarnings } from '../../health/database-text.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { healthHeadlineOf } from './headline.ts';
 import type { CollectedMemberHealthReports } from './collect-reports.ts';
@@ -65,7 +64,7 @@ export class ClusterOverviewBuilder {
       nodes,
       withoutMajority: countWithoutMajority(ring, down),
       leaderlessMs: timeMs - (this.#leaderlessSinceMs ?? timeMs),
-      problems: [...ringProblems({ ...view, ring: { ...ring, members } }), ...crossSlotWarnings(view)],
+      problems: [...ringProblems({ ...view, ring: { ...ring, members } }), ...ringWarnings(view)],
       changes: tasks.slice(0, changes.length),
       unchecked: [...missing.keys()].filter((node) => missing.get(node) === 'unsupported'),
     });
@@ -88,7 +87,7 @@ function standalone(
     { name, location: '', state: 'up', keys: own.engine.keys, ...counts, load: loads.get(name) ?? null },
   ];
   return {
-    headline: healthHeadlineOf({ nodes, problems: standaloneProblems(own) }),
+    headline: healthHeadlineOf({ nodes, problems: [...standaloneProblems(own), ...standaloneWarnings(own)] }),
     nodes,
     partitions: 0,
     unshardedPartitions: 0,
