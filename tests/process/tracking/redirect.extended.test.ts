@@ -2,6 +2,7 @@
  * Compares CLIENT TRACKING … REDIRECT with Redis 8.8. Transcripts cannot, because they cannot pass a connection's id.
  */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -47,10 +48,58 @@ async function redirectedMessages(port: number, targetProtocol: 2 | 3): Promise<
   return received;
 }
 
-test('redirected invalidations are those of Redis', { skip: skipUnlessTorc || REDIS.missing }, async () => {
+/** The ways in which a target ends. Each returns the commands that the writer sends together with its write. */
+const ENDINGS: Readonly<Record<string, (target: RespConnection, id: string) => Promise<string[][]>>> = {
+  QUIT: (target) => endWith(target, 'QUIT\r\n'),
+  'a protocol error': (target) => endWith(target, '*1\r\n$x\r\n'),
+  'CLIENT KILL': (_, id) => Promise.resolve([['CLIENT', 'KILL', 'ID', id]]),
+  'a half close': ({ socket }) => once(socket.end(), 'end').then(() => []),
+  RESET: (target) => target.send([['RESET']]).then(() => []),
+};
+
+/** Makes the server close its side of the connection, and keeps the client's side open. */
+async function endWith({ socket }: RespConnection, input: string): Promise<string[][]> {
+  socket.allowHalfOpen = true;
+  socket.write(input);
+  await once(socket, 'end');
+  return [];
+}
+
+/** Returns what the reader receives after its target has ended and its key has changed. */
+async function noticesAfter(
+  port: number,
+  ending: string,
+  protocol: string,
+  mode: readonly string[],
+): Promise<string[]> {
+  const open = (): Promise<RespConnection> => RespConnection.open(port);
+  const [reader, target, writer] = [await open(), await open(), await open()];
+  const id = (await target.send([['CLIENT', 'ID']]))[0]?.text ?? '';
+  await target.send([protocol === '3' ? ['HELLO', '3'] : ['SUBSCRIBE', '__redis__:invalidate']]);
+  await reader.send([
+    ['HELLO', protocol],
+    ['CLIENT', 'TRACKING', 'ON', 'REDIRECT', id, ...mode],
+    ['GET', 'a'],
+  ]);
+  await writer.send([...((await ENDINGS[ending]?.(target, id)) ?? []), ['SET', 'a', 'x']]);
+  const replies = await writer.send([['CLIENT', 'TRACKING', 'ON', 'REDIRECT', id]]);
+  replies.push(...(await reader.send([['CLIENT', 'TRACKINGINFO'], ['PING']])));
+  for (const { socket } of [reader, target, writer]) socket.destroy();
+  return replies.map((reply) => formatReplyAsOneLine(reply).replace(`:"${id}"`, ':target'));
+}
+
+test('redirected invalidations are those of Redis', { skip: skipUnlessTorc || REDIS.missing }, async (t) => {
   await using torc = await TorcProcess.start();
   await using redis = await RedisProcess.startProgram(REDIS.program);
   for (const protocol of [2, 3] as const) {
     assert.deepEqual(await redirectedMessages(torc.port, protocol), await redirectedMessages(redis.port, protocol));
+  }
+  for (const ending of Object.keys(ENDINGS)) {
+    await t.test(`after the target has ended with ${ending}`, async () => {
+      for (const [protocol, ...mode] of [['3'], ['2'], ['3', 'BCAST'], ['2', 'BCAST']] as const) {
+        const at = ({ port }: { port: number }): Promise<string[]> => noticesAfter(port, ending, protocol, mode);
+        assert.deepEqual(await at(torc), await at(redis));
+      }
+    });
   }
 });

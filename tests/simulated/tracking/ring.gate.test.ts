@@ -198,3 +198,14 @@ test('while a member runs an older release, tracking is refused, and existing cl
   await client.send([], 2000);
   for (let round = 0; round < 3; round += 1) assert.ok((await client.send([], 2000)).includes(DROP_ALL));
 });
+
+test('a redirect is broken as soon as its target has sent QUIT, although a forwarded command keeps it open', async () => {
+  const { ring, follower, client } = await setUp();
+  const target = new Client(ring, follower);
+  const [, id] = await target.send(['HELLO 3', 'CLIENT ID']);
+  await client.send([`CLIENT TRACKING ON REDIRECT ${id}`, 'GET a']);
+  ring.cutOff(follower.id);
+  assert.deepEqual(await target.send(['INCR b', 'QUIT'], 10), []);
+  follower.running.node.keyChanges.reset('link');
+  assert.deepEqual(await client.send([], 10), [`tracking-redir-broken ${id}`]);
+});

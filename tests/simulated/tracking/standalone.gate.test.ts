@@ -329,3 +329,40 @@ test('the expiry of a field is broadcast if its hash was read with HGETEX', asyn
   await world.scheduler.runFor(1000);
   assert.deepEqual(await client.send(), [invalidation('h')]);
 });
+
+test('a reader is told of a broken redirect, however the target has ended', async (t) => {
+  const endings: Record<string, (target: Client, world: RespWorld) => Promise<unknown>> = {
+    QUIT: (target) => target.send('QUIT'),
+    'killing itself': (target) => target.send('CLIENT KILL ID 2 SKIPME no'),
+    'a half close with unread replies': async (target) => {
+      target.socket.stall();
+      await target.send('PING');
+      target.socket.push(null);
+      await target.send();
+    },
+    'the idle timeout': async (target, world) => {
+      await target.send('CONFIG SET timeout 1');
+      await world.scheduler.runFor(3000);
+    },
+    'the output limit': async (target, world) => {
+      await target.send('SUBSCRIBE large');
+      target.socket.stall();
+      const message = { kind: 'channel', channel: Buffer.from('large'), payload: new Uint8Array(2 ** 20) } as const;
+      for (let n = 0; n < 40; n += 1) world.node.broker.publish(message);
+      await target.send();
+    },
+  };
+  for (const [name, end] of Object.entries(endings)) {
+    await t.test(name, async () => {
+      const { world } = await setUp();
+      const target = new Client(world);
+      await target.send('HELLO 3');
+      const readers = [await track(world, 'REDIRECT 2'), await track(world, 'REDIRECT 2 BCAST')];
+      // Subscribers are exempt from the idle timeout.
+      for (const reader of readers) await reader.send('GET a', 'SUBSCRIBE other');
+      await end(target, world);
+      await new Client(world).send('SET a 1');
+      for (const reader of readers) assert.deepEqual(await reader.send(), ['>[$"tracking-redir-broken" :"2"]']);
+    });
+  }
+});

@@ -41,6 +41,8 @@ export type ClientResetReason = ResetReason | 'full' | 'connection';
 export interface TrackingConnection {
   readonly session: Session;
   readonly output: ReplyProgress & {
+    /** Whether messages are no longer sent. The socket may stay open for seconds, for example after QUIT. */
+    readonly isEnding: boolean;
     /** Sends a message after the replies that are in the output. It may be called in the middle of a command. */
     push(frame: ByteRange): void;
   };
@@ -259,7 +261,7 @@ export class TrackingClient implements SessionTracking, BroadcastReceiver, Inval
     const { redirect } = this.options;
     const own = this.#connection;
     const target = redirect === 0 ? own : this.#host.connection(redirect);
-    if (target === undefined) {
+    if (target === undefined || (redirect !== 0 && target.output.isEnding)) {
       this.isRedirectBroken = true;
       if (own.session.reply.protocol === 3) own.output.push(encodeBrokenRedirect(redirect, scratch));
       return;

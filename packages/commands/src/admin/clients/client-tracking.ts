@@ -79,9 +79,10 @@ function parseTrackingArgs(call: AdminCall): TrackingArgs | string {
  * disconnected, so redirecting to another user's connection requires the permission for CLIENT KILL.
  */
 function redirectProblem({ server, session: { account } }: AdminCall, id: number): string | undefined {
-  const target = server.client(id)?.session;
-  if (target === undefined || target.isHttp) return 'ERR The client ID you want redirect to does not exist';
-  if (target.account === account || account?.rights.allows('client|kill') === true) return undefined;
+  const target = server.tracker.connection(id);
+  if (target === undefined || target.output.isEnding || target.session.isHttp)
+    return 'ERR The client ID you want redirect to does not exist';
+  if (target.session.account === account || account?.rights.allows('client|kill') === true) return undefined;
   return 'NOPERM the connection to redirect to belongs to another user: authenticate both as the same user';
 }
 

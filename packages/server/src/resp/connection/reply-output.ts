@@ -226,7 +226,11 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
 
   /** Whether the socket takes no more messages: the client reads too slowly, or the connection is ending. */
   get isFull(): boolean {
-    return this.isBlocked || this.#socket.destroyed || this.#connection.session.closing;
+    return this.isBlocked || this.isEnding;
+  }
+
+  get isEnding(): boolean {
+    return this.#socket.destroyed || this.#connection.session.closing;
   }
 
   flush(): void {
