@@ -7,6 +7,7 @@ import {
   shouldSeedEvict,
   shouldSeedFlush,
   shouldSeedTrack,
+  shouldSeedWatch,
   TRAFFIC_PATTERNS,
 } from '@torc/sim/cluster/plan-generator';
 import { booleanFlag, optionalFlag, type Values } from '../cli/command-line.ts';
@@ -28,6 +29,7 @@ export const PLAN_FLAGS = {
     '--transactions',
     'add clients whose commands cross slots to every run (default: to one of three)',
   ),
+  watches: booleanFlag('--watches', 'add clients that read under WATCH to every run (default: to one of seven)'),
   pace: optionalFlag(
     '--pace <name>',
     'dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours',
@@ -35,10 +37,8 @@ export const PLAN_FLAGS = {
   ),
 };
 
-export function planOptions(
-  seed: number,
-  { faults, changes, eviction, flushes, layouts, pace, replicas, tracking, transactions }: Values<typeof PLAN_FLAGS>,
-): Parameters<typeof generatePlan>[0] {
+export function planOptions(seed: number, flags: Values<typeof PLAN_FLAGS>): Parameters<typeof generatePlan>[0] {
+  const { faults, changes, eviction, flushes, layouts, pace, replicas, tracking, transactions, watches } = flags;
   return {
     seed,
     hasEviction: eviction || shouldSeedEvict(seed),
@@ -47,6 +47,7 @@ export function planOptions(
     hasFlushes: flushes || (shouldSeedFlush(seed) && !tracking),
     hasTracking: tracking || (shouldSeedTrack(seed) && !flushes),
     hasTransactions: transactions || shouldSeedCrossSlots(seed),
+    hasWatches: watches || shouldSeedWatch(seed),
     ...(faults === undefined ? {} : { faults }),
     ...(changes === undefined ? {} : { changes }),
     ...(pace === undefined ? {} : { pace }),

@@ -324,7 +324,7 @@ export interface CommandRoutingTraits {
   readonly isForwarded?: ((call: Call) => boolean) | undefined;
   /** Overrides the default forwarding logic. */
   readonly forward?: ((call: Call, ringHost: RingAccess, forwarder: CommandForwardingContext) => void) | undefined;
-  /** Converts the leaders' reply into the reply for the client. */
+  /** Converts the leaders' reply into the reply for the client. Such a command never reads a follower's replica. */
   readonly onLeaderReply?: ((call: Call, args: CommandArgs, reply: Uint8Array) => ReplyRenderer) | undefined;
 }
 

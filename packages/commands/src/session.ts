@@ -136,6 +136,10 @@ export class Session {
     this.unsuppressed = undefined;
   }
 
+  get isWatching(): boolean {
+    return this.transaction !== undefined && this.transaction.watched.length > 0;
+  }
+
   /** Whether the connection has subscriptions and uses RESP2, in which a client cannot tell replies from messages. */
   get isInSubscriberMode(): boolean {
     return this.subscriber !== undefined && this.reply.protocol === 2 && this.subscriber.isSubscribed;

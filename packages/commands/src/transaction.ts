@@ -42,6 +42,8 @@ export class Transaction<Command> {
   isOpen = false;
   /** A command was rejected instead of queued, or WATCH exceeded its limit, so EXEC runs nothing. */
   hasFailed = false;
+  /** A read after WATCH was served without the leader, so EXEC runs nothing. */
+  hasStaleRead = false;
   /**
    * The database chosen by the last queued SELECT, if any. Later queued commands have their ACL permissions checked
    * against it.
@@ -54,6 +56,8 @@ export class Transaction<Command> {
   readonly queue: QueuedCommand<Command>[] = [];
   readonly #watched: WatchedKey[] = [];
   readonly #names = new Set<string>();
+  /** The names of the keys for which WATCH has failed, and has not succeeded before or since. */
+  #missedNames: Set<string> | undefined;
   #bytes = 0;
   #argumentCount = 0;
 
@@ -71,6 +75,15 @@ export class Transaction<Command> {
     return this.#watched;
   }
 
+  get hasMissedWatch(): boolean {
+    return this.#missedNames !== undefined && this.#missedNames.size > 0;
+  }
+
+  /** Whether EXEC runs nothing, whatever the versions of the watched keys are. */
+  get mustAbort(): boolean {
+    return this.hasFailed || this.hasStaleRead || this.hasMissedWatch;
+  }
+
   /** Returns `false` if the queue is full. */
   enqueue(command: Command, args: CommandArgs, db?: number): boolean {
     const copy = copyArgs(args);
@@ -83,14 +96,20 @@ export class Transaction<Command> {
 
   /** Returns `false` if too many keys are watched. A key that is watched already keeps its first version. */
   watch(watched: WatchedKey): boolean {
-    const { key } = watched;
-    const name = `${key.bucket}:${latin1Text(key.bytes)}`;
-    if (this.#names.has(name)) return true;
-    const bytes = key.bytes.length * 2 + QUEUED_OVERHEAD_BYTES;
-    if (this.#watched.length >= MAX_WATCHED_KEYS || this.#bytes + bytes > MAX_QUEUED_BYTES) return false;
+    const name = nameOf(watched.key);
+    if (this.#names.has(name)) {
+      if (this.#missedNames?.delete(name) !== true) return true;
+    } else if (!this.#addName(name, watched.key)) return false;
     this.#watched.push(watched);
-    this.#names.add(name);
-    this.#bytes += bytes;
+    return true;
+  }
+
+  /** Records that WATCH could not read a key's version. Returns `false` if too many keys are watched. */
+  missWatch(key: EngineKey): boolean {
+    const name = nameOf(key);
+    if (this.#names.has(name)) return true;
+    if (!this.#addName(name, key)) return false;
+    (this.#missedNames ??= new Set()).add(name);
     return true;
   }
 
@@ -98,4 +117,16 @@ export class Transaction<Command> {
     this.#watched.length = 0;
     this.#names.clear();
   }
+
+  #addName(name: string, key: EngineKey): boolean {
+    const bytes = key.bytes.length * 2 + QUEUED_OVERHEAD_BYTES;
+    if (this.#names.size >= MAX_WATCHED_KEYS || this.#bytes + bytes > MAX_QUEUED_BYTES) return false;
+    this.#names.add(name);
+    this.#bytes += bytes;
+    return true;
+  }
+}
+
+function nameOf({ bucket, bytes }: EngineKey): string {
+  return `${bucket}:${latin1Text(bytes)}`;
 }

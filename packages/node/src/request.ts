@@ -203,6 +203,8 @@ export type RequestOutcome =
       readonly outcome: 'answered';
       readonly reply: ByteRange;
       readonly disks: number;
+      /** Whether the command was served without the leader. */
+      readonly mayBeStale?: boolean;
       /** The hash ranges that a command across slots has changed. */
       readonly writtenRangeIds?: readonly number[];
     }

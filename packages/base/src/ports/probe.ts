@@ -167,6 +167,8 @@ export const PLANTED_BUGS = [
   'collector-ignores-intent',
   'backup-ignores-intents',
   'backup-trusts-pause',
+  'watched-read-from-replica',
+  'exec-trusts-leaderless-read',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

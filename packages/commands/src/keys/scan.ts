@@ -7,6 +7,7 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderError, renderRejectedRequest, type ReplyRenderer } from '../render.ts';
+import { scanConsistencyLevelOf } from '../routing/levels.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
@@ -69,7 +70,14 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   }
   const isForScript = call.origin.crossSlot !== undefined;
   const scope = isExact || isForScript ? undefined : ringHost.scanScope?.of(db);
-  const scanned = await ringHost.ring.scan(db, asked.cursor, asked.count, call.session.readLevel, scope, asked.type);
+  const scanned = await ringHost.ring.scan(
+    db,
+    asked.cursor,
+    asked.count,
+    scanConsistencyLevelOf(call),
+    scope,
+    asked.type,
+  );
   if (scanned.outcome === 'rejected') {
     if (isForScript && scanned.code !== 'bad-cursor') throw new TorcLimitError(SCAN_FAILED_ERROR);
     return renderRejectedRequest(scanned);

@@ -4,6 +4,7 @@ import { firstCursorAtRingPosition, type RejectedOutcome, type RingApi } from '@
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
+import { scanConsistencyLevelOf } from '../routing/levels.ts';
 import type { RingPositionFilter } from '../ring-access.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -85,7 +86,7 @@ export async function scanRingKeys(
   ring: RingApi,
   { db, from = 0, isWanted, take }: RingScanOptions,
 ): Promise<RejectedOutcome | undefined> {
-  const level = call.session.readLevel;
+  const level = scanConsistencyLevelOf(call);
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let cursor = firstCursorAtRingPosition(from);
   do {

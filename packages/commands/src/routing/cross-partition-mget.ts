@@ -13,6 +13,7 @@ import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
 import { encodeForwardedCommand } from './wire-format.ts';
+import { consistencyLevelOf } from './levels.ts';
 import { encodeErrorReply, replyFromLeaderResult } from './reply-from-leader-result.ts';
 import { elementByteRanges, isErrorReplyBytes } from './reply-parsing.ts';
 import { sendRequestsToLeaders } from './send.ts';
@@ -52,7 +53,7 @@ export async function readAcrossPartitions(
   const { protocol } = call.reply;
   const { workMemory } = call.node;
   const { deadlineMs: givenDeadlineMs } = call.origin;
-  const terms = { session, writes: false, level: session.readLevel, deadlineMs: 0 };
+  const terms = { session, writes: false, level: consistencyLevelOf(call, { writes: false }), deadlineMs: 0 };
   const left = parts.map(({ rangeId, picks = [] }) => ({ rangeId, picks }));
   const values = new Array<ByteRange>(args.count - 1);
   const held = workMemory.forwarding.growingHolding();

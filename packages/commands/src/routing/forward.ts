@@ -38,7 +38,7 @@ import { leaderReplyOrRebuiltAfterFailover, messagesPublishedOnLeader } from './
 import { readAcrossPartitions } from './cross-partition-mget.ts';
 import { fetchKeysAndRunLocally } from './fetched-values.ts';
 import { isError } from './reply-parsing.ts';
-import { recordWriteForWaitCommand, sendCallToLeaders } from './send.ts';
+import { recordReadForExec, recordWriteForWaitCommand, sendCallToLeaders } from './send.ts';
 import { joinReplies, type PerLeaderCommandPart, splitByPartition } from './split.ts';
 
 /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
@@ -73,6 +73,7 @@ class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
   onEnd(outcome: RequestOutcome): void {
     const command = this.#command;
     if (this.writes) recordWriteForWaitCommand(this.#call.session, this.rangeId, outcome);
+    else recordReadForExec(this.#call.session, outcome);
     if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasPubSubMessages(outcome.reply)) {
       this.#sink.settle(replyBytesOfLeaderResult(outcome.reply), leaderExecutionTimeUsOf(outcome.reply), this);
     } else

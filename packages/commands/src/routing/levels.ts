@@ -1,4 +1,7 @@
-/** Determines the consistency level of a call: its LEVEL option, or else the level of its connection. */
+/**
+ * Determines the consistency level of a call: its LEVEL option, or else the level of its connection. Between WATCH and
+ * EXEC, the level of a read is raised so that it goes to the leader (`../transactions/watch.ts`).
+ */
 import { type Level, LevelError, parseLevel } from '@torc/node/ring-api';
 import { optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -8,9 +11,25 @@ import { isAdvertisedMasterOfPosition } from './slot-map.ts';
 type LevelOrError = Level | { readonly problem: string };
 
 export function consistencyLevelOf(call: Call, command: Pick<Command, 'optionsAt' | 'writes'>): Level {
-  return (
-    explicitConsistencyLevelOf(call, command) ?? (command.writes ? call.session.writeLevel : call.session.readLevel)
-  );
+  const explicit = explicitConsistencyLevelOf(call, command);
+  if (command.writes) return explicit ?? call.session.writeLevel;
+  const level = explicit ?? call.session.readLevel;
+  return readsAtLeader(call) ? leaderLevelOf(level) : level;
+}
+
+/** A scan does not report whether leaders have served it, so after WATCH it must not fall back to other replicas. */
+export function scanConsistencyLevelOf(call: Call): Level {
+  return readsAtLeader(call) ? 'strict' : call.session.readLevel;
+}
+
+function readsAtLeader({ node, session }: Call): boolean {
+  return session.isWatching && !node.probe.planted('watched-read-from-replica');
+}
+
+/** `local_quorum` cannot become `quorum`, whose fallback may read fewer replicas. */
+function leaderLevelOf(level: Level): Level {
+  if (level === 'local_quorum') return 'strict';
+  return level === 'one' || level === 1 || level === 'local_one' ? 'quorum' : level;
 }
 
 /**
@@ -28,8 +47,9 @@ export function explicitConsistencyLevelOf(call: Call, { optionsAt }: Pick<Comma
  * this node as the key's master. The exception exists because some clients send READONLY on every connection and still
  * expect current values from a master.
  */
-export function readConsistencyLevelFor(call: Call, position: number): Level {
+export function readConsistencyLevelFor(call: Call, command: Command, position: number): Level {
   const { readLevel, readsFromReplica: readsCopies, isReadLevelExplicit } = call.session;
+  if (command.onLeaderReply !== undefined || readsAtLeader(call)) return leaderLevelOf(readLevel);
   if (!readsCopies || isReadLevelExplicit || call.ringHost === undefined) return readLevel;
   return isAdvertisedMasterOfPosition(call.ringHost, call.db, position) ? readLevel : 'one';
 }

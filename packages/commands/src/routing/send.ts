@@ -59,6 +59,7 @@ export function sendRequestsToLeaders(
   requests.forEach(({ rangeId, body }, i) => {
     const onEnd = (outcome: RequestOutcome): void => {
       if (writes) recordWriteForWaitCommand(session, rangeId, outcome);
+      else recordReadForExec(session, outcome);
       outcomes[i] = outcome;
       missing -= 1;
       if (missing === 0) ended(outcomes);
@@ -67,6 +68,13 @@ export function sendRequestsToLeaders(
       new RoutedRequestWithCallback({ rangeId, body, writes, level, client: session.id, role }, deadlineMs, onEnd),
     );
   });
+}
+
+/** Fails the next EXEC if the connection watches keys, and the read was served without the leader. */
+export function recordReadForExec(session: Session, outcome: RequestOutcome): void {
+  const { transaction } = session;
+  if (transaction === undefined || !session.isWatching) return;
+  if (outcome.outcome === 'answered' && outcome.mayBeStale === true) transaction.hasStaleRead = true;
 }
 
 /** Records a write for WAIT, unless it was rejected. */

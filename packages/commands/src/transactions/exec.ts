@@ -61,7 +61,7 @@ const exec: CommandTableRow = {
   runsQueue: true,
   comesAfterAll: true,
   isHintable: false,
-  isForwarded: ({ session: { transaction } }) => transaction?.isOpen === true && !transaction.hasFailed,
+  isForwarded: ({ session: { transaction } }) => transaction?.isOpen === true && !transaction.mustAbort,
   forward: forwardExec,
   places: transactionKeys,
   longWork: longRunningTransaction,
@@ -70,7 +70,8 @@ const exec: CommandTableRow = {
     const { keyspace, node, reply, session, view } = call;
     const { transaction } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
-    if (!transaction.hasFailed && transaction.size > MAX_ARGS_BEFORE_TIME_SLICING && mayRunLong(call, transaction)) {
+    if (transaction.mustAbort) return abort(call, transaction);
+    if (transaction.size > MAX_ARGS_BEFORE_TIME_SLICING && mayRunLong(call, transaction)) {
       throw RESTART_AS_LONG_RUNNING_SIGNAL;
     }
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
@@ -78,7 +79,6 @@ const exec: CommandTableRow = {
     const keys = node.engine.isInMemory || call.origin.crossSlot !== undefined ? [] : transactionKeys(call);
     for (const { bucket, bytes, start, end } of keys) keyspace.readMetadata(bucket, bytes, start, end, view);
     session.transaction = undefined;
-    if (transaction.hasFailed) return reply.error('EXECABORT Transaction discarded because of previous errors.');
     // Call `prepare` before checking the watched keys, because `prepare` can change them. It may sync the commit log,
     // and if the disk is full, the pending writes are rolled back, including any write to a watched key.
     if (transaction.queue.some(({ command }) => command.writes)) keyspace.prepare();
@@ -90,6 +90,14 @@ const exec: CommandTableRow = {
     });
   },
 };
+
+/** Only a client that watches keys expects nil. Another one may have taken the connection from a pool. */
+function abort({ reply, session }: Call, { hasFailed, watched }: Transaction<Command>): void {
+  session.transaction = undefined;
+  if (hasFailed) reply.error('EXECABORT Transaction discarded because of previous errors.');
+  else if (watched.length > 0) reply.nullArray();
+  else reply.error('EXECABORT Transaction discarded because an earlier WATCH on this connection failed.');
+}
 
 function transactionKeys(call: Call): EngineKey[] {
   const watched = call.session.transaction?.watched ?? [];

@@ -2,6 +2,12 @@
  * WATCH and UNWATCH. In a cluster, WATCH asks the leader of each key for the key's version, which is one integer. It is
  * the timestamp of the key's record, negated if the key currently has no value, or 0 if the key has no record at all.
  * EXEC sends these versions to the leader, which compares them with the current ones.
+ *
+ * Equal versions validate the client's reads only if those came from the leader too. Therefore:
+ * 1. While a connection watches keys, its reads go to the leader at every level (`../routing/levels.ts`).
+ * 2. If one of them is served without the leader after all, EXEC returns nil. This holds for a read of any key, because
+ *    a watched key may guard others.
+ * 3. EXEC runs nothing after a failed WATCH, because a client that pipelines may not have seen the error.
  */
 import type { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../args.ts';
@@ -29,6 +35,7 @@ const watch: CommandTableRow = {
   acrossSlots: 'list',
   isForwarded: ({ session }) => session.transaction?.isOpen !== true,
   onLeaderReply: rememberVersions,
+  failed: (call) => rememberFailure(call, call.args),
   run(call): void {
     const { args, db, reply, session } = call;
     if (session.transaction?.isOpen === true) return reply.error('ERR WATCH inside MULTI is not allowed');
@@ -52,9 +59,13 @@ function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
   return { key, stamp: keyspace.stampOf(bucket, bytes, start, end), wasLive };
 }
 
-function rememberVersions({ db, session }: Call, args: CommandArgs, versions: Uint8Array): ReplyRenderer {
+function rememberVersions(call: Call, args: CommandArgs, versions: Uint8Array): ReplyRenderer {
+  const { db, session } = call;
   if (args.count - 1 > MAX_WATCHED_KEYS) return rejectExcessKeys(session);
-  if (isError(versions)) return (reply) => reply.raw(versions);
+  if (isError(versions)) {
+    rememberFailure(call, args);
+    return (reply) => reply.raw(versions);
+  }
   const stamps = elementsOf(versions).map((element) => Number(firstLineOf(element)));
   const keys = stamps.map((stamp, i) => ({
     key: copyKeyArg(args, db, i + 1),
@@ -69,6 +80,13 @@ function remember(session: Session, keys: readonly WatchedKey[]): ReplyRenderer 
   if (!keys.every((key) => transaction.watch(key))) return rejectExcessKeys(session);
   session.transaction = transaction;
   return (reply) => reply.ok();
+}
+
+function rememberFailure({ db, session }: Call, args: CommandArgs): void {
+  const transaction = (session.transaction ??= new Transaction());
+  for (let arg = 1; arg < args.count && !transaction.hasFailed; arg += 1) {
+    transaction.hasFailed = !transaction.missWatch(copyKeyArg(args, db, arg));
+  }
 }
 
 /** Also fails the next EXEC, which may have been pipelined, and would run although some keys are not watched. */

@@ -270,7 +270,8 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
 
   #answer({ heldBy, reply }: CommandResult): void {
     const holders = this.#done;
-    this.#request.onEnd({ outcome: 'answered', reply: heldBy?.(holders) ?? reply, disks: holders.length });
+    const mayBeStale = !this.#host.node.ports.probe.planted('exec-trusts-leaderless-read');
+    this.#request.onEnd({ outcome: 'answered', reply: heldBy?.(holders) ?? reply, disks: holders.length, mayBeStale });
   }
 
   #refuse(why: string): void {

@@ -50,6 +50,9 @@ import { WriteAdmission } from './write-admission.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 import { WriteSet } from './write-set.ts';
 
+/** The 64-bit FNV prime. */
+const DOT_HASH_FACTOR = 0x100_0000_01b3n;
+
 export interface RecordStoreDeps extends StoredCollectionsDeps {
   readonly engine: Engine;
   readonly clock: ExpiryClock;
@@ -213,13 +216,21 @@ export class RecordStore {
   }
 
   /**
-   * Like `winnerStampOf`, but it does not change when the collector rewrites a head. A key without a record has the
-   * stamp of its last flush, because it may have been written before that.
+   * The version that WATCH compares (`stampOfRecord`). A key without a record has the stamp of its last flush, because
+   * it may have been written before that.
    */
   stampOf(key: EngineKey): number {
-    const stamp = this.winnerStampOf(key);
-    if (stamp > ABSENT_RECORD_VERSION_DOT.stamp) return this.stampAliases.clientStampOf(stamp);
-    return Math.max(stamp, this.#engine.flushMarks.stampOf(key));
+    const stamp = this.#engine.read(key, this.#view) ? this.stampOfRecord(this.#view) : 0;
+    return stamp > ABSENT_RECORD_VERSION_DOT.stamp ? stamp : Math.max(stamp, this.#engine.flushMarks.stampOf(key));
+  }
+
+  /**
+   * The timestamp of a record's only version, which does not change when the collector rewrites a head. Concurrent
+   * versions yield a hash of all their dots, because a hint can add an older sibling, or win with an equal timestamp.
+   */
+  stampOfRecord({ bytes, start, end }: RecordView): number {
+    if (siblingCount(bytes, start) === 1) return this.stampAliases.clientStampOf(winningSiblingStamp(bytes, start));
+    return hashOfDots(decodeRecord(bytes, start, end).siblings);
   }
 
   /**
@@ -290,4 +301,10 @@ export class RecordStore {
   hashOf(key: EngineKey): number {
     return this.#engine.memtable.hashOf(key);
   }
+}
+
+/** A polynomial hash that fits wherever a timestamp does. */
+function hashOfDots(siblings: readonly Sibling[]): number {
+  const numbers = siblings.flatMap(({ dot }) => [dot.actor, dot.stamp]);
+  return Number(numbers.reduce((hash, next) => BigInt.asUintN(53, hash * DOT_HASH_FACTOR + BigInt(next)), 0n));
 }

@@ -2,7 +2,6 @@
 import {
   winningSiblingExpiresAtMs,
   winningSiblingIsTombstone,
-  winningSiblingStamp,
   winningSiblingType,
   winningSiblingValueLength,
   winningSiblingValueOffset,
@@ -51,7 +50,7 @@ function readKey({ engine, recordStore }: NodeParts, key: EngineKey, maxBytes: n
   if (!engine.read(key, view) || winningSiblingIsTombstone(view.bytes, view.start))
     return { key: name, stamp: recordStore.stampOf(key), isOmitted: false };
   const { bytes, start } = view;
-  const stamp = recordStore.stampAliases.clientStampOf(winningSiblingStamp(bytes, start));
+  const stamp = recordStore.stampOfRecord(view);
   const [at, length] = [winningSiblingValueOffset(bytes, start), winningSiblingValueLength(bytes, start)];
   const isOmitted = length > maxBytes;
   const value = {

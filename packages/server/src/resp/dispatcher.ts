@@ -242,11 +242,12 @@ export class Dispatcher {
  * On a ring member, tries to start a single-key command on this node, without forwarding it. If this returns true, call
  * `endLocal` or `local.cancel` next.
  */
-function beginLocal(call: Call, { keys, writes }: Command, local: RouterApi['local']): boolean {
+function beginLocal(call: Call, command: Command, local: RouterApi['local']): boolean {
+  const { keys, writes } = command;
   const { args, db, keyspace, session } = call;
   const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
-  if (!local.begin(db, position, writes, writes ? session.writeLevel : readConsistencyLevelFor(call, position)))
-    return false;
+  const level = writes ? session.writeLevel : readConsistencyLevelFor(call, command, position);
+  if (!local.begin(db, position, writes, level)) return false;
   const rangeId = writes ? call.ringHost?.leaders.rangeIdAt(db, position) : undefined;
   if (rangeId !== undefined) session.recentWrites.addLocal(rangeId);
   return true;

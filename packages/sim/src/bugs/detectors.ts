@@ -57,6 +57,7 @@ import {
 import { type FlushScenarioName, runFlushScenario } from '../workloads/flush-scenarios.ts';
 import { runListCopyWorkload } from '../workloads/list-copy.ts';
 import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
+import { runStaleWatchedReadScenario } from '../workloads/stale-watched-read.ts';
 import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
 
 export interface BugDetector {
@@ -374,6 +375,8 @@ const flushCrashRun: BugDetector = {
   run: async (seed, planted) => (await new FlushCrashRun({ seed, planted }).run()).violations,
 };
 
+const watchingRun: BugDetector = { name: 'EXEC follows no stale read', cost: 20, run: runStaleWatchedReadScenario };
+
 export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
@@ -561,4 +564,6 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'collector-ignores-intent': acrossSlots('a hint replaces a head that an intent renames'),
   'backup-ignores-intents': acrossSlots('a backup meets an intent'),
   'backup-trusts-pause': acrossSlots('the pause of a backup expires'),
+  'watched-read-from-replica': watchingRun,
+  'exec-trusts-leaderless-read': watchingRun,
 };

@@ -24,6 +24,11 @@ export function appendMarkOf(name: string, keys: readonly string[]): string {
   return `${name}:${keys.join()}`;
 }
 
+/** Parses a string or a list in which a space follows each mark. */
+export function marksOf(reply: unknown): string[] {
+  return [reply].flat().join('').split(' ').slice(0, -1);
+}
+
 /** Returns the first violation, if there is one. */
 export function checkListAppends(calls: readonly ListAppendCall[], final: Lists): string | undefined {
   return checkAtomicity(calls, final) ?? checkReads(calls, final) ?? checkOrder(calls, final);

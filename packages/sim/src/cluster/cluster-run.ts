@@ -35,6 +35,7 @@ import {
   type RegisterVerdictCounts,
 } from './strong-keys.ts';
 import { TrackingWorkload } from './tracking/tracking-workload.ts';
+import { WatchWorkload } from './watch-workload.ts';
 
 /** Either a plan, or the options from which to generate one. */
 export type ClusterRunOptions = (GeneratePlanOptions | { readonly plan: ClusterPlan }) & {
@@ -83,6 +84,7 @@ export class ClusterRun {
   readonly #tracking: TrackingWorkload | undefined;
   readonly #transactions: TransactionWorkload | undefined;
   readonly #flushes: FlushWorkload | undefined;
+  readonly #watches: WatchWorkload | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
   readonly #samples: WriteDurabilityCheckInput[] = [];
@@ -91,7 +93,7 @@ export class ClusterRun {
   constructor(options: ClusterRunOptions) {
     const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
-    const { collections, flushes, tracking, transactions } = plan.workload;
+    const { collections, flushes, tracking, transactions, watches } = plan.workload;
     this.#plan = plan;
     this.#random = random;
     this.#probe = new SimCoverageAndFaultProbe({
@@ -126,6 +128,7 @@ export class ClusterRun {
     this.#transactions =
       transactions && new TransactionWorkload(plan, transactions, this.#world, random.fork('transactions'));
     this.#flushes = flushes && new FlushWorkload(plan, flushes, this.#world, random.fork('flushes'));
+    this.#watches = watches && new WatchWorkload(this.#world, random.fork('watches'));
     this.#tracking =
       tracking &&
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
@@ -183,6 +186,7 @@ export class ClusterRun {
     if (this.#tracking !== undefined) {
       running.push(this.#tracking.run(plan.workload.tracking?.operations ?? 0, plan.workload.pace));
     }
+    if (this.#watches !== undefined) running.push(this.#watches.run(plan.workload));
     await world.settle(Promise.all(running));
     await world.settle(layouts.end());
   }
@@ -206,6 +210,7 @@ export class ClusterRun {
     this.#tracking?.close();
     await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
     this.#violations.push(...((await this.#transactions?.checkFinalState()) ?? []));
+    this.#violations.push(...((await this.#watches?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));

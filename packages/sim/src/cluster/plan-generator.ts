@@ -61,6 +61,8 @@ export interface GeneratePlanOptions {
   readonly hasTransactions?: boolean;
   /** Whether further clients fill and flush a database. Default: false. */
   readonly hasFlushes?: boolean;
+  /** Whether further clients read at every level between WATCH and EXEC. Default: false. */
+  readonly hasWatches?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
@@ -110,6 +112,11 @@ export function shouldSeedFlush(seed: number): boolean {
   return seed % 16 === 0 && !shouldSeedTrack(seed);
 }
 
+/** Whether the simulator's tools add reads under WATCH to this seed even without `--watches`. */
+export function shouldSeedWatch(seed: number): boolean {
+  return seed % 7 === 5;
+}
+
 /** Whether the simulator's tools change the replication factor in this seed even without `--replicas`. */
 export function shouldSeedChangeReplicas(seed: number): boolean {
   return seed % 5 === 3;
@@ -141,6 +148,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     ...generateCollections(random.fork('collections'), each, options.hasCollections),
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
     ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
+    ...(options.hasWatches === true && { watches: { operations: Math.ceil(each / 4) } }),
     ...(options.hasFlushes === true && {
       flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
     }),

@@ -85,6 +85,13 @@ export interface WorkloadPlan {
   readonly transactions?: TransactionWorkloadPlan | undefined;
   /** Further clients, which fill and flush a database of their own. */
   readonly flushes?: FlushWorkloadPlan | undefined;
+  /** Further clients, which read at every level between WATCH and EXEC. */
+  readonly watches?: WatchWorkloadPlan | undefined;
+}
+
+export interface WatchWorkloadPlan {
+  /** The number of transactions of each client. */
+  readonly operations: number;
 }
 
 export interface FlushWorkloadPlan {

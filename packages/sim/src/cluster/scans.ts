@@ -17,8 +17,11 @@ import {
 import type { ClusterWorld } from './cluster-world.ts';
 import { isArrayReply, bulkStringsOf, type RequestResult } from './requests.ts';
 import { APPENDED_KEY_PREFIX } from './transactions/workload.ts';
+import { WATCHED_KEY_PREFIX } from './watch-workload.ts';
 
 const MAX_FAILURES = 3;
+/** The writes of these keys are not in the call log, because their workloads have checkers of their own. */
+const UNLOGGED_PREFIXES = [CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX, WATCHED_KEY_PREFIX];
 
 /**
  * Scans a whole database with SCAN, one page of keys at a time. Returns undefined if the scan was abandoned because too
@@ -40,8 +43,7 @@ export async function scanDatabase(
     connection?.close();
     if (page?.outcome === 'applied') {
       for (const key of page.values.slice(1))
-        if (!isCollectionKey(key) && ![CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX].some((one) => key.startsWith(one)))
-          keys.add(key);
+        if (!isCollectionKey(key) && !UNLOGGED_PREFIXES.some((one) => key.startsWith(one))) keys.add(key);
       cursor = page.values[0] as string;
       if (cursor === '0') return { keys, invoked, replied: log.now() };
     } else failures += 1;

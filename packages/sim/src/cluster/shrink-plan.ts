@@ -61,6 +61,7 @@ class PlanShrinker {
       before = JSON.stringify(this.#plan);
       if (this.#plan.workload.eviction !== undefined)
         await this.#try(withWorkload(this.#plan, { eviction: undefined }));
+      if (this.#plan.workload.watches !== undefined) await this.#try(withWorkload(this.#plan, { watches: undefined }));
       await this.#fewerCollections();
       await this.#lessTracking();
       await this.#fewerOperations();

@@ -64,7 +64,7 @@ function sampledKey({ call, command }: QueuedTransactionCall, arg: number): Samp
   const name = end - start > MAX_KEY_BYTES ? undefined : `${db}:${argText(args, arg)}`;
   const position = ringPositionOf(args.bytes, start, end);
   const readsLocalReplica = REPLICA_READ_LEVELS.includes(
-    String(explicitConsistencyLevelOf(call, command) ?? readConsistencyLevelFor(call, position)),
+    String(explicitConsistencyLevelOf(call, command) ?? readConsistencyLevelFor(call, command, position)),
   );
   return { db, slot: slotOf(position), name, access: command.writes ? 'write' : readsLocalReplica ? 'copy' : 'read' };
 }

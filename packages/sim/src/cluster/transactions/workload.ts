@@ -12,7 +12,7 @@ import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { transactionBucketOf } from '@torc/storage/key';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
-import { appendMarkOf, checkListAppends, type ListAppendCall } from '../../checkers/list-append.ts';
+import { appendMarkOf, checkListAppends, type ListAppendCall, marksOf } from '../../checkers/list-append.ts';
 import { SimulatedCrash } from '../../crash.ts';
 import type { SimRandom } from '../../random.ts';
 import { bytesToText, cacheDatabaseOf, LWW_DB, SECOND_TRANSACTION_DB } from '../buckets.ts';
@@ -282,8 +282,4 @@ function appendsOf(name: string, keys: readonly string[]): KeyCommand[] {
 
 function volatileWriteOf(key: string, random: SimRandom): KeyCommand {
   return { key, args: ['SET', key, 'v'.repeat(200), 'PX', String(random.pick([5, 50, 500, 3_600_000]))] };
-}
-
-function marksOf(reply: unknown): string[] {
-  return [reply].flat().join('').split(' ').slice(0, -1);
 }
