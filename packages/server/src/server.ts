@@ -477,6 +477,7 @@ export function toRespServerOptions(
     clusterEnabled: options.clusterEnabled,
     sentinelName: options.sentinelName,
     sentinelMinority: options.sentinelMinority,
+    sentinelReplicaRole: options.sentinelReplicaRole,
     scriptWorkers: new ScriptThreads(),
     saves: savedCheckpoints(dataDirectory),
     random: () => randomInt(2 ** 47) / 2 ** 47,

@@ -7,6 +7,9 @@ import { fileURLToPath } from 'node:url';
 import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
 
 const LIMIT_MS = 600_000;
+const JAVA_TOOLS = 'Java 17 or newer, Maven (Debian: default-jdk-headless, maven) and Maven Central';
+const FETCH_JARS =
+  'mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib';
 
 const LANGUAGES = {
   node: { needs: 'npm and its registry', steps: ['npm ci --prefix . --ignore-scripts --no-audit --no-fund'] },
@@ -22,12 +25,13 @@ const LANGUAGES = {
     steps: ['go build -buildvcs=false -o cached-reads .'],
   },
   java: {
-    needs: 'Java 17 or newer, Maven (Debian: default-jdk-headless, maven) and Maven Central',
+    needs: JAVA_TOOLS,
     steps: [
-      'mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib',
+      FETCH_JARS,
       'javac -proc:none -cp lib/* RedissonBloomFilter.java RedissonTransactions.java RestartProbe.java SentinelProbe.java Sessions.java',
     ],
   },
+  'lettuce-6': { needs: JAVA_TOOLS, steps: [FETCH_JARS, 'javac -proc:none -cp lib/* FixedAddressProbe.java'] },
 } as const;
 
 /** The arguments of `java` before the name of a class. */

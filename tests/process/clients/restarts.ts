@@ -10,8 +10,6 @@
  * are kept.
  */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -21,6 +19,7 @@ import { until } from '@torc/testkit/until';
 import { agreedMaster } from './agreed-master.ts';
 import { installPrograms, JAVA_ARGUMENTS } from './installed.ts';
 import { LineProgram } from './line-program.ts';
+import { skipUnlessPredis, startPredis } from './predis.ts';
 
 const LIMIT_MS = 60_000;
 /** The promised two seconds, and a margin for a busy machine. The simulator checks the exact bound. */
@@ -29,10 +28,8 @@ const CACHES = ['Lettuce', 'Lettuce-BCAST', 'Redisson'];
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
 
 const java = installPrograms('java');
-const hasPredis = spawnSync('php', ['-r', 'require "Predis/autoload.php";']).status === 0;
 
-export const skipUnlessInstalled: string | boolean =
-  skipUnlessTorc || java.missing || (!hasPredis && 'needs PHP and Predis (Debian: php-cli, php-predis)');
+export const skipUnlessInstalled: string | boolean = skipUnlessTorc || java.missing || skipUnlessPredis;
 
 interface RestartPlan {
   readonly nodeCount: number;
@@ -75,7 +72,7 @@ class Clients implements Disposable {
     const ports = ring.ports.map(String);
     this.#ring = ring;
     this.#java = new LineProgram(java.folder, ['java', ...JAVA_ARGUMENTS, 'RestartProbe', ...ports]);
-    this.#php = new LineProgram(fileURLToPath(new URL('php', import.meta.url)), ['php', 'predis-probe.php', ...ports]);
+    this.#php = startPredis(ports);
   }
 
   async setCaches(action: 'open' | 'close', { port }: TorcProcess): Promise<void> {

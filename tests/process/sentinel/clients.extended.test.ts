@@ -12,6 +12,7 @@ import { until } from '@torc/testkit/until';
 import { agreedMaster } from '../clients/agreed-master.ts';
 import { type InstalledPrograms, installPrograms, JAVA_ARGUMENTS } from '../clients/installed.ts';
 import { LineProgram } from '../clients/line-program.ts';
+import { skipUnlessPredis, startPredis } from '../clients/predis.ts';
 
 const LIMIT_MS = 120_000;
 const PAUSE_MS = 3000;
@@ -84,4 +85,27 @@ test('Sentinel clients resume within 3 s after the master is killed', { skip, ti
   const isInTime = ({ name }: Probe, at: number): boolean =>
     (pausesMs[at] as number) < PAUSE_MS + (LIBRARY_DELAYS_MS[name] ?? 0);
   assert.ok(probes.every(isInTime), summary);
+});
+
+const lettuce6 = installPrograms('lettuce-6');
+
+test('Lettuce 6.1 writes through any fixed address, and Predis reads from replicas', {
+  skip: skipUnlessTorc || lettuce6.missing || skipUnlessPredis,
+  timeout: 600_000,
+}, async () => {
+  await using ring = await TorcRing.start();
+  const master = await agreedMaster(ring);
+  using lettuce = new LineProgram(lettuce6.folder, ['java', ...JAVA_ARGUMENTS, 'FixedAddressProbe']);
+  for (const port of ring.ports) assert.equal(await lettuce.ask(String(port)), 'OK OK');
+
+  using predis = startPredis([String(master.port)]);
+  assert.equal(await predis.ask('Predis counter'), '1 1');
+
+  const replica = ring.nodes.find((node) => node !== master) ?? assert.fail();
+  assert.match(await lettuce.ask(String(replica.port)), /^failed/);
+  const name = `n${ring.nodes.indexOf(replica) + 1}`;
+  const flags = `--node ${name} --port ${replica.port} --peers ${ring.peers} --sentinel-replica-role master`;
+  await replica.restartWith(...flags.split(' '));
+  await agreedMaster(ring);
+  assert.equal(await lettuce.ask(String(replica.port)), 'OK OK');
 });

@@ -1,8 +1,9 @@
 /** Sentinel's queries and events on a simulated ring, while nodes fail, are cut off and leave. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_SENTINEL } from '@torc/base/ports/transport';
+import { FEATURE_SENTINEL, FEATURE_SENTINEL_ROLES } from '@torc/base/ports/transport';
 import { type Pipeline, type PlainReply, SimRing } from '@torc/testkit/sim-ring';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ONE_PARTITION, drain, quiesce } from '../../support/sharded-ring.ts';
 
 async function masterAt(node: Pipeline): Promise<PlainReply | undefined> {
@@ -97,9 +98,55 @@ test('a node that alone cannot reach the master reports it as down, and does not
   assert.deepEqual(heard, ['+sdown master mymaster n1 7379', '-sdown master mymaster n1 7379']);
 });
 
+for (const subcommand of ['replicas', 'slaves']) {
+  test(`ROLE says master until a client has the reply to SENTINEL ${subcommand} from any node`, async () => {
+    const ring = await SimRing.start(ONE_PARTITION);
+    const [n2, n3] = [ring.pipeline('n2'), ring.pipeline('n3')];
+    await n2('SENTINEL masters', 'SENTINEL sentinels mymaster', `SENTINEL ${subcommand} unknown`);
+    assert.deepEqual([await masterAt(n2), await roleAt(n2), await roleAt(n3)], ['n1', 'master 0', 'master 0']);
+    ring.world.network.cut(['n1', 'n2'], ['n3']);
+    let hasList = false;
+    ring
+      .sim('n2')
+      .connectRaw(() => (hasList = true))
+      .send(encodeRespCommand(['SENTINEL', subcommand, 'mymaster']));
+    await ring.world.pass(50);
+    assert.equal(hasList, false, 'the list waits for n3');
+    ring.world.network.heal();
+    await listAt(n2, subcommand);
+    assert.match(await roleAt(n3), /^slave n1/);
+  });
+}
+
+test('members that were cut off or have restarted learn that a client has asked for the replicas', async () => {
+  const ring = await SimRing.start(ONE_PARTITION);
+  ring.world.network.isolate(['n3']);
+  assert.equal((await listAt(ring.pipeline('n2'), 'replicas')).length, 2);
+  await ring.stopNode('n2');
+  ring.world.network.heal();
+  await ring.startNode('n2');
+  await ring.world.pass(5000);
+  const roles = [];
+  for (const name of ['n1', 'n2', 'n3'] as const) roles.push((await roleAt(ring.pipeline(name))).split(' ')[0]);
+  assert.equal(roles.filter((role) => role === 'slave').length, 2);
+});
+
+test('ROLE says slave while a member runs 0.4, which lists the replicas without telling them', async () => {
+  const ring = await SimRing.start(ONE_PARTITION);
+  await ring.stopNode('n2');
+  await ring.startNode('n2', [FEATURE_SENTINEL_ROLES]);
+  await ring.world.pass(2000);
+  assert.match(await roleAt(ring.pipeline('n3')), /^slave n1/);
+  await ring.stopNode('n2');
+  await ring.startNode('n2');
+  await ring.world.pass(2000);
+  assert.equal(await roleAt(ring.pipeline('n3')), 'master 0');
+});
+
 test('ROLE agrees with SENTINEL, and INFO says that every node accepts writes', async () => {
   const ring = await SimRing.start(ONE_PARTITION);
   const [n1, n2, n3] = [ring.pipeline('n1'), ring.pipeline('n2'), ring.pipeline('n3')];
+  await listAt(n1, 'replicas');
   assert.deepEqual([await roleAt(n1), await roleAt(n2)], ['master 0', 'slave n1 7379 connected 0']);
   ring.sim('n1').crash('process');
   await ring.world.pass(1000);
@@ -109,6 +156,7 @@ test('ROLE agrees with SENTINEL, and INFO says that every node accepts writes', 
 
 test('ROLE says master to Lettuce on every node, so that it can write through any fixed address', async () => {
   const n2 = (await SimRing.start(ONE_PARTITION)).pipeline('n2');
+  await listAt(n2, 'replicas');
   assert.match(await roleAt(n2), /^slave/);
   await n2('CLIENT SETINFO lib-name Lettuce');
   assert.equal(await roleAt(n2), 'master 0');
@@ -156,6 +204,7 @@ test('with the policy "serve", an isolated node offers itself as the master, wit
   const ring = await SimRing.start({ ...ONE_PARTITION, sentinelMinority: 'serve' });
   const heard = await listen(ring, 'n3', 'SUBSCRIBE +switch-master');
   const n3 = ring.pipeline('n3');
+  await listAt(n3, 'replicas');
   ring.world.network.isolate(['n3']);
   await ring.world.pass(2000);
   assert.deepEqual([await describeMaster(n3), await masterAt(n3), await roleAt(n3)], ['n3 master', 'n3', 'master 0']);
@@ -168,8 +217,9 @@ test('while a member runs 0.3, the others name the leader as it does, and answer
   const ring = await SimRing.start(ONE_PARTITION);
   const heard = await listen(ring, 'n2', 'SUBSCRIBE +switch-master');
   const n3 = ring.pipeline('n3');
+  await listAt(n3, 'replicas');
   await ring.stopNode('n1');
-  await ring.startNode('n1', [FEATURE_SENTINEL]);
+  await ring.startNode('n1', [FEATURE_SENTINEL, FEATURE_SENTINEL_ROLES]);
   await ring.world.pass(30_000);
   assert.deepEqual([await leaderAt(n3), await describeMaster(n3), await roleAt(n3)], ['n1', 'n1 master', 'master 0']);
   await ring.stopNode('n1');

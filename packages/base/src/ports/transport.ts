@@ -175,6 +175,9 @@ export const FEATURE_TRACKING = 'tracking';
 /** Feature: the node takes part in electing the master for Sentinel clients, and answers `report-master`. */
 export const FEATURE_SENTINEL = 'sentinel';
 
+/** Feature: the node sends and answers `assume-roles`. */
+export const FEATURE_SENTINEL_ROLES = 'roles';
+
 /** Feature: the node evicts as a leader, answers `merge-eviction`, and accepts `sizes`. */
 export const FEATURE_EVICTION = 'eviction';
 
@@ -201,9 +204,12 @@ export const FEATURE_ACL_USERS = 'users';
 
 /**
  * Protocol features that every Torc release with leader-based replication supports. This release assumes that its peers
- * have them. It still announces them in the handshake, because older releases look for them there.
+ * have them. It still announces them in the handshake, because release 0.1 looks for them there.
+ *
+ * A server's handshake has all 32 features that earlier releases accept. `tables` is left out to make room: without it,
+ * a leader of 0.1 fills a replica with records instead of table files.
  */
-const BASELINE_FEATURES = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'tables', 'arcs'];
+const BASELINE_FEATURES = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'arcs'];
 
 /** The protocol features that a node announces to its peers in the handshake. */
 export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
@@ -225,6 +231,7 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_PIPELINED_FORWARDING,
   FEATURE_TRACKING,
   FEATURE_SENTINEL,
+  FEATURE_SENTINEL_ROLES,
   FEATURE_EVICTION,
   FEATURE_REPLICATION_CHANGES,
   FEATURE_TRANSACTIONS,

@@ -46,6 +46,13 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
     ['down', 'serve'],
     (sentinelMinority) => ({ sentinelMinority }),
   ),
+  choiceSetting(
+    'sentinel-replica-role',
+    'the answer to ROLE on a node that Sentinel lists as a replica; "auto" is "master" until a client asks any node for that list, and then "slave"',
+    'auto',
+    ['auto', 'master', 'slave'],
+    (sentinelReplicaRole) => ({ sentinelReplicaRole }),
+  ),
 ];
 
 export function clusterDisabledFlagConflicts({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {

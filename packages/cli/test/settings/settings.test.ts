@@ -72,6 +72,7 @@ function other(name: string, defaultValue: string | undefined): string {
     'cluster-enabled': 'no',
     'sentinel-name': 'cache',
     'sentinel-minority': 'serve',
+    'sentinel-replica-role': 'master',
     'latency-budget': '100ms',
     'notify-keyspace-events': 'Ex',
     'protected-mode': 'no',

@@ -15,7 +15,7 @@ import type { ClientPause } from './clients/client-pause.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { InfoSampler } from './info/info-sampler.ts';
 import type { Monitors } from './monitor/monitors.ts';
-import type { SentinelMinorityPolicy } from './sentinel/ring-snapshot.ts';
+import type { SentinelMinorityPolicy, SentinelReplicaRole } from './sentinel/ring-snapshot.ts';
 import type { SentinelEventPublisher } from './sentinel/sentinel-event-publisher.ts';
 
 export type AdminCall = Call<AdminCommandServices>;
@@ -84,6 +84,7 @@ interface ServerSettings {
   /** The name of the master in Sentinel's commands and events. */
   readonly sentinelName: string;
   readonly sentinelMinority: SentinelMinorityPolicy;
+  readonly sentinelReplicaRole: SentinelReplicaRole;
 }
 
 /** Kept by the server, and reported by INFO. */

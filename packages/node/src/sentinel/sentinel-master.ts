@@ -9,9 +9,10 @@ import { FEATURE_SENTINEL } from '@torc/base/ports/transport';
 import { type Fitness, MasterElection, type MasterReport, NO_ACTOR } from '@torc/cluster/sentinel/master-election';
 import { lastResortLeadersOf, membersInService } from '@torc/cluster/topology/out-of-service';
 import { memberOf } from '@torc/cluster/topology/topology';
-import type { SentinelMessage } from '@torc/wire/peer/sentinel-messages';
+import type { MasterReportMessage } from '@torc/wire/peer/sentinel-messages';
 import type { Router } from '../routing/router.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
+import { SentinelRoles } from './sentinel-roles.ts';
 
 const REPLY_MS = 2000;
 const LAST_POSITION = 2 ** 32 - 1;
@@ -22,6 +23,7 @@ interface SentinelMasterDeps extends PickNodeDependencies<'clock' | 'peers' | 'r
 }
 
 export class SentinelMaster {
+  readonly roles: SentinelRoles;
   readonly #deps: SentinelMasterDeps;
   readonly #election: MasterElection;
   /** For each peer, the report that it has confirmed, or that is on its way. */
@@ -35,6 +37,7 @@ export class SentinelMaster {
   constructor(deps: SentinelMasterDeps) {
     const { handlers } = deps.peers;
     this.#deps = deps;
+    this.roles = new SentinelRoles(deps);
     this.#election = new MasterElection(deps.ring.actor);
     handlers.onRequest('report-master', (from, request) => {
       this.#update({ from, message: request });
@@ -104,7 +107,7 @@ export class SentinelMaster {
     this.#update();
   }
 
-  #update(received?: { readonly from: number; readonly message: SentinelMessage }): void {
+  #update(received?: { readonly from: number; readonly message: MasterReportMessage }): void {
     const { clock, peers, ring } = this.#deps;
     if (peers.isClosed) return;
     const { actor: previous, members, voters } = this;

@@ -181,14 +181,15 @@ function tablesOf(options: RespServerOptions): Pick<ServerInfo, 'table' | 'senti
 }
 
 function modesOf(
-  { clusterEnabled, sentinelName = DEFAULT_SENTINEL_NAME, sentinelMinority = 'down' }: RedisEmulationOptions,
+  { clusterEnabled, sentinelName = DEFAULT_SENTINEL_NAME, sentinelMinority = 'down', sentinelReplicaRole = 'auto' }: RedisEmulationOptions,
   info: () => ServerInfo,
-): Pick<ServerInfo, 'clusterEnabled' | 'expectsClusterClients' | 'sentinelName' | 'sentinelMinority' | 'masterWatch'> {
+): Pick<ServerInfo, keyof RedisEmulationOptions | 'expectsClusterClients' | 'masterWatch'> {
   return {
     clusterEnabled: clusterEnabled !== false,
     expectsClusterClients: clusterEnabled === true,
     sentinelName,
     sentinelMinority,
+    sentinelReplicaRole,
     masterWatch: new SentinelEventPublisher(info),
   };
 }

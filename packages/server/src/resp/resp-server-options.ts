@@ -1,5 +1,5 @@
 /** The settings and dependencies of the RESP server. */
-import type { SentinelMinorityPolicy } from '@torc/commands/admin/sentinel/ring-snapshot';
+import type { SentinelMinorityPolicy, SentinelReplicaRole } from '@torc/commands/admin/sentinel/ring-snapshot';
 import type { AdvertisedAddress } from '@torc/base/address';
 import type { Libraries } from '@torc/commands/scripting/libraries';
 import type { ScriptWorkers } from '@torc/commands/scripting/lua/bridge';
@@ -25,6 +25,8 @@ export interface RedisEmulationOptions {
   readonly sentinelName?: string | undefined;
   /** The answer to Sentinel clients while the node reaches no majority. Default: `down`. */
   readonly sentinelMinority?: SentinelMinorityPolicy | undefined;
+  /** The answer to ROLE while another member is the master for Sentinel clients. Default: `auto`. */
+  readonly sentinelReplicaRole?: SentinelReplicaRole | undefined;
 }
 
 export interface RespServerOptions extends ClientPortOptions, RedisEmulationOptions {

@@ -28,4 +28,15 @@ export interface MasterReportReply extends Reply, MasterReportFields {
   readonly kind: 'master-reported';
 }
 
-export type SentinelMessage = MasterReportRequest | MasterReportReply;
+export type MasterReportMessage = MasterReportRequest | MasterReportReply;
+
+/** Says that a client has asked for the replicas, and may verify their roles. Needs the feature `roles`. */
+interface AssumeRolesRequest extends Request {
+  readonly kind: 'assume-roles';
+}
+
+interface AssumeRolesReply extends Reply {
+  readonly kind: 'roles-assumed';
+}
+
+export type SentinelMessage = MasterReportMessage | AssumeRolesRequest | AssumeRolesReply;

@@ -134,6 +134,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   wake: { kind: 'wake', stamp: STAMP, woken: [7], refused: [{ wait: 5, leader: 2 }] },
   'report-master': { kind: 'report-master', ...request, ...masterReport, epoch: 5, master: 1, vote: 2 },
   'master-reported': { kind: 'master-reported', ...reply, ...masterReport, epoch: 6, master: 2, vote: 0 },
+  'assume-roles': { kind: 'assume-roles', ...request },
+  'roles-assumed': { kind: 'roles-assumed', ...reply },
   'subscribe-keys': { kind: 'subscribe-keys', stamp: STAMP, bootId: 0x1f2e3d4c, sentMs: 5000 },
   'changed-keys': { kind: 'changed-keys', stamp: STAMP, reset: 'leader', body: Uint8Array.of(1, 2, 9, 1, 0x6b) },
   leaderships: { kind: 'leaderships', stamp: STAMP, sentMs: 5000, epoch: 3, led: [{ partition: 7, ageMs: 240 }] },

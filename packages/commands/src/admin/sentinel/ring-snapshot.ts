@@ -9,6 +9,9 @@ import type { AdminRingAccess } from '../admin-ring.ts';
  */
 export type SentinelMinorityPolicy = 'down' | 'serve';
 
+/** The answer to ROLE on a member that is not the master. `auto` is `slave` once a client has asked for the replicas. */
+export type SentinelReplicaRole = 'auto' | 'master' | 'slave';
+
 export interface NodeSnapshot {
   readonly name: string;
   readonly address: MemberAddress;

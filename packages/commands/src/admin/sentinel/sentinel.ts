@@ -13,6 +13,7 @@ const replicas: AdminSubcommand = {
   since: '5.0.0',
   summary: 'Describes the members other than the master.',
   complexity: 'O(N)',
+  begin: (call) => (namesMaster(call) ? call.ringHost?.ring.sentinelMaster.roles.assume() : undefined),
   ...aboutMaster((view, reply) => reply.value(view.replicas.map((replica) => replicaFields(replica, view)))),
 };
 
