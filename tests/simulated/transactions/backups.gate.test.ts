@@ -1,12 +1,17 @@
 /** Joint snapshots and restored directories in a ring that runs commands across slots. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { ringPositionOf } from '@torc/base/position';
 import { BACKUP_IDLE_TIMEOUT_MS, MAX_JOINT_SNAPSHOTS } from '@torc/node/backup/held-snapshots';
 import { mayHaveRunTransactions } from '@torc/node/backup/transaction-traces';
 import { Partitions } from '@torc/node/replication/partitions';
 import { transactionBucketOf } from '@torc/storage/key';
+import { replyText } from '@torc/sim/workloads/list-client';
 import { TransactionRing } from '@torc/sim/workloads/transaction-ring';
 import { incrementAll, runTransactionScenario } from '@torc/sim/workloads/transaction-scenarios';
+import { SimRing } from '@torc/testkit/sim-ring';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 
 const SNAPSHOT = 'TORC.BACKUP SNAPSHOT';
 
@@ -37,6 +42,65 @@ test('a single partition gets no snapshot, even if its leader does not know the 
   assert.equal(hasTraces(), false);
   assert.equal(await ring.ask(ring.bystander, ...incrementAll(x, y)), '1 1');
   assert.equal(hasTraces(), true);
+});
+
+/** Begins a backup as releases 0.2 and 0.3 do. `copy` returns the entries of a key's partition, or the error. */
+async function beginLegacyBackup(
+  ring: TransactionRing,
+): Promise<{ copy(key: string): Promise<string>; close(): void }> {
+  let pending: { text: string | undefined } = { text: undefined };
+  const connection = ring.bystander.connectRaw((reply) => (pending.text = replyText(reply)));
+  const ask = (line: string): Promise<string> => {
+    pending = { text: undefined };
+    connection.send(encodeRespCommand(['TORC.BACKUP', ...line.split(' ')]));
+    return ring.replyOf(pending);
+  };
+  await ask('MARK 1');
+  return {
+    async copy(key) {
+      const place = `0 ${ringPositionOf(asciiBytes(key), 0, key.length)}`;
+      const reply = await ask(`OPEN ${place}`);
+      const [snapshot] = /^[\da-f-]{36}/.exec(reply) ?? [];
+      return snapshot === undefined ? reply : ask(`ENTRIES ${place} ${snapshot} 0`);
+    },
+    close: () => connection.close(),
+  };
+}
+
+test('a slow backup of an older release reads all shares from one joint snapshot, which ends with it', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x, y } = ring.keys;
+  const setBoth = (value: string): Promise<string> =>
+    ring.ask(ring.bystander, 'MULTI', ['SET', x, value], ['SET', y, value], 'EXEC');
+  await setBoth('before');
+  const backup = await beginLegacyBackup(ring);
+  assert.match(await backup.copy(x), /before/);
+  assert.equal(await setBoth('after'), 'OK OK');
+  await ring.world.pass(BACKUP_IDLE_TIMEOUT_MS + 1000);
+  assert.match(await backup.copy(y), /before/);
+  backup.close();
+  await ring.world.pass(1000);
+  for (const { running } of ring.world.members) assert.equal(running.transactions.heldSnapshots.count, 0);
+});
+
+test('a backup of an older release gets no second snapshot after a failover', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const backup = await beginLegacyBackup(ring);
+  await backup.copy(ring.keys.x);
+  ring.leaderOf(ring.keys.y).crash('process');
+  await ring.world.pass(3000);
+  assert.match(await backup.copy(ring.keys.y), /ERR the backup lost its connection or its snapshot.*run it again/);
+});
+
+test('a backup that began before the format number rose gets the error on which release 0.4 starts again', async () => {
+  const ring = await SimRing.start({ startupMs: 10_000 });
+  const client = ring.pipeline('n2');
+  assert.match(String(await client('TORC.BACKUP MARK 1', 'TORC.BACKUP OPEN 0 0')), /^OK,[\da-f-]{36}/);
+  await client('SETBIT bits 400000 1');
+  await ring.world.pass(1000);
+  assert.deepEqual(await client('TORC.BACKUP OPEN 0 0'), [
+    '-ERR this ring runs commands across slots, which an older torc backup could split: use release 0.4 or later',
+  ]);
 });
 
 test('the snapshots of backups that have died are limited in number, and expire', async () => {

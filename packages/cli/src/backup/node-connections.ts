@@ -5,7 +5,7 @@ import { formatHostPort } from '@torc/client/connection/redis-url';
 import { connectionSetupOf } from '@torc/client/connection/setup';
 import { createDialer } from '@torc/client/socket';
 import type { BackupPlan, BackupPlanPartition, JointSnapshotPlan } from '@torc/server/admin/backup-plan';
-import { NEEDS_JOINT_SNAPSHOT_ERROR } from '@torc/server/backup/open-snapshots';
+import { LEGACY_BACKUP_INTERRUPTED_ERROR, NEEDS_JOINT_SNAPSHOT_ERROR } from '@torc/server/backup/open-snapshots';
 import { AskError } from '@torc/server/net/ask-server';
 import { lookupHost } from '@torc/server/net/host-resolver';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -193,7 +193,8 @@ export class NodeConnections {
       const reply = await pipeline.ask(encodeRespCommand(words), { isOver: false, onSend: () => {} });
       if (!(reply instanceof ErrorReply)) return reply;
       const message = `${address} answered: ${reply.text}`;
-      if (reply.text === NEEDS_JOINT_SNAPSHOT_ERROR) throw new NeedsJointSnapshot(message);
+      if (reply.text === NEEDS_JOINT_SNAPSHOT_ERROR || reply.text === LEGACY_BACKUP_INTERRUPTED_ERROR)
+        throw new NeedsJointSnapshot(message);
       if (isFullBudgetError(reply.text)) throw new FullBudget(message);
       throw PERMANENT.test(reply.text) ? new BackupError(message) : new TransientBackupError(message);
     } catch (error) {

@@ -13,10 +13,12 @@ import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
 import { renderError } from '@torc/commands/render';
+import type { RingAccess } from '@torc/commands/ring-access';
 import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
 import type { HeldSnapshots } from '@torc/node/backup/held-snapshots';
 import { JointSnapshotError } from '@torc/node/transactions/joint-snapshot';
 import { mayHaveRunTransactions } from '@torc/node/backup/transaction-traces';
+import { runInBackground } from '@torc/storage/background-errors';
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
@@ -101,7 +103,7 @@ export const torcBackupCommand: ServerContainerCommand = {
       syntax: POSITION_SYNTAX,
       // At `strict`, the reply waits until a majority has acknowledged an append that follows the snapshot. The
       // snapshot then has every committed write, and none that a later leader could roll back.
-      ...atLeader('strict'),
+      ...atLeader('strict', (call, host, place) => call.server.backups.legacy.open(call.session, host, place)),
       run(call): void {
         const { engine, member } = call.node;
         if (member !== undefined && mayHaveRunTransactions(engine, member.leaders.partitions, call.origin.partition))
@@ -150,6 +152,7 @@ export const torcBackupCommand: ServerContainerCommand = {
         const id = call.integer(2) ?? 0;
         if (!Number.isSafeInteger(id) || id < 1) return call.reply.error('ERR the store id must be a positive integer');
         requireCluster(call, 3);
+        call.server.backups.legacy.begin(call.session);
         if (call.node.engine.state(STATE_STORE_ID) === 0) setState(call, STATE_STORE_ID, id);
         call.reply.ok();
       },
@@ -178,16 +181,24 @@ export const torcBackupCommand: ServerContainerCommand = {
   },
 };
 
-/** Routes a subcommand by the database and the position in its first two arguments. */
-function atLeader(level: Level): Partial<ServerSubcommand> {
+/** Routes a subcommand by the database and the position in its first two arguments, unless `intercept` answers it. */
+function atLeader(
+  level: Level,
+  intercept?: (call: ServerCommandCall, host: RingAccess, place: EngineKey) => Promise<Uint8Array> | undefined,
+): Partial<ServerSubcommand> {
   return {
     isHintable: false,
     isForwarded: () => true,
     places: placeKeys,
     forward(call, ringHost, forwarder): void {
       const [place] = placeKeys(call);
-      if (place === undefined) forwarder.sink.settle(renderError(BAD_POSITION), 0, copyCallArgsWithSession(call));
-      else forwardToRingPosition(call, ringHost, forwarder, place, level);
+      if (place === undefined)
+        return forwarder.sink.settle(renderError(BAD_POSITION), 0, copyCallArgsWithSession(call));
+      const answer = intercept?.(call as ServerCommandCall, ringHost, place);
+      if (answer === undefined) return forwardToRingPosition(call, ringHost, forwarder, place, level);
+      const caller = copyCallArgsWithSession(call);
+      const settled = answer.then((bytes) => forwarder.sink.settle((reply) => reply.raw(bytes), 0, caller));
+      void runInBackground(call.server.clock, settled);
     },
   };
 }

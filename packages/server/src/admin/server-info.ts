@@ -8,6 +8,7 @@ import type { Call } from '@torc/commands/call';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { ContainerCommandRow, CommandTableRow, Subcommand } from '@torc/commands/table/row';
 import type { Users } from '../acl/users.ts';
+import type { LegacyBackups } from '../backup/legacy-backups.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
@@ -25,7 +26,11 @@ export interface ServerInfo extends AdminCommandServices {
   readonly sentinelPortTable: CommandTable;
   readonly access: ClientAuthenticator<Users>;
   readonly saves: CheckpointSaver;
-  readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: CollectionsBeingRestored };
+  readonly backups: {
+    readonly snapshots: OpenSnapshots;
+    readonly builds: CollectionsBeingRestored;
+    readonly legacy: LegacyBackups;
+  };
   /** Adds and removes members. Absent on an embedded node. */
   changes?: MembershipChangeHandler;
   refusedBatches: number;

@@ -19,6 +19,7 @@ import { SentinelEventPublisher } from '@torc/commands/admin/sentinel/sentinel-e
 import { ACL_COMMAND_CATALOG, COMMANDS, SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
 import { initialServerCounters, type ServerInfo } from '../admin/server-info.ts';
 import { diskUsageBytes } from '../directory/disk-usage.ts';
+import { LegacyBackups } from '../backup/legacy-backups.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import { CheckpointSaver } from '../directory/checkpoint-saver.ts';
@@ -73,7 +74,11 @@ export function createServerInfo(
     }),
     tracker: new Tracker(node, clock, (id) => connections.get(id)),
     saves: savesOf(node, options),
-    backups: { snapshots: new OpenSnapshots(node, clock), builds: new CollectionsBeingRestored(node, clock) },
+    backups: {
+      snapshots: new OpenSnapshots(node, clock),
+      builds: new CollectionsBeingRestored(node, clock),
+      legacy: new LegacyBackups(node, clock),
+    },
     scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
     random: () => options.random(),
     shutdown: () => options.shutdown(),
@@ -181,7 +186,12 @@ function tablesOf(options: RespServerOptions): Pick<ServerInfo, 'table' | 'senti
 }
 
 function modesOf(
-  { clusterEnabled, sentinelName = DEFAULT_SENTINEL_NAME, sentinelMinority = 'down', sentinelReplicaRole = 'auto' }: RedisEmulationOptions,
+  {
+    clusterEnabled,
+    sentinelName = DEFAULT_SENTINEL_NAME,
+    sentinelMinority = 'down',
+    sentinelReplicaRole = 'auto',
+  }: RedisEmulationOptions,
   info: () => ServerInfo,
 ): Pick<ServerInfo, keyof RedisEmulationOptions | 'expectsClusterClients' | 'masterWatch'> {
   return {
