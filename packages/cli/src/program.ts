@@ -2,9 +2,11 @@
  * Builds the command tree, which is used to run commands and to generate shell completion and the reference page.
  * Commands are loaded on demand, so `torc get` does not load the storage engine.
  */
+import process from 'node:process';
 import { Command } from 'commander';
 import { EXIT_CODE_SUMMARY } from './exit-codes.ts';
 import { HELP_STYLE, boldHeading, wrapText } from './command-help.ts';
+import { watchRepeatedFlags } from './flags/repeated-flags.ts';
 import { packageVersion } from './version.ts';
 
 interface Entry {
@@ -108,7 +110,16 @@ export async function torcProgram(main: string, asked?: string): Promise<Command
       .exitOverride()
       .showHelpAfterError(`(${command === program ? 'torc' : `torc ${command.name()}`} --help lists the options)`);
   }
+  // `torc start` writes its warnings to the node's log.
+  for (const command of program.commands) if (command.name() !== 'start') warnOfRepeatedFlags(command);
   return program;
+}
+
+function warnOfRepeatedFlags(command: Command): void {
+  const warnings = watchRepeatedFlags(command);
+  command.hook('preAction', () => {
+    for (const warning of warnings()) process.stderr.write(`warning: ${warning}\n`);
+  });
 }
 
 /**

@@ -14,6 +14,7 @@ import { normalizeHost } from '@torc/server/net/endpoint';
 import { setExitCode } from '../exit.ts';
 import { parseInteger } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
+import { CumulativeOption } from '../flags/repeated-flags.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 
@@ -49,7 +50,12 @@ export function certCommand(): Command {
       'directory that holds the CA files; new certificates are also written there',
       './certs',
     )
-    .option('--host <list>', 'additional host names and addresses of the node, separated by commas', moreHosts)
+    .addOption(
+      new CumulativeOption(
+        '--host <list>',
+        'additional host names and addresses of the node, separated by commas',
+      ).argParser(moreHosts),
+    )
     .option(
       '--days <number>',
       `validity in days (default: ${CERTIFICATE_DAYS}, or ${AUTHORITY_DAYS} for a CA)`,

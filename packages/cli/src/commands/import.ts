@@ -6,6 +6,7 @@ import { DEFAULT_MAX_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { fetchNodeStatus } from '../ask-node.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
+import { CumulativeOption } from '../flags/repeated-flags.ts';
 import { DatabaseMap, parseDatabaseMap, parseSourceDatabases } from '../import/database-map.ts';
 import { ImportError, stripControlCharacters } from '../import/import-error.ts';
 import { ImportRun } from '../import/import-run.ts';
@@ -50,7 +51,11 @@ export function importCommand(): Command {
     .option('--dry-run', 'write nothing; report the keys, and what would not fit', false)
     .option('--verify', 'then read the source again, and compare; with --dry-run, only compare', false)
     .option('--replace', 'accept databases that have keys, and overwrite keys and libraries of the same name', false)
-    .option('--map <from:to,...>', 'import databases under other numbers, such as 0:1', parseDatabaseMap)
+    .addOption(
+      new CumulativeOption('--map <from:to,...>', 'import databases under other numbers, such as 0:1').argParser(
+        parseDatabaseMap,
+      ),
+    )
     .option(
       '--only <db,...>',
       "import only these databases of the source; defaults to the URL's, or all",

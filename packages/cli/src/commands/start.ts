@@ -8,6 +8,7 @@ import { memoryLimitBytes } from '@torc/server/process/memory-limit';
 import { Command, type ParseOptionsResult } from 'commander';
 import { requireWritableLogFile, startInBackground, writePidFile } from '../daemon.ts';
 import { setExitCode } from '../exit.ts';
+import { watchRepeatedFlags } from '../flags/repeated-flags.ts';
 import { checkRedisDataFiles, persistenceWarnings, type RedisDataFiles } from '../redis-conf/data-files.ts';
 import { withRedisDefaults } from '../redis-conf/defaults.ts';
 import { commonRedisOptions, splitRedisFlags, type SplitFlags } from '../redis-conf/flags.ts';
@@ -24,6 +25,7 @@ import { checkStartConfig } from '../settings/config-check.ts';
 import { readConfigFile } from '../settings/config-file.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { formatEffectiveConfig, formatIgnoredDirectives, isHidden } from '../settings/effective-config.ts';
+import { repeatedAttributeWarnings } from '../settings/member-settings.ts';
 import { memoryLimitWarnings, resolveWithinMemoryLimit } from '../settings/memory-budget.ts';
 import { configFileOption, givenFlags, optionsOf, reportSettingsErrors } from '../settings/setting-flags.ts';
 import { sourceOf } from '../settings/resolve-settings.ts';
@@ -51,12 +53,16 @@ const REDIS_FLAGS_GROUP = 'Flags of redis-server (any directive can be a flag):'
 /** Commander cannot parse the flags of redis-server, so this class extracts them before it parses the rest. */
 export class StartCommand extends Command {
   redisFlags: Omit<SplitFlags, 'own'> = { directives: [], secrets: [] };
+  flagWarnings: readonly string[] = [];
 
   override parseOptions(args: string[]): ParseOptionsResult {
     const options = this.options.filter(({ helpGroupHeading }) => helpGroupHeading !== REDIS_FLAGS_GROUP);
     const { own, ...redisFlags } = splitRedisFlags(args, options);
     this.redisFlags = redisFlags;
-    return super.parseOptions(own);
+    const warnings = watchRepeatedFlags(this);
+    const parsed = super.parseOptions(own);
+    this.flagWarnings = warnings();
+    return parsed;
   }
 }
 
@@ -171,7 +177,7 @@ export function readStartConfig(
   const { directives, secrets } = command.redisFlags;
   const lines = [...imageDirectives(environment), ...(redisConf === undefined ? [] : readRedisConf(redisConf))];
   const redis = translateDirectives({ file: lines, flags: expandIncludes(directives) }, environment);
-  const warnings = [...redis.warnings];
+  const warnings = [...command.flagWarnings, ...redis.warnings];
   for (const flag of new Set(secrets))
     warnings.push(
       `other users can see ${flag} in ps while the node starts: put passwords into a file or the environment`,
@@ -180,7 +186,11 @@ export function readStartConfig(
   const sources = { flags, redisFlags: redis.flags, environment, redisFile: redis.file, file: toml };
   const limitBytes = memoryLimitBytes();
   const given = resolveWithinMemoryLimit(ALL_SETTINGS, sources, limitBytes);
-  warnings.push(...memoryLimitWarnings(given.options, limitBytes), ...replacedUsersWarnings(sources));
+  warnings.push(
+    ...memoryLimitWarnings(given.options, limitBytes),
+    ...replacedUsersWarnings(sources),
+    ...repeatedAttributeWarnings(given),
+  );
   const warn = (warning: string): void => void warnings.push(warning);
   const withUsers = withRedisUsers(given, redis, redisConf !== undefined, warn);
   const withPassword = withImagePassword(withUsers, environment, warn);

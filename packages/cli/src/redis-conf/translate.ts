@@ -7,6 +7,7 @@ import { hashPassword } from '@torc/server/acl/passwords';
 import { isKnownCommand } from '@torc/server/admin/server-commands';
 import { userLineProblem } from '@torc/server/open-users';
 import { InvalidArgumentError } from 'commander';
+import { repetitionWarning } from '../flags/repeated-flags.ts';
 import { closestName } from '../settings/closest-name.ts';
 import type { ConfigEntry } from '../settings/config-file.ts';
 import { REPLACEMENT_CHARACTER } from '../settings/config-text.ts';
@@ -16,6 +17,7 @@ import {
   type DirectiveContext,
   type DirectiveRow,
   DIRECTIVES,
+  SECRET_DIRECTIVES,
   VARIADIC_DIRECTIVES,
 } from './directives.ts';
 import { type Directive, requireNoProblems } from './reader.ts';
@@ -33,6 +35,9 @@ export interface RedisConfig {
 
 /** Every occurrence of these directives takes effect, not only the last. */
 const CUMULATIVE = new Set(['user', 'rename-command', 'loadmodule']);
+
+/** A second line with one of these looks like an addition. Files override other directives on purpose, after `include`. */
+const LISTS = new Set(['bind', 'notify-keyspace-events', 'tls-protocols', 'tls-ciphers', 'tls-ciphersuites']);
 
 /** Throws a `SettingsError` that lists the unknown, invalid and refused directives. */
 export function translateDirectives(
@@ -54,7 +59,20 @@ export function translateDirectives(
     }
   }
   requireNoProblems(problems);
+  const lists = given.file.filter(({ name }) => LISTS.has(name));
+  translation.warnings.push(...repetitionWarnings(lists), ...repetitionWarnings(given.flags));
   return translation;
+}
+
+function repetitionWarnings(directives: readonly Directive[]): string[] {
+  const applied = directives.filter(
+    ({ name }) => DIRECTIVES.get(name)?.treatment === 'applied' && !CUMULATIVE.has(name),
+  );
+  return [...new Map(applied.map(({ name, where }) => [name, where]))].flatMap(([name, where]) => {
+    const values = applied.filter((one) => one.name === name).map(({ args }) => args.join(' '));
+    const subject = where === `--${name}` ? where : `${where}: ${name}`;
+    return repetitionWarning(subject, values, SECRET_DIRECTIVES.test(name)) ?? [];
+  });
 }
 
 class Translation implements RedisConfig {

@@ -11,6 +11,8 @@ import {
 } from '@torc/server/settings/peer-list';
 import { parseReplicas } from '@torc/server/settings/replicas';
 import { InvalidArgumentError } from 'commander';
+import { repetitionWarning } from '../flags/repeated-flags.ts';
+import type { ResolvedSettings } from './resolve-settings.ts';
 import {
   choiceSetting,
   listSetting,
@@ -148,6 +150,21 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     valueName: 'need',
   },
 ];
+
+/** Warns of members in a valid `--peers` list that have an attribute twice, as in `/dc=east/dc=west`. */
+export function repeatedAttributeWarnings({ resolved }: ResolvedSettings): string[] {
+  const { text = '', where } = resolved.find(({ setting }) => setting.name === 'peers') ?? {};
+  return text.split(',').flatMap((member) => {
+    const [[node] = [], ...attributes] = member
+      .trim()
+      .split('/')
+      .map((pair) => pair.split('='));
+    return [...new Set(attributes.map(([name]) => name))].flatMap((name) => {
+      const values = attributes.filter(([other]) => other === name).map(([, value = '']) => value);
+      return repetitionWarning(`${where}: /${name} of ${node}`, values, false) ?? [];
+    });
+  });
+}
 
 export function rethrowAsArgumentError<T>(parse: () => T): T {
   try {

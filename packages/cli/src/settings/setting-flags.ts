@@ -1,5 +1,6 @@
 /** The command-line flags of settings, for `torc start` and `torc dev`. */
 import { type Command, Option } from 'commander';
+import { CumulativeOption } from '../flags/repeated-flags.ts';
 import type { Setting } from './setting.ts';
 import { SettingsError } from './settings-error.ts';
 
@@ -19,7 +20,8 @@ export function optionsOf({
 }: Setting): readonly Option[] {
   if (valueName === undefined) return [new Option(`--${name}`, about), new Option(`--no-${name}`).hideHelp()];
   const says = typeof defaultValue === 'object' ? defaultValue.description : defaultValue;
-  const option = new Option(`--${name} <${valueName}>`, about).default(says, says);
+  const FlagOption = isCumulative === true ? CumulativeOption : Option;
+  const option = new FlagOption(`--${name} <${valueName}>`, about).default(says, says);
   if (choices !== undefined) option.choices(choices);
   return [
     option.argParser((text, earlier: string | undefined) => {

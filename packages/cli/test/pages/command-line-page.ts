@@ -23,6 +23,10 @@ is quoted, with \`\\xNN\` escapes. In JSON, valid UTF-8 is a string, and other b
 \`--hex\` to enter or list keys that cannot be typed in a shell. \`torc get\` writes at most one value to a pipe, because
 concatenated values could not be separated again.
 
+**Repeated flags.** The last value is used, with a warning, so give a list in one flag: \`--replicas east=2,west=1\`. Only
+these flags add up: \`--disable-commands\`, \`--rename-command\`, \`--user\` and \`--include\` of \`torc start\`,
+\`torc import --map\`, and \`torc cert --host\`.
+
 **Colours** are only used on terminals. Set \`NO_COLOR\` to turn them off.
 
 **Shell completion** is available for bash, zsh and fish: see \`torc completion --help\`.

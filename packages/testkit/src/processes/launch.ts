@@ -46,7 +46,8 @@ export async function launchCommandFor(
   checkout: string = REPOSITORY_ROOT,
 ): Promise<LaunchCommand> {
   if (isTestingRedis) return launchRedis(folder);
-  const args = [...startArgs(checkout), '--port', '0', '--data', folder, ...flags];
+  const anyPort = flags.includes('--port') ? [] : ['--port', '0'];
+  const args = [...startArgs(checkout), ...anyPort, '--data', folder, ...flags];
   // An earlier release runs from its sources, which take seconds to compile. The cache is stored beside them.
   const env =
     checkout === REPOSITORY_ROOT ? MALLOC_LAUNCH_ENV : { NODE_COMPILE_CACHE: join(checkout, 'compile-cache') };
