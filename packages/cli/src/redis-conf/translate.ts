@@ -36,7 +36,7 @@ export interface RedisConfig {
 /** Every occurrence of these directives takes effect, not only the last. */
 const CUMULATIVE = new Set(['user', 'rename-command', 'loadmodule']);
 
-/** A second line with one of these looks like an addition. Files override other directives on purpose, after `include`. */
+/** A repeated list looks like an addition. Other directives are overridden on purpose, after an `include`. */
 const LISTS = new Set(['bind', 'notify-keyspace-events', 'tls-protocols', 'tls-ciphers', 'tls-ciphersuites']);
 
 /** Throws a `SettingsError` that lists the unknown, invalid and refused directives. */

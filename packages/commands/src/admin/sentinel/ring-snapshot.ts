@@ -9,7 +9,7 @@ import type { AdminRingAccess } from '../admin-ring.ts';
  */
 export type SentinelMinorityPolicy = 'down' | 'serve';
 
-/** The answer to ROLE on a member that is not the master. `auto` is `slave` once a client has asked for the replicas. */
+/** The answer to ROLE on a replica. `auto` is `slave` once a client has asked for the replicas. */
 export type SentinelReplicaRole = 'auto' | 'master' | 'slave';
 
 export interface NodeSnapshot {

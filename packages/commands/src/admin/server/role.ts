@@ -1,6 +1,6 @@
 /**
  * ROLE says `master` on every node, as INFO and HELLO do: clients and load balancers use them to learn whether a node
- * accepts writes. But Sentinel clients verify the role of a replica, so on a ring that has them it agrees with SENTINEL.
+ * accepts writes. But Sentinel clients verify the role of a replica, so once they appear it agrees with SENTINEL.
  */
 import type { AdminRingAccess } from '../admin-ring.ts';
 import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
