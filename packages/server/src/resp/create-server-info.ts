@@ -74,11 +74,7 @@ export function createServerInfo(
     }),
     tracker: new Tracker(node, clock, (id) => connections.get(id)),
     saves: savesOf(node, options),
-    backups: {
-      snapshots: new OpenSnapshots(node, clock),
-      builds: new CollectionsBeingRestored(node, clock),
-      legacy: new LegacyBackups(node, clock),
-    },
+    backups: backupsOf(node, clock),
     scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
     random: () => options.random(),
     shutdown: () => options.shutdown(),
@@ -98,6 +94,14 @@ export function createServerInfo(
     kill: (id) => void connections.get(id)?.socket.destroy(),
   };
   return info;
+}
+
+function backupsOf(node: ServerInfo['node'], clock: ServerInfo['clock']): ServerInfo['backups'] {
+  return {
+    snapshots: new OpenSnapshots(node, clock),
+    builds: new CollectionsBeingRestored(node, clock),
+    legacy: new LegacyBackups(node, clock),
+  };
 }
 
 function outputOf(connection: Connection | undefined, server: Server): MonitorOutput | undefined {
