@@ -1,7 +1,7 @@
 /**
  * Bundles the sources into the JavaScript of the published package, because finding and loading each source module
  * would take most of a start. Code that is imported dynamically gets chunks of its own. npm packages stay outside,
- * except for the AWS SDK.
+ * except for the AWS SDK and those of worker threads.
  *
  * The code is not minified, so stack traces name their functions even without `--enable-source-maps`.
  */
@@ -9,21 +9,21 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { packageVersion } from '@torc/cli/version';
 import { assetsFromEsbuildResult, bundleOptions } from '@torc/dashboard/bundle';
-import { build, type Plugin } from 'esbuild';
+import { SOURCE_MAP_LINK, WORKER_MODULES } from '@torc/server/worker-modules';
+import { build, type BuildOptions, type Plugin } from 'esbuild';
 import { root } from '../root.ts';
 import { bundleAwsSdk } from './aws-bundle.ts';
 import { topLevelVariables, withConstants, withOriginalClassNames, withoutMemberComments } from './chunk-edits.ts';
 
 /**
- * The entry points of the CLI, the library and each kind of worker thread. They share no module instances, so they
- * are bundled separately, which gives fewer chunks and a faster import at the cost of a larger package. Workers find
- * their modules by `siblingModuleUrl`.
+ * The entry points of the CLI and the library. They share no module instances, so they are bundled separately, which
+ * gives fewer chunks and a faster import at the cost of a larger package.
  */
-const MAIN_THREADS = [['torc/src/main.ts'], ['torc/src/library.ts', 'torc/src/client.ts']];
-const WORKER_THREADS = [
-  ['server/src/ports/executor-worker-entry.ts', 'server/src/engine-jobs.ts'],
-  ['server/src/scripts/script-thread-entry.ts'],
-];
+const CLI = ['torc/src/main.ts'];
+const LIBRARY = ['torc/src/library.ts', 'torc/src/client.ts'];
+
+/** The texts of output files, by file name. */
+type Files = ReadonlyMap<string, string>;
 
 const AWS_SDK = './aws-sdk.js';
 const LIVE_PAGE = './live-page.js';
@@ -36,22 +36,33 @@ const SMALL_COMMANDS = /\.\/commands\/(?!(?:start|dev|bench)\.)[\w-]+\.ts/g;
 /** Writes all files into `folder`, without subfolders. */
 export async function bundle(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
-  const threads = [...MAIN_THREADS, ...WORKER_THREADS].map((entries) => bundleThread(entries, folder));
-  const [page, awsSdk] = await Promise.all([build(bundleOptions()), bundleAwsSdk(), ...threads]);
+  const [page, awsSdk, workers] = await Promise.all([build(bundleOptions()), bundleAwsSdk(), bundleWorkers()]);
+  const plugins = [globalProcess, externals, mergedCommands, fixedVersion, workerSources(workers)];
+  const options = { splitting: true, plugins };
+  const [cli, library] = await Promise.all([bundleEntries(CLI, options), bundleEntries(LIBRARY, options)]);
+  for (const [name, text] of [...workers, ...cli, ...library]) {
+    writeFileSync(join(folder, name), text, { mode: text.startsWith('#!') ? 0o755 : 0o644 });
+  }
   const assets = JSON.stringify(assetsFromEsbuildResult(page), null, 2);
   writeFileSync(join(folder, LIVE_PAGE), `export async function loadAssets() {\n  return ${assets};\n}\n`);
   writeFileSync(join(folder, AWS_SDK), awsSdk);
 }
 
-async function bundleThread(entries: readonly string[], folder: string): Promise<void> {
+/** Bundles each module of a worker with all its imports, because a data URL can import only Node's own modules. */
+function bundleWorkers(): Promise<Files> {
+  const entries = WORKER_MODULES.map((path) => `server/src/${path}.ts`);
+  return bundleEntries(entries, { plugins: [globalProcess, luaparseLicence] });
+}
+
+async function bundleEntries(entries: readonly string[], options: BuildOptions): Promise<Files> {
   const { outputFiles, metafile } = await build({
+    ...options,
     entryPoints: entries.map((file) => join(root, 'packages', file)),
     entryNames: '[name]',
     absWorkingDir: root,
     // Source maps name their sources relative to this folder, so it must not depend on where the package is staged.
     outdir: join(root, 'dist', 'torc'),
     bundle: true,
-    splitting: true,
     format: 'esm',
     platform: 'node',
     target: 'node20.11',
@@ -60,16 +71,11 @@ async function bundleThread(entries: readonly string[], folder: string): Promise
     sourcesContent: false,
     write: false,
     metafile: true,
-    plugins: [globalProcess, externals, mergedCommands, fixedVersion, workerSources],
   });
   const sources = Object.keys(metafile.inputs).filter((path) => path.endsWith('.ts'));
   const variables = new Set(sources.flatMap((path) => topLevelVariables(readFileSync(join(root, path), 'utf8'))));
-  for (const { path, text } of outputFiles) {
-    const mode = text.startsWith('#!') ? 0o755 : 0o644;
-    const isCode = path.endsWith('.js');
-    const edited = isCode ? withOriginalClassNames(withConstants(withoutMemberComments(text), variables)) : text;
-    writeFileSync(join(folder, basename(path)), edited, { mode });
-  }
+  const edited = (code: string): string => withOriginalClassNames(withConstants(withoutMemberComments(code), variables));
+  return new Map(outputFiles.map(({ path, text }) => [basename(path), path.endsWith('.js') ? edited(text) : text]));
 }
 
 /**
@@ -119,32 +125,24 @@ const fixedVersion: Plugin = {
   },
 };
 
-/** Gives the library its workers' code as text, for applications that bundle it (`worker-modules.ts`). */
-const workerSources: Plugin = {
-  name: 'worker-sources',
+/** Gives a main thread its workers' code as text (`worker-modules.ts`). V8 creates the strings at the first call. */
+function workerSources(workers: Files): Plugin {
+  const sources = [...workers]
+    .filter(([name]) => name.endsWith('.js'))
+    .map(([name, code]) => [basename(name, '.js'), code.replace(SOURCE_MAP_LINK, '')] as const);
+  const table = JSON.stringify(Object.fromEntries(sources));
+  const contents = `export function workerSourceOf(name) { return ${table}[name]; }`;
+  return {
+    name: 'worker-sources',
+    setup: (bundler) => bundler.onLoad({ filter: /\/worker-sources\.ts$/ }, () => ({ contents })),
+  };
+}
+
+const luaparseLicence: Plugin = {
+  name: 'luaparse-licence',
   setup(bundler) {
-    bundler.onLoad({ filter: /\/worker-sources\.ts$/ }, async () => ({
-      contents: `export const WORKER_SOURCES = ${JSON.stringify(await selfContainedWorkers())};`,
+    bundler.onLoad({ filter: /\/luaparse\.js$/ }, ({ path }) => ({
+      contents: `${readFileSync(path, 'utf8')}\n/*! ${readFileSync(join(dirname(path), 'LICENSE'), 'utf8')}*/`,
     }));
   },
 };
-
-/** Bundles each module of a worker with all its imports, because a data URL can import only Node's own modules. */
-async function selfContainedWorkers(): Promise<Readonly<Record<string, string>>> {
-  const { outputFiles } = await build({
-    entryPoints: WORKER_THREADS.flat().map((file) => join(root, 'packages', file)),
-    entryNames: '[name]',
-    outdir: root,
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    target: 'node20.11',
-    conditions: ['torc-src'],
-    minifyWhitespace: true,
-    write: false,
-    plugins: [globalProcess],
-  });
-  const licence = `/*! luaparse: ${readFileSync(join(root, 'node_modules/luaparse/LICENSE'), 'utf8')}*/\n`;
-  const withLicence = (code: string): string => (code.includes('luaparse') ? licence + code : code);
-  return Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path, '.js'), withLicence(text)]));
-}

@@ -24,7 +24,7 @@ import { fileURLToPath } from 'node:url';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const build = join(root, 'build');
 
-/** Each bundle takes about 17 MB. A node that outlives this many builds can no longer start workers. */
+/** Each bundle takes about 17 MB. */
 const KEPT_BUNDLES = 20;
 
 /** Returns the path of the bundle's `main.js`. If a source has changed, calls `beforeBuild` and builds it first. */

@@ -1,7 +1,7 @@
 /**
  * The module that a worker thread loads to run storage engine jobs. It creates its own ports over the same files.
  *
- * 1. The main thread refers to it as `siblingModuleUrl(import.meta.url, 'engine-jobs')`, and passes the settings below.
+ * 1. The main thread refers to it as `workerModuleUrl('engine-jobs')`, and passes the settings below.
  * 2. Only data crosses threads. The worker does not share the main thread's disk, clock or compressor objects.
  *
  * Both threads use the same directory. The engine decides which files a job may touch.

@@ -20,7 +20,7 @@ import { NativeCompressor } from './ports/compressor-native.ts';
 import { DirectoryLock } from './directory/directory-lock.ts';
 import { FsDisk } from './ports/disk-fs.ts';
 import type { EngineJobSettings } from './engine-jobs.ts';
-import { siblingModuleUrl, WorkerExecutor, type WorkerModuleUrls } from './ports/executor-worker.ts';
+import { WorkerExecutor } from './ports/executor-worker.ts';
 import { defaultCompactionThreads } from './process/memory-limit.ts';
 import { DescriptorBudget } from './process/descriptor-budget.ts';
 import { BackgroundJobMonitor } from './log/job-monitor.ts';
@@ -31,6 +31,7 @@ import { SystemRandom } from './ports/random-system.ts';
 import { DirectoryLockLostError } from './directory/directory-lock-guard.ts';
 import { StallRecorder } from './stalls/stall-recorder.ts';
 import { SystemThreadMonitor } from './stalls/thread-monitor.ts';
+import { workerModuleUrl } from './worker-modules.ts';
 
 export interface NodeRuntimeOptions {
   readonly dataDirectory: string;
@@ -47,8 +48,6 @@ export interface NodeRuntimeOptions {
   readonly engine?: Partial<EngineOptions>;
   /** Default: `SERVER_ADVICE`. */
   readonly advice?: Advice;
-  /** Default: the files beside this one. */
-  readonly workerModules?: WorkerModuleUrls | undefined;
   /** The page sizes of collections, for tests. */
   readonly treeSizes?: NodeOptions['treeSizes'];
 }
@@ -99,8 +98,7 @@ export class NodeRuntime {
     this.jobs = new BackgroundJobMonitor(log);
     this.options = nodeOptions(options);
     const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: lockGuard.nonce };
-    const module = options.workerModules?.['engine-jobs'] ?? siblingModuleUrl(import.meta.url, 'engine-jobs');
-    const jobs = { entry: options.workerModules?.['executor-worker-entry'], module, settings };
+    const jobs = { module: () => workerModuleUrl('engine-jobs'), settings };
     const dedicated = { kind: 'compact', threads: this.options.engine.compactionThreads };
     this.ports = {
       clock,

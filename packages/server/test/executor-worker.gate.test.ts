@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
-import { siblingModuleUrl, WorkerExecutor } from '../src/ports/executor-worker.ts';
+import { WorkerExecutor } from '../src/ports/executor-worker.ts';
 
 const module = new URL('./fixtures/executor-jobs.ts', import.meta.url).href;
 const NOTHING = new Uint8Array(0);
@@ -74,11 +74,6 @@ test('a job module may be given as a package specifier', async () => {
   const executor = new WorkerExecutor({ module: '@torc/testkit/conformance/executor-jobs', settings: {}, threads: 1 });
   assert.deepEqual(await executor.run('reverse', Uint8Array.of(1, 2)), Uint8Array.of(2, 1));
   await executor.close();
-});
-
-test("siblingModuleUrl keeps the importer's file extension, whether .ts or .js", () => {
-  assert.equal(siblingModuleUrl('file:///a/src/executor-worker.ts', 'jobs'), 'file:///a/src/jobs.ts');
-  assert.equal(siblingModuleUrl('file:///a/dist/executor-worker.js', 'jobs'), 'file:///a/dist/jobs.js');
 });
 
 test("a job's error is rethrown with its own class, and without the worker's stack", async () => {

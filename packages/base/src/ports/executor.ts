@@ -44,7 +44,7 @@ export function serializeJobFailure(kind: string, error: unknown): JobFailure {
   return { name: 'ExecutorError', detail: `job ${kind}: ${message}` };
 }
 
-/** Replaces `instanceof`, because in an application's bundle a worker's jobs have their own copies of the classes. */
+/** Replaces `instanceof`, because a worker's bundled jobs have their own copies of the classes. */
 function hasName<T extends Error>(error: unknown, name: T['name']): error is T {
   return error instanceof Error && error.name === name;
 }

@@ -10,38 +10,13 @@
  *    without making jobs faster.
  * 5. Messages are copied, never transferred, because a transfer detaches the `ArrayBuffer`. After the first detach in a
  *    thread, V8 discards all compiled code that uses typed arrays, and adds a check to every later typed array access.
- *
- * Worker modules are located with `siblingModuleUrl`, because the build changes file extensions but does not rewrite
- * URLs.
  */
-import process from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
 import { ExecutorError } from '@torc/base/errors';
 import { type Executor, deserializeJobFailure } from '@torc/base/ports/executor';
 import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
-import { PinnedModules } from './pinned-modules.ts';
-
-/** The URLs of the modules that a node's worker threads load, for a program in which they are not separate files. */
-export interface WorkerModuleUrls {
-  readonly 'executor-worker-entry': string;
-  readonly 'engine-jobs': string;
-  readonly 'script-thread-entry': string;
-}
-
-/** The URL of a module in the same folder as the file URL `importer`, with the same extension (`.ts` or `.js`). */
-export function siblingModuleUrl(importer: string, name: string): string {
-  return new URL(`./${name}.${importer.endsWith('.ts') ? 'ts' : 'js'}`, importer).href;
-}
-
-/**
- * Returns the URL with which to start a worker on a module. A worker inherits the flag `--input-type` from a program
- * that was started with `--eval`, and then rejects a file as its entry point. It still accepts an import of that file.
- */
-export function workerEntryUrl(module: string): URL {
-  if (!process.execArgv.some((flag) => flag.startsWith('--input-type'))) return new URL(module);
-  return new URL(`data:text/javascript,${encodeURIComponent(`import ${JSON.stringify(module)};`)}`);
-}
+import { workerEntryUrl } from '../worker-modules.ts';
 
 /**
  * The size limit of a worker's young generation (V8's heap area for new objects). A third of it, one semi-space, can be
@@ -50,10 +25,8 @@ export function workerEntryUrl(module: string): URL {
 const YOUNG_GENERATION_MIB = 6;
 
 export interface WorkerExecutorOptions {
-  /** A module, by package specifier or file URL (`siblingModuleUrl`), that exports `createJobs(settings)`. */
-  readonly module: string;
-  /** The URL of `executor-worker-entry.ts`. Default: the file beside this one. */
-  readonly entry?: string | undefined;
+  /** The specifier or URL of a module that exports `createJobs(settings)`. A function is called for each new thread. */
+  readonly module: string | (() => string);
   /** The argument for the module's `createJobs` function. It is copied to the worker by structured cloning. */
   readonly settings?: unknown;
   readonly threads: number;
@@ -66,9 +39,7 @@ export interface WorkerExecutorOptions {
 export type JobCompletionListener = (kind: string, tookMs: number, error: Error | undefined) => void;
 
 export class WorkerExecutor implements Executor {
-  readonly #entry: string;
-  readonly #settings: WorkerSettings;
-  readonly #code: PinnedModules;
+  readonly #workerSettings: () => WorkerSettings;
   readonly #threads: (JobThread | undefined)[];
   readonly #dedicatedKind: string | undefined;
   readonly #dedicated: (JobThread | undefined)[];
@@ -77,9 +48,8 @@ export class WorkerExecutor implements Executor {
 
   constructor(options: WorkerExecutorOptions) {
     assert(Number.isInteger(options.threads) && options.threads >= 1, 'an executor needs at least one thread');
-    this.#entry = options.entry ?? siblingModuleUrl(import.meta.url, 'executor-worker-entry');
-    this.#settings = { module: options.module, settings: options.settings };
-    this.#code = new PinnedModules([this.#entry, options.module]);
+    const { module, settings } = options;
+    this.#workerSettings = () => ({ module: typeof module === 'string' ? module : module(), settings });
     this.#ended = options.ended ?? (() => {});
     this.#threads = new Array<JobThread | undefined>(options.threads).fill(undefined);
     this.#dedicated = new Array<JobThread | undefined>(options.dedicated?.threads ?? 0).fill(undefined);
@@ -112,8 +82,7 @@ export class WorkerExecutor implements Executor {
     const best = jobs.indexOf(Math.min(...jobs));
     let thread = threads[best];
     if (thread === undefined || thread.ended) {
-      const [entry, module] = this.#code.resolve([this.#entry, this.#settings.module]) as [string, string];
-      thread = new JobThread(entry, { ...this.#settings, module });
+      thread = new JobThread(this.#workerSettings());
       threads[best] = thread;
     }
     return thread;
@@ -133,8 +102,8 @@ class JobThread {
   #nextId = 0;
   #onIdle: (() => void) | undefined;
 
-  constructor(entry: string, settings: WorkerSettings) {
-    this.#worker = new Worker(workerEntryUrl(entry), {
+  constructor(settings: WorkerSettings) {
+    this.#worker = new Worker(workerEntryUrl('ports/executor-worker-entry'), {
       workerData: settings,
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
     });

@@ -15,8 +15,8 @@ import type {
   ScriptWorkers,
   WorkerScriptExecution,
 } from '@torc/commands/scripting/lua/bridge';
-import { siblingModuleUrl, workerEntryUrl } from '../ports/executor-worker.ts';
 import { REAL_TIMERS } from '../ports/real-timers.ts';
+import { workerEntryUrl } from '../worker-modules.ts';
 import { MainMailbox, newMailboxBuffer } from './script-mailbox.ts';
 
 const IDLE_MS = 30_000;
@@ -39,16 +39,11 @@ export interface ScriptThreadSettings {
 }
 
 export class ScriptThreads implements ScriptWorkers {
-  readonly #entry: string;
   #idle: { readonly thread: Thread; readonly timer: NodeJS.Timeout } | undefined;
-
-  constructor(entry: string = siblingModuleUrl(import.meta.url, 'script-thread-entry')) {
-    this.#entry = entry;
-  }
 
   start(invocation: ScriptInvocation): WorkerScriptExecution {
     const idle = this.#takeIdle();
-    const thread = idle?.isAlive === true ? idle : new Thread(this.#entry);
+    const thread = idle?.isAlive === true ? idle : new Thread();
     let isOver = false;
     const settle = (step: ScriptStep): ScriptStep | undefined => {
       if (isOver) return undefined;
@@ -95,12 +90,12 @@ class Thread {
   /** Set if the script has got a reply in this event-loop turn. */
   #turn: { readonly deadlineMs: number; readonly ended: Promise<void> } | undefined;
 
-  constructor(entry: string) {
+  constructor() {
     const { port1, port2 } = new MessageChannel();
     const workerData: ScriptThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, mailboxBuffer: newMailboxBuffer() };
     this.#replies = port1;
     this.#mailbox = new MainMailbox(workerData.mailboxBuffer, port1);
-    this.#worker = new Worker(workerEntryUrl(entry), {
+    this.#worker = new Worker(workerEntryUrl('scripts/script-thread-entry'), {
       workerData,
       transferList: [port2],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB, stackSizeMb: STACK_MIB },

@@ -17,7 +17,7 @@ import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { LIBRARY_ADVICE } from '../embedded/advice.ts';
 import { requireBucketByName } from '../embedded/buckets.ts';
 import { batchListenerFor, createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
-import { toStartError } from '../embedded/failures.ts';
+import { throwLoadError, toStartError } from '../embedded/failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from '../embedded/listening.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
@@ -123,7 +123,7 @@ export class ClusterNode {
   async #start(): Promise<void> {
     if (this.#running !== undefined) return;
     const { name, network, expected, buckets, takeDisk } = this.#parts;
-    const { joinRing } = await import('@torc/node/member');
+    const { joinRing } = await import('@torc/node/member').catch(throwLoadError);
     const { disk, release } = await takeDisk();
     const runtime = new InProcessRuntime(disk, { buckets, advice: LIBRARY_ADVICE });
     const { clock } = runtime.ports;

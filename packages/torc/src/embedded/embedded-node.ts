@@ -17,8 +17,7 @@ import { errorCodeOf } from '@torc/server/process/error-code';
 import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
 import { EmbeddedTracking } from './embedded-tracking.ts';
-import { toTorcError } from './failures.ts';
-import { inlineWorkerModules } from './worker-modules.ts';
+import { throwLoadError, toTorcError } from './failures.ts';
 
 type Reply = Awaited<ReturnType<CommandChannel['ask']>>;
 
@@ -37,7 +36,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
    * would leak memory for every call until then.
    */
   readonly #pendingCalls = new Set<(why: TorcError) => void>();
-  readonly #workers = new ScriptThreads(inlineWorkerModules()?.['script-thread-entry']);
+  readonly #workers = new ScriptThreads();
   readonly #sinks = new Set<MessageSink>();
   #onIdle: (() => void) | undefined;
   #stopReason: TorcError | undefined;
@@ -102,7 +101,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
     const [{ embeddedServer }, { packageVersion }] = await Promise.all([
       import('@torc/server/embedded-server'),
       import('@torc/cli/version'),
-    ]);
+    ]).catch(throwLoadError);
     if (this.#stopReason !== undefined) throw this.#stopReason;
     const { clock, scripts } = this.#host;
     const shutdown = (): void => this.#server?.stopped();

@@ -53,3 +53,9 @@ export function toStartError(error: unknown, directory: string, remedyForDamage:
   const explanation = EXPLANATIONS[errorCodeOf(error.cause)];
   return failed(error.code === 'full' ? 'full' : 'io', explanation ? `${explanation}: ${problem}` : problem);
 }
+
+/** Reports a failed dynamic import. Its file is named after its content, so it never loads another release. */
+export function throwLoadError(cause: unknown): never {
+  const remedy = 'If it was upgraded or removed while this program ran, restart the program';
+  throw new TorcError('io', `cannot load a part of the package torc: ${String(cause)}. ${remedy}`, { cause });
+}

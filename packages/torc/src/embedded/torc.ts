@@ -18,7 +18,6 @@ import { toStartError } from './failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
 import { invalidOption, requireValidDirectory, requireValidTimeout } from './option-checks.ts';
 import { requireBucketByName, resolveBucketOptions, type BucketOptions } from './buckets.ts';
-import { inlineWorkerModules } from './worker-modules.ts';
 
 export interface OpenOptions {
   /**
@@ -148,12 +147,7 @@ export async function open(...args: [first?: string | OpenOptions, options?: Ope
 }
 
 async function startOnDisk(directory: string, buckets: readonly Bucket[], options: OpenOptions): Promise<Started> {
-  const settings = {
-    ...settingOf(options),
-    ...budgetOf(options),
-    advice: LIBRARY_ADVICE,
-    workerModules: inlineWorkerModules(),
-  };
+  const settings = { ...settingOf(options), ...budgetOf(options), advice: LIBRARY_ADVICE };
   try {
     const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settings });
     try {

@@ -1,7 +1,11 @@
-/** Serves the files of the page. They are loaded at the first request, so that they do not delay the node's start. */
+/**
+ * Serves the files of the page. They are imported with the server, because an upgrade may replace the package later,
+ * and compressed at the first request.
+ */
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { gzipSync } from 'node:zlib';
+import { loadAssets } from '@torc/dashboard/assets';
 import { SECURITY_HEADERS } from '../responses.ts';
 
 /** The page may load its own files and call its own node. It can neither turn text into markup nor be framed. */
@@ -56,7 +60,6 @@ export class PageFiles {
 }
 
 async function loadContents(): Promise<ReadonlyMap<string, Content>> {
-  const { loadAssets } = await import('@torc/dashboard/assets');
   const contentOf = (text: string): Content => ({
     text,
     gzipped: gzipSync(text),
