@@ -41,6 +41,7 @@ export class SystemClock implements Clock {
   #turnEndIsSet = false;
   #lagMs = 0;
   #closed = false;
+  #keepsAlive = true;
   #nextSampleMs = 0;
   #sampler: NodeJS.Timeout | undefined;
   /**
@@ -80,6 +81,7 @@ export class SystemClock implements Clock {
   setTimer(delayMs: number, callback: () => void): Timer {
     assert(Number.isFinite(delayMs) && delayMs >= 0, 'clock.setTimer: the delay must be finite and >= 0');
     const timer = new SystemTimer(performance.now() + delayMs, callback, this.#timers, this.#run);
+    if (!this.#keepsAlive) timer.unref();
     if (!this.#closed) timer.set();
     return timer;
   }
@@ -88,6 +90,12 @@ export class SystemClock implements Clock {
     if (this.#closed) return;
     this.#turnEnds[this.#tail++] = callback;
     this.#setTurnEnd();
+  }
+
+  /** Lets the process exit although timers are pending, including those that are set later. */
+  unref(): void {
+    this.#keepsAlive = false;
+    for (const timer of this.#timers) timer.unref();
   }
 
   /** Stops the lag sampling and the stall recorder, and cancels all timers and pending callbacks. */
@@ -166,6 +174,7 @@ class SystemTimer implements Timer {
   readonly #pending: Set<SystemTimer>;
   readonly #run: TimerRunner;
   #handle: NodeJS.Timeout | undefined;
+  #keepsAlive = true;
 
   constructor(dueMs: number, callback: () => void, pending: Set<SystemTimer>, run: TimerRunner) {
     this.#dueMs = dueMs;
@@ -178,6 +187,12 @@ class SystemTimer implements Timer {
     this.#pending.add(this);
     const leftMs = Math.max(0, Math.ceil(this.#dueMs - performance.now()));
     this.#handle = REAL_TIMERS.setTimeout(this.#fire, Math.min(leftMs, LONGEST_DELAY_MS));
+    if (!this.#keepsAlive) this.#handle.unref();
+  }
+
+  unref(): void {
+    this.#keepsAlive = false;
+    this.#handle?.unref();
   }
 
   cancel(): void {

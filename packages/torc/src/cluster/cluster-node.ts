@@ -18,6 +18,7 @@ import { LIBRARY_ADVICE } from '../embedded/advice.ts';
 import { requireBucketByName } from '../embedded/buckets.ts';
 import { batchListenerFor, createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
 import { throwLoadError, toStartError } from '../embedded/failures.ts';
+import { keepAliveUntil } from '../embedded/keep-alive.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from '../embedded/listening.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
@@ -139,6 +140,7 @@ export class ClusterNode {
       embedded = new EmbeddedNode(node, runtime.ports);
       this.#running = { embedded, runtime, release };
       this.#state = 'up';
+      clock.unref();
     } catch (error) {
       await runtime.kill();
       release();
@@ -171,7 +173,7 @@ export class ClusterNode {
 
   /** Serializes start, stop and kill, so that a stop cannot overtake a start in progress. */
   #runSerially(work: () => Promise<void>): Promise<void> {
-    const turn = this.#turn.then(work);
+    const turn = keepAliveUntil(this.#turn.then(work));
     this.#turn = turn.catch(() => undefined);
     return turn;
   }

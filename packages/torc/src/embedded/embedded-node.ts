@@ -18,6 +18,7 @@ import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
 import { EmbeddedTracking } from './embedded-tracking.ts';
 import { throwLoadError, toTorcError } from './failures.ts';
+import { keepAlive } from './keep-alive.ts';
 
 type Reply = Awaited<ReturnType<CommandChannel['ask']>>;
 
@@ -75,6 +76,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
     );
     if (typeof end === 'string') throw new TorcError('invalid', end);
     this.#sinks.add(sink);
+    sink.whenEnded(keepAlive());
     sink.whenEnded(() => {
       this.#sinks.delete(sink);
       end();

@@ -15,6 +15,7 @@ import { NodeRuntime, type NodeRuntimeOptions } from '@torc/server/runtime';
 import { LIBRARY_ADVICE } from './advice.ts';
 import { batchListenerFor, createEmbeddedCommandChannel, EmbeddedNode } from './embedded-node.ts';
 import { toStartError } from './failures.ts';
+import { keepAliveUntil } from './keep-alive.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
 import { invalidOption, requireValidDirectory, requireValidTimeout } from './option-checks.ts';
 import { requireBucketByName, resolveBucketOptions, type BucketOptions } from './buckets.ts';
@@ -84,7 +85,7 @@ export class Torc extends Store {
   readonly #opened: Opened;
 
   private constructor(opened: Opened, bucket: Bucket) {
-    const close = (): Promise<void> => (opened.closing ??= closeAll(opened));
+    const close = (): Promise<void> => (opened.closing ??= keepAliveUntil(closeAll(opened)));
     super(
       new RedisCommandStoreDriver(createEmbeddedCommandChannel(bucket.db, () => nodeOf(opened), close)),
       NODE_JS_CLOCK,
@@ -155,6 +156,7 @@ async function startOnDisk(directory: string, buckets: readonly Bucket[], option
       const node = await composeNode(runtime.ports, runtime.listener, { ...runtime.options, buckets });
       const embedded = new EmbeddedNode(node, runtime.ports);
       runtime.server = embedded;
+      runtime.ports.clock.unref();
       return { directory: resolve(directory), runtime, embedded };
     } catch (error) {
       await runtime.close();
@@ -177,6 +179,7 @@ async function startInMemory(buckets: readonly Bucket[], options: OpenOptions): 
     { ...runtime.options, maxmemory },
   );
   embedded = new EmbeddedNode(node, runtime.ports);
+  runtime.ports.clock.unref();
   return { directory: '', embedded, runtime: { holdsDirectory: () => true, close: () => runtime.close() } };
 }
 
