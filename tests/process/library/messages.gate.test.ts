@@ -31,7 +31,7 @@ function damageLog(directory: string): void {
 test('a directory that is open already is reported as open in this process, or in the other one', async () => {
   const directory = join(root, 'twice');
   await using _store = await open(directory);
-  await fails(open(directory), 'io', /twice: is in use by this process: share the store/);
+  await fails(open(directory), 'io', /twice: is in use by this process: share the store.* hot reload.*globalThis/);
 
   const other = join(root, 'other');
   await (await open(other)).close();
@@ -52,6 +52,31 @@ test('invalid options are rejected by name, before the directory is created', as
   await fails(cluster({ nodes: 1, directory, timeoutMs: -1 }), 'invalid', /the option timeoutMs must/);
   await fails(cluster({ nodes: 1, directory, dcs: ['a b'] }), 'invalid', /"a b" is not a valid/);
   assert.ok(!existsSync(directory));
+});
+
+test('an address or a URL is no directory, unless the path says so or the directory exists', async (t) => {
+  const previous = process.cwd();
+  process.chdir(mkdtempSync(join(root, 'paths-')));
+  t.after(() => process.chdir(previous));
+  const urls = ['redis://app:secret@localhost', 'REDISS://localhost/1', 'unix:///run/torc', new URL('redis://localhost')];
+  const addresses = ['localhost:1', '127.0.0.1:1,127.0.0.1:2', '[::1]:1', 'db.invalid:1/0', 'redis:6379', ':7379'];
+  for (const [paths, remedy] of [
+    [[...urls, ...addresses], /^(?!.*secret).*call connect\(\)/],
+    [['file:data', `file://${root}`, new URL(`file://${root}`)], /fileURLToPath/],
+    [[':memory:', 'memory://'], /omit the directory/],
+    [['~/data'], /homedir/],
+    [[7379, ['data'], 'a\0b'], /must be a path/],
+  ] as const) {
+    for (const directory of paths as readonly string[]) {
+      await fails(open(directory), 'invalid', remedy);
+      await fails(cluster({ nodes: 1, directory }), 'invalid', remedy);
+    }
+  }
+  assert.deepEqual(readdirSync('.'), []);
+
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  for (const path of ['tenant:42', '2027-01-02T10:30', './:memory:', ':memory:']) await (await open(path)).close();
+  assert.equal(warn.mock.callCount(), 1);
 });
 
 test('null selects the default timeout and conflict rule, as it did in release 0.3', async () => {

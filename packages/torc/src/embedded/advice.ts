@@ -4,7 +4,7 @@ import type { Advice } from '@torc/base/advice';
 export const LIBRARY_ADVICE: Advice = {
   directoryInUse: ({ problem, isThisProcess }) =>
     isThisProcess
-      ? 'is in use by this process: share the store or cluster that has it open, or close that first'
+      ? 'is in use by this process: share the store or cluster that has it open, or close that first. To survive a hot reload, keep it in a global: await (globalThis.torc ??= open(directory))'
       : `${problem}: close it there first, or open another directory. To share data between processes, run a server and use connect()`,
   memberDirectory: () =>
     'open() cannot use the directory of a ring member. Reopen it with cluster() if that created it, or else start its server and use connect()',
