@@ -84,3 +84,8 @@ export class Refusal extends Error {
 export function stripNothingWasWrittenClause(message: string): string {
   return message.replaceAll(/[:;,] nothing was (?:written|done)\b/g, '');
 }
+
+/** Unlike `instanceof`, also accepts the errors of another realm. Under Jest, those of Node's own modules are such. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
+}

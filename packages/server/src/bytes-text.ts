@@ -4,6 +4,7 @@
  * For people, printable text is shown as is; anything else is quoted, with `\xNN` escapes. In JSON, valid UTF-8 is a
  * string and anything else is `{"hex": "00ff"}`. Text stays readable, and different values stay distinguishable.
  */
+import { isError } from '@torc/base/errors';
 
 const CONTROL = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 const ESCAPES: Readonly<Record<number, string>> = { 9: '\\t', 10: '\\n', 13: '\\r', 34: '\\"', 92: '\\\\' };
@@ -13,7 +14,7 @@ export function decodeUtf8(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch (error) {
-    if (error instanceof TypeError) return undefined;
+    if (isError(error) && error.name === 'TypeError') return undefined;
     throw error;
   }
 }

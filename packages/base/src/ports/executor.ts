@@ -12,7 +12,7 @@
  *   other error, and an unknown kind, becomes an `ExecutorError` that includes the original message.
  * - `close` waits for running jobs to finish. After `close`, `run` rejects with an `ExecutorError`.
  */
-import { DamageError, DiskError, type DiskErrorCode, ExecutorError } from '../errors.ts';
+import { DamageError, DiskError, type DiskErrorCode, ExecutorError, isError } from '../errors.ts';
 
 export interface Executor {
   run(kind: string, input: Uint8Array, shared?: readonly SharedArrayBuffer[]): Promise<Uint8Array>;
@@ -40,13 +40,13 @@ export function serializeJobFailure(kind: string, error: unknown): JobFailure {
     const { name, path, offset, message } = error;
     return { name, path, offset, detail: message.slice(new DamageError(path, offset, '').message.length) };
   }
-  const message = error instanceof Error ? error.message : String(error);
+  const message = isError(error) ? error.message : String(error);
   return { name: 'ExecutorError', detail: `job ${kind}: ${message}` };
 }
 
 /** Replaces `instanceof`, because a worker's bundled jobs have their own copies of the classes. */
 function hasName<T extends Error>(error: unknown, name: T['name']): error is T {
-  return error instanceof Error && error.name === name;
+  return isError(error) && error.name === name;
 }
 
 /** The inverse of `serializeJobFailure`. Called by executor implementations in the calling thread. */

@@ -2,6 +2,7 @@
  * The ACL file, in Redis's syntax: one line `user NAME RULE…` per user. Error messages never quote a possible password.
  */
 import { statSync } from 'node:fs';
+import { isError } from '@torc/base/errors';
 import { escapeByteString } from '@torc/base/bytes';
 import { type CommandCatalog, asciiLowerCase } from '@torc/commands/acl/command-catalog';
 import { NEW_USER_DEFAULTS, type User, isUserName } from '@torc/commands/acl/user';
@@ -77,7 +78,7 @@ export async function writeAclFile(path: string, lines: readonly string[]): Prom
   try {
     await replaceFile(path, Buffer.from(lines.map((line) => `${line}\n`).join(''), 'latin1'), OWNER_ONLY_FILE_MODE);
   } catch (error) {
-    if (!(error instanceof Error) || errorCodeOf(error) === '') throw error;
+    if (!isError(error) || errorCodeOf(error) === '') throw error;
     throw new UsersError(
       `${path} cannot be written: ${error.message}. The users are still stored in the data directory`,
     );

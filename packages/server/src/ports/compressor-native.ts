@@ -10,7 +10,7 @@
  */
 import { createRequire } from 'node:module';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { CompressorError } from '@torc/base/errors';
+import { CompressorError, isError } from '@torc/base/errors';
 import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import { compressLz4Block, decompressLz4Block } from '@torc/storage/compression/lz4-block';
 
@@ -86,9 +86,11 @@ export class NativeCompressor implements Compressor {
 /** Returns undefined if the package, or its binary for this platform, is missing. */
 function loadNative(): NativeLz4 | undefined {
   try {
-    return createRequire(import.meta.url)('lz4-napi') as NativeLz4;
+    // webpack follows a direct call of `createRequire`, and then fails on the library's binary file.
+    const load = Reflect.apply(createRequire, undefined, [import.meta.url]);
+    return load('lz4-napi') as NativeLz4;
   } catch (error: unknown) {
-    if (error instanceof Error) return undefined;
+    if (isError(error)) return undefined;
     throw error;
   }
 }
@@ -131,7 +133,7 @@ function checked(output: Uint8Array, sizeBytes: number): Uint8Array {
 
 /** The libraries reject bad input with an error that has a code. Any other error is a bug, and is rethrown. */
 function failure(error: unknown, codec: string): CompressorError {
-  if (!(error instanceof Error) || !('code' in error)) throw error;
+  if (!isError(error) || !('code' in error)) throw error;
   return new CompressorError(`${codec}: ${error.message}`);
 }
 

@@ -19,7 +19,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { InvariantError } from '@torc/base/assert';
-import { DiskError, type DiskErrorCode } from '@torc/base/errors';
+import { DiskError, type DiskErrorCode, isError } from '@torc/base/errors';
 import type { AppendMode, DiskFile } from '@torc/base/ports/disk';
 import { NO_TASK_TIMER, TASK, type TaskTimer } from '@torc/base/ports/task-timer';
 import { refillSpareDescriptors } from '../process/spare-descriptors.ts';
@@ -245,7 +245,7 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
 /** Converts a system error into a `DiskError`. An error without an errno is a bug, and is rethrown. */
 export function systemErrorToDiskError(error: unknown, path: string): DiskError {
   if (error instanceof DiskError) return error;
-  if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) throw error;
+  if (!isError(error) || !('errno' in error) || !('code' in error)) throw error;
   const code = String(error.code);
   const call = 'syscall' in error ? ` (${String(error.syscall)})` : '';
   const wrapped = new DiskError(CODES[code] ?? 'io', path, `${code}${call}`);
@@ -263,7 +263,7 @@ const LINK_REFUSALS: Readonly<Record<string, string>> = {
 /** Like `systemErrorToDiskError`, with explanations for errors that are specific to hard links. */
 export function hardLinkErrorToDiskError(error: unknown, path: string): DiskError {
   const general = systemErrorToDiskError(error, path);
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  const code = isError(error) && 'code' in error ? String(error.code) : '';
   const reason = LINK_REFUSALS[code];
   return reason === undefined ? general : new DiskError('io', path, `${code} (link): ${reason}`);
 }

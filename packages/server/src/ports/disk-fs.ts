@@ -29,6 +29,7 @@ import {
   unlinkSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { isError } from '@torc/base/errors';
 import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { TASK } from '@torc/base/ports/task-timer';
@@ -246,7 +247,7 @@ function openWithoutAtime(absolute: string, flags: number, mode?: number): numbe
   try {
     return openSync(absolute, flags | O_NOATIME, mode);
   } catch (error: unknown) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'EPERM')) throw error;
+    if (!(isError(error) && 'code' in error && error.code === 'EPERM')) throw error;
     return openSync(absolute, flags, mode);
   }
 }

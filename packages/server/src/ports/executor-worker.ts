@@ -11,9 +11,10 @@
  * 5. Messages are copied, never transferred, because a transfer detaches the `ArrayBuffer`. After the first detach in a
  *    thread, V8 discards all compiled code that uses typed arrays, and adds a check to every later typed array access.
  */
+import { types } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
-import { ExecutorError } from '@torc/base/errors';
+import { ExecutorError, isError } from '@torc/base/errors';
 import { type Executor, deserializeJobFailure } from '@torc/base/ports/executor';
 import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
 import { workerEntryUrl } from '../worker-modules.ts';
@@ -109,7 +110,7 @@ class JobThread {
     });
     this.#worker.on('message', (reply: JobReply) => this.#settle(reply));
     this.#worker.on('error', (error: unknown) => {
-      this.#end(error instanceof Error ? error.message : String(error));
+      this.#end(isError(error) ? error.message : String(error));
     });
     this.#worker.on('exit', (code) => this.#end(`the background worker thread exited with code ${code}`));
     // `unref` must come last, because adding a message listener makes the worker keep the process alive again.
@@ -125,7 +126,7 @@ class JobThread {
       const id = this.#nextId++;
       // `postMessage` copies a view's entire underlying buffer, so a partial view is first copied into an array of its
       // own.
-      const isWhole = input.buffer instanceof ArrayBuffer && input.length === input.buffer.byteLength;
+      const isWhole = types.isArrayBuffer(input.buffer) && input.length === input.buffer.byteLength;
       const request: JobRequest = { id, kind, input: isWhole ? input : new Uint8Array(input), shared };
       this.#worker.postMessage(request);
       if (this.#waiting.size === 0) this.#worker.ref();

@@ -1,6 +1,9 @@
+/** Recognizes the errors of system calls and of Node's own modules. */
+import { isError } from '@torc/base/errors';
+
 /** The code of a system error, such as `ENOENT`, or an empty string for any other error. */
 export function errorCodeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
+  return isError(error) && 'code' in error ? String(error.code) : '';
 }
 
 /** Returns the result of `call`, or `fallback` if it throws a system error. */

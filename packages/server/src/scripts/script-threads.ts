@@ -8,6 +8,7 @@
 import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
+import { isError } from '@torc/base/errors';
 import type {
   ScriptInvocation,
   ScriptOutcome,
@@ -101,7 +102,7 @@ class Thread {
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB, stackSizeMb: STACK_MIB },
     });
     this.#worker.on('message', (step: ScriptStep) => this.#onStep(step));
-    this.#worker.on('error', (error: unknown) => this.#fail(error instanceof Error ? error.message : String(error)));
+    this.#worker.on('error', (error: unknown) => this.#fail(isError(error) ? error.message : String(error)));
     this.#worker.on('exit', (code) => this.#fail(`exit code ${code}`));
     this.#worker.unref();
   }
