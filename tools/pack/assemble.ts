@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { binFolder, root } from '../root.ts';
+import { writeCommonJs } from './commonjs.ts';
 import { torcDependenciesOf, type Manifest } from './manifest.ts';
 
 /** Empties and fills `folder`. Programs import `torc/library.js`. */
@@ -13,6 +14,7 @@ export function assemble(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
   const args = ['--conditions=torc-src', join(root, 'tools/pack/bundle-into.ts'), join(folder, 'torc')];
   execFileSync(join(binFolder, 'node'), args, { stdio: ['ignore', 'inherit', 'inherit'] });
+  writeCommonJs(join(folder, 'torc'), ['library', 'client']);
   mkdirSync(join(root, 'build'), { recursive: true });
   const emitted = mkdtempSync(join(root, 'build', 'declarations-'));
   try {
@@ -41,6 +43,7 @@ export function readManifest(folder: string): Manifest {
 }
 
 const ENTRY_DECLARATIONS = ['torc/library.d.ts', 'torc/client.d.ts'];
+const RELATIVE_IMPORT = /(?<=(?:from |import[ (])['"])(\.[^'"]+)\.[jt]s(?=['"])/g;
 
 /** The declarations use `Symbol.asyncDispose`, which a project without this library or Node's types does not know. */
 const DISPOSABLE_LIBRARY = '/// <reference lib="esnext.disposable" />\n';
@@ -67,14 +70,21 @@ function emitDeclarations(folder: string): void {
   execFileSync(join(binFolder, 'tsc'), ['-p', folder], { stdio: ['ignore', 'inherit', 'inherit'] });
 }
 
+/**
+ * Writes the declarations as CommonJS, which both kinds of module can import. With a copy for each kind, a `Store` of
+ * one would not be assignable to the other.
+ */
 function copyDeclarations(emitted: string, folder: string): void {
   // The loop also visits the paths that it adds.
   const paths = new Set(ENTRY_DECLARATIONS);
   for (const path of paths) {
     const text = withRelativeImports(readFileSync(join(emitted, path.replace('/', '/src/')), 'utf8'), path);
     mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), ENTRY_DECLARATIONS.includes(path) ? DISPOSABLE_LIBRARY + text : text);
-    for (const [, stem] of text.matchAll(/(?:from |import[ (])['"](\.[^'"]+)\.[jt]s['"]/g)) {
+    const isEntry = ENTRY_DECLARATIONS.includes(path);
+    const commonJs = (isEntry ? DISPOSABLE_LIBRARY : '') + text.replaceAll(RELATIVE_IMPORT, '$1.cjs');
+    writeFileSync(join(folder, path.replace(/ts$/, 'cts')), commonJs);
+    if (isEntry) writeFileSync(join(folder, path), `export * from './${posix.basename(path, '.d.ts')}.cjs';\n`);
+    for (const [, stem] of text.matchAll(RELATIVE_IMPORT)) {
       paths.add(posix.join(posix.dirname(path), `${stem}.d.ts`));
     }
   }

@@ -31,7 +31,7 @@ describe('the tarball', { timeout: 900_000 }, () => {
     for (const wanted of ['package.json', 'README.md', 'LICENSE', 'dist/torc/main.js', 'dist/torc/client.d.ts']) {
       assert.ok(paths.includes(`package/${wanted}`), `${wanted} is not in the tarball`);
     }
-    const allowed = /^package\/(package\.json|README\.md|LICENSE|dist\/.+\.(js|js\.map|d\.ts))$/;
+    const allowed = /^package\/(package\.json|README\.md|LICENSE|dist\/.+\.(c?js|js\.map|d\.c?ts))$/;
     assert.deepEqual(
       paths.filter((path) => !allowed.test(path)),
       [],
