@@ -79,6 +79,16 @@ test('an address or a URL is no directory, unless the path says so or the direct
   assert.equal(warn.mock.callCount(), 1);
 });
 
+test('each entry point warns of options that it ignores', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  await using store = await open({ maxmemory: 1, buckets: [{ name: 'sets', db: 1, siblings: true }] } as object);
+  await store.listen({ password: 'secret' } as object);
+  await using ring = await cluster({ nodes: 1, dir: root } as ClusterOptions);
+  await (ring as Pick<typeof store, 'listen'>).listen({ port: 1 });
+  const warnings = warn.mock.calls.map((call) => String(call.arguments[0])).join('\n');
+  assert.match(warnings, /use maxmemoryBytes\n.*"siblings".*\n.*"password".*\n.*"dir".*directory.*\n.*"port"/);
+});
+
 test('null selects the default timeout and conflict rule, as it did in release 0.3', async () => {
   const options = JSON.parse('{"timeoutMs":null,"buckets":[{"name":"sets","db":1,"conflict":null}]}') as OpenOptions;
   await using store = await open(join(root, 'nulls'), options);

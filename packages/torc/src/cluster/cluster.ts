@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { randomUUID } from 'node:crypto';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { TorcError } from '@torc/client/api/errors';
+import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
@@ -59,6 +60,8 @@ export interface ClusterOptions {
   readonly timeoutMs?: number;
 }
 
+const CLUSTER_OPTIONS: KnownOptions<ClusterOptions> = { nodes: 'other', replicas: 'other', directory: 'other', buckets: 'other', sharded: 'other', unsharded: 'other', dcs: 'other', timeoutMs: 'other' };
+
 /** The limits of an in-process cluster. They are documented in `docs/reference/limits.md`. */
 export const CLUSTER_LIMITS: {
   readonly nodes: number;
@@ -104,6 +107,7 @@ export class Cluster {
     if (!(Number.isInteger(count) && count >= 1 && count <= CLUSTER_LIMITS.nodes)) {
       throw new TorcError('invalid', `the option nodes must be an integer from 1 to ${CLUSTER_LIMITS.nodes}`);
     }
+    warnOfIgnoredOptions('cluster', options, CLUSTER_OPTIONS);
     // An empty path stands for the current directory.
     if (options.directory !== undefined && options.directory !== '') requireValidDirectory(options.directory);
     requireValidTimeout(timeoutMs);
@@ -158,7 +162,9 @@ export class Cluster {
   }
 
   /** Makes every node listen for Redis clients on a free port, and returns the address of the first. All must be up. */
-  async listen(): Promise<Listening> {
+  listen(): Promise<Listening>;
+  async listen(options?: unknown): Promise<Listening> {
+    warnOfIgnoredOptions('the listen of a whole cluster', options, {});
     const [first] = await Promise.all(this.nodes.map((node) => node.listen()));
     return first as Listening;
   }

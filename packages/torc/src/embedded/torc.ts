@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
+import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { NODE_JS_CLOCK } from '@torc/client/timers';
 import { composeNode } from '@torc/node/compose';
@@ -57,6 +58,8 @@ export interface OpenOptions {
   readonly salvage?: boolean;
 }
 
+const OPEN_OPTIONS: KnownOptions<OpenOptions> = { buckets: 'other', bucket: 'other', timeoutMs: 'other', memoryBytes: 'other', memtableBytes: 'other', maxmemoryBytes: 'other', maxmemoryPolicy: 'other', salvage: 'boolean' };
+
 /** Default timeout of a call. It is documented in `docs/reference/limits.md`. */
 const DEFAULT_TIMEOUT_MS = 5000;
 
@@ -96,6 +99,7 @@ export class Torc extends Store {
 
   /** @internal */
   static async open(directory: string | undefined, options: OpenOptions): Promise<Torc> {
+    warnOfIgnoredOptions('open', options, OPEN_OPTIONS);
     requireValidTimeout(options.timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
     const bucket = requireBucketByName(buckets, options.bucket ?? 'default');
