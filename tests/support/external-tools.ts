@@ -18,6 +18,7 @@ const manifest = JSON.stringify({
     'node-oldest': `${nodes}@20.11.0`,
     'node-22': `${nodes}@22.21.1`,
     'node-24': `${nodes}@24.11.1`,
+    npm: '12.2.3',
     pnpm: '10.20.0',
     'typescript-5': 'npm:typescript@5.9.3',
     yarn: '1.22.22',
@@ -34,18 +35,26 @@ export const COMPILERS: readonly string[] = [
   join(folder, 'node_modules', 'typescript-5', 'bin', 'tsc'),
   join(binFolder, 'tsc'),
 ];
+export const NPM_12: string = join(folder, 'node_modules', 'npm', 'bin', 'npm-cli.js');
 export const PNPM: string = join(folder, 'node_modules', 'pnpm', 'bin', 'pnpm.cjs');
 export const YARN: string = join(folder, 'node_modules', 'yarn', 'bin', 'yarn.js');
 
 /** Downloads the tools that are not cached yet. */
 export function installExternalTools(): void {
-  installDependencyOnce(folder, manifest, () => {
-    mkdirSync(folder);
-    writeFileSync(join(folder, 'package.json'), manifest);
+  installCached('external-tools', manifest);
+}
+
+/** Installs the dependencies of a package.json, unless they are cached, and returns their `node_modules` folder. */
+export function installCached(name: string, packageJson: string): string {
+  const cwd = dependencyFolder(name, packageJson);
+  installDependencyOnce(cwd, packageJson, () => {
+    mkdirSync(cwd);
+    writeFileSync(join(cwd, 'package.json'), packageJson);
     const args = ['install', '--prefer-offline', '--no-package-lock', '--loglevel=error'];
-    execFileSync('npm', args, { cwd: folder, env: environment(), timeout: LIMIT_MS });
+    execFileSync('npm', args, { cwd, env: environment(), timeout: LIMIT_MS });
     return false;
   });
+  return join(cwd, 'node_modules');
 }
 
 /** Runs a command in the environment of a user without a checkout, and returns its output. */

@@ -74,7 +74,8 @@ async function bundleEntries(entries: readonly string[], options: BuildOptions):
   });
   const sources = Object.keys(metafile.inputs).filter((path) => path.endsWith('.ts'));
   const variables = new Set(sources.flatMap((path) => topLevelVariables(readFileSync(join(root, path), 'utf8'))));
-  const edited = (code: string): string => withOriginalClassNames(withConstants(withoutMemberComments(code), variables));
+  const edited = (code: string): string =>
+    withOriginalClassNames(withConstants(withoutMemberComments(code), variables));
   return new Map(outputFiles.map(({ path, text }) => [basename(path), path.endsWith('.js') ? edited(text) : text]));
 }
 

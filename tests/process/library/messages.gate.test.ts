@@ -58,7 +58,12 @@ test('an address or a URL is no directory, unless the path says so or the direct
   const previous = process.cwd();
   process.chdir(mkdtempSync(join(root, 'paths-')));
   t.after(() => process.chdir(previous));
-  const urls = ['redis://app:secret@localhost', 'REDISS://localhost/1', 'unix:///run/torc', new URL('redis://localhost')];
+  const urls = [
+    'redis://app:secret@localhost',
+    'REDISS://localhost/1',
+    'unix:///run/torc',
+    new URL('redis://localhost'),
+  ];
   const addresses = ['localhost:1', '127.0.0.1:1,127.0.0.1:2', '[::1]:1', 'db.invalid:1/0', 'redis:6379', ':7379'];
   for (const [paths, remedy] of [
     [[...urls, ...addresses], /^(?!.*secret).*call connect\(\)/],

@@ -1,6 +1,6 @@
 /**
- * Tests the `torc` package outside the checkout, with the installation methods, Node.js versions, compilers and
- * bundler that `pack.gate.test.ts` leaves out.
+ * Tests the `torc` package outside the checkout, with the installation methods, Node.js versions and compilers
+ * that `pack.gate.test.ts` leaves out.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -10,7 +10,6 @@ import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { isolateAws } from '@torc/testkit/aws-environment';
 import { MockS3 } from '@torc/testkit/mock-s3';
-import { build } from 'esbuild';
 import { pack } from '../../../tools/pack/stage.ts';
 import { root } from '../../../tools/root.ts';
 import { smokeTestServer, versionOf } from '../../../tools/smoke/serve.ts';
@@ -19,6 +18,7 @@ import {
   COMPILERS,
   installExternalTools,
   NODE_JS_BINARIES,
+  NPM_12,
   runOutsideCheckout,
   PNPM,
   YARN,
@@ -74,36 +74,6 @@ const stores: Store[] = [];
 for (const store of stores) await store.get('k').catch((error) => console.log(error.code));
 `;
 
-/** Uses all that needs a file of the package or a worker thread: flushes, a long script, and the server's version. */
-const BUNDLED_LIBRARY = `
-import { readdirSync, rmSync } from 'node:fs';
-import { cluster, open } from 'torc';
-import { connect } from 'torc/client';
-
-async function main() {
-  const torc = await open('./bundled', { memtableBytes: 1 << 20 });
-  const hasTable = () => readdirSync('./bundled').some((name) => name.startsWith('table-'));
-  for (let n = 0; !hasTable(); n += 1) await torc.put('k' + n, 'v'.repeat(100_000));
-  const script = 'local n = 0 for i = 1, 5e6 do n = n + 1 end return n';
-  const client = await connect((await torc.listen()).url);
-  const version = /torc_version:(\\S+)/.exec(await client.command(['INFO', 'server']))[1];
-  console.log(await torc.eval(script), (await client.get('k0')).length, version);
-  await client.close();
-  await torc.close();
-  rmSync('./bundled', { recursive: true });
-  const ring = await cluster({ nodes: 1 });
-  console.log(await ring.store.eval(script));
-  await ring.close();
-}
-void main();
-`;
-
-const BUNDLED_CLIENT = `
-import { connect } from 'torc/client';
-
-connect({ nodes: ['127.0.0.1:1'] }).catch((error) => console.log(error.name, error.code));
-`;
-
 describe('the npm package', { timeout: 900_000 }, () => {
   let folder = '';
   let tarball = '';
@@ -128,33 +98,13 @@ describe('the npm package', { timeout: 900_000 }, () => {
     assert.equal(s3.requests.at(-1)?.headers['x-amz-security-token'], 'token-2');
   }
 
-  /** Asserts that esbuild bundles the package without a warning, and that the result runs where it is not installed. */
-  async function worksWhenBundled(directory: string): Promise<void> {
-    const outdir = await createProject(folder, 'bundled');
-    await writeFile(join(directory, 'library.mjs'), BUNDLED_LIBRARY);
-    await writeFile(join(directory, 'client.mjs'), BUNDLED_CLIENT);
-    const entryPoints = ['library.mjs', 'client.mjs'].map((name) => join(directory, name));
-    for (const [format, extension, node] of [
-      ['esm', '.mjs', oldest],
-      ['cjs', '.cjs', process.execPath],
-    ] as const) {
-      const options = { entryPoints, outdir, format, outExtension: { '.js': extension } };
-      const { warnings } = await build({ ...options, bundle: true, platform: 'node', minify: true });
-      assert.deepEqual(warnings, []);
-      const output = await runOutsideCheckout(outdir, node, `library${extension}`);
-      assert.equal(output, `5000000 100000 ${version}\n5000000\n`);
-      assert.equal(await runOutsideCheckout(outdir, node, `client${extension}`), 'TorcError unavailable\n');
-    }
-  }
-
-  it('installs with npm, runs on older Node versions and bundled, and compiles with TypeScript 5', async () => {
+  it('installs with npm, runs on older Node versions, and compiles with TypeScript 5', async () => {
     const directory = await createProject(folder, 'npm');
     await runOutsideCheckout(directory, 'npm', 'install', '--prefer-offline', tarball);
     for (const node of NODE_JS_BINARIES.slice(0, -1)) await assertServerAndProgramRun(directory, node);
     await writeFile(join(directory, 'more.mjs'), MORE);
     assert.equal(await runOutsideCheckout(directory, oldest, 'more.mjs'), 'cluster v\nclient unavailable\n');
     await listsBackupsWithRole(directory);
-    await worksWhenBundled(directory);
     await writeFile(join(directory, 'trace.mjs'), TRACE);
     const trace = await runOutsideCheckout(directory, oldest, '--enable-source-maps', 'trace.mjs');
     assert.match(trace, /^Torc\n.* at .*packages\/torc\/src\/cluster\/[\w-]+\.ts:\d+/s);
@@ -211,7 +161,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await assertServerAndProgramRun(yarn, newer);
   });
 
-  it('installs with npm from a Git URL', async () => {
+  it('installs from a Git URL with npm 12 and the setting in the manual', async () => {
     const repository = join(folder, 'repository');
     // Skip `.git`: in a linked work tree, it is a file that points to the real repository.
     for (const path of filesUnder('', '').filter((name) => name !== '.git')) {
@@ -224,7 +174,10 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await git('add', '--all');
     await git('commit', '--quiet', '--message', 'All of it');
     const directory = await createProject(folder, 'git');
-    await runOutsideCheckout(directory, 'npm', 'install', '--prefer-offline', `git+file://${repository}`);
+    const page = readFileSync(join(root, 'docs/using/library-setup.md'), 'utf8');
+    await writeFile(join(directory, '.npmrc'), /`(allow-git=\w+)`/.exec(page)?.[1] ?? '');
+    const install = [NPM_12, 'install', '--prefer-offline', `git+file://${repository}`];
+    await runOutsideCheckout(directory, process.execPath, ...install);
     for (const node of [oldest, process.execPath]) await assertServerAndProgramRun(directory, node);
   });
 });

@@ -60,7 +60,16 @@ export interface ClusterOptions {
   readonly timeoutMs?: number;
 }
 
-const CLUSTER_OPTIONS: KnownOptions<ClusterOptions> = { nodes: 'other', replicas: 'other', directory: 'other', buckets: 'other', sharded: 'other', unsharded: 'other', dcs: 'other', timeoutMs: 'other' };
+const CLUSTER_OPTIONS: KnownOptions<ClusterOptions> = {
+  nodes: 'other',
+  replicas: 'other',
+  directory: 'other',
+  buckets: 'other',
+  sharded: 'other',
+  unsharded: 'other',
+  dcs: 'other',
+  timeoutMs: 'other',
+};
 
 /** The limits of an in-process cluster. They are documented in `docs/reference/limits.md`. */
 export const CLUSTER_LIMITS: {

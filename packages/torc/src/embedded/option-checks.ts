@@ -1,7 +1,7 @@
 /** Checks the options that `open` and `cluster` share, for callers that the compiler does not check. */
 import { existsSync } from 'node:fs';
+import process from 'node:process';
 import { TorcError } from '@torc/client/api/errors';
-import { warnOnce } from '@torc/client/api/warnings';
 
 export function invalidOption(name: string, expected: string): TorcError {
   return new TorcError('invalid', `the option ${name} must be ${expected}`);
@@ -38,5 +38,5 @@ export function requireValidDirectory(path: unknown): void {
   const message = `the directory ${problem}. If you mean a directory of that name, start its path with ./`;
   if (!existsSync(path)) throw new TorcError('invalid', message);
   // An earlier release may have stored data there.
-  warnOnce('TORC_IGNORED_OPTION', message);
+  process.emitWarning(message, { type: 'TorcWarning', code: 'TORC_SUSPICIOUS_PATH' });
 }

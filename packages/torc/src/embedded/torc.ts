@@ -58,7 +58,16 @@ export interface OpenOptions {
   readonly salvage?: boolean;
 }
 
-const OPEN_OPTIONS: KnownOptions<OpenOptions> = { buckets: 'other', bucket: 'other', timeoutMs: 'other', memoryBytes: 'other', memtableBytes: 'other', maxmemoryBytes: 'other', maxmemoryPolicy: 'other', salvage: 'boolean' };
+const OPEN_OPTIONS: KnownOptions<OpenOptions> = {
+  buckets: 'other',
+  bucket: 'other',
+  timeoutMs: 'other',
+  memoryBytes: 'other',
+  memtableBytes: 'other',
+  maxmemoryBytes: 'other',
+  maxmemoryPolicy: 'other',
+  salvage: 'boolean',
+};
 
 /** Default timeout of a call. It is documented in `docs/reference/limits.md`. */
 const DEFAULT_TIMEOUT_MS = 5000;
