@@ -20,15 +20,12 @@ export const SOURCE_MAP_LINK: RegExp = /\/\/# sourceMappingURL\S+\n$/;
  * because it has a source map and finds the native LZ4 library.
  */
 export function workerModuleUrl(path: WorkerModule): string {
-  // The variable also stops bundlers from taking the URLs below for assets.
-  const here = import.meta.url;
   const name = basename(path);
   const source = workerSourceOf(name);
-  if (source === undefined) return new URL(path + extname(here), here).href;
-  // In an application's CommonJS bundle, `here` is undefined and the URL is invalid.
-  const file = (): URL => new URL(`${name}.js`, here);
-  const found = fallbackOnSystemError('', () => readFileSync(file(), 'utf8'));
-  if (found.replace(SOURCE_MAP_LINK, '') === source) return file().href;
+  if (source === undefined) return siblingUrl(path + extname(import.meta.url));
+  const file = siblingUrl(`${name}.js`);
+  const found = fallbackOnSystemError('', () => readFileSync(new URL(file), 'utf8'));
+  if (found.replace(SOURCE_MAP_LINK, '') === source) return file;
   // Without a name, every line of a stack trace would contain the whole URL.
   return `data:text/javascript;base64,${Buffer.from(`${source}//# sourceURL=torc/${name}.js`).toString('base64')}`;
 }
@@ -41,4 +38,12 @@ export function workerEntryUrl(path: WorkerModule): URL {
   const module = workerModuleUrl(path);
   if (!process.execArgv.some((flag) => flag.startsWith('--input-type'))) return new URL(module);
   return new URL(`data:text/javascript,${encodeURIComponent(`import ${JSON.stringify(module)};`)}`);
+}
+
+/**
+ * Avoids `new URL(path, import.meta.url)`, which bundlers take for an asset. In an application's CommonJS bundle,
+ * `import.meta` is empty and the result is no valid URL.
+ */
+function siblingUrl(path: string): string {
+  return ((import.meta.url as string | undefined) ?? '').replace(/[^/]*$/, path);
 }
