@@ -1,12 +1,14 @@
 /** A program that never closes its store exits when it has no more work, and not earlier. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import { torcMainFile } from '@torc/testkit/processes/torc-command';
+import { open } from 'torc';
 
 const cwd = mkdtempSync(join(tmpdir(), 'torc-exit-'));
 after(() => rmSync(cwd, { recursive: true }));
@@ -61,4 +63,18 @@ test("a cluster's stops, restarts and elections finish", () => {
     ring.cut([ring.node(1)], ring.nodes);
     await ring.node(1).stop();`);
   assert.equal(output, '1\n');
+});
+
+test('a network client exits after its waits and its writes', async () => {
+  await using server = await open();
+  const program = `
+    import { connect } from '${new URL('client.js', pathToFileURL(torcMainFile())).href}';
+    const store = await connect('${(await server.listen()).url}');
+    const subscription = await store.subscribe('news');
+    setTimeout(() => store.publish('news', 'v'), 100).unref();
+    for await (const message of subscription) break;
+    await store.list('jobs').shift({ waitMs: 100 });
+    void store.put('k', 'v');`;
+  await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program], { timeout: 60_000 });
+  assert.equal(String(await server.get('k')), 'v');
 });

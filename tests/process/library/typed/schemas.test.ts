@@ -123,7 +123,9 @@ it('an update is refused if it copies a transformed value, or changes a computed
   );
 });
 
-it('schemas that rename or compute properties still work without encode', async () => {
+it('schemas that normalize, rename or compute properties still work without encode', async () => {
+  const cases = z.object({ a: z.string().toUpperCase(), b: z.string().toLowerCase() });
+  assert.equal(await updated(cases, '{"a":"x","b":""}', ({ a }) => ({ a, b: a })), '{"a":"x","b":"x"}');
   const renamed = z.object({ n_a: z.number(), n_b: z.number().optional() }).transform((n) => ({ a: n.n_a, b: n.n_b }));
   assert.equal(await updated(renamed, '{"n_a":1,"n_b":1}', ({ a }) => ({ n_a: a + 1 })), '{"n_a":2}');
   const view = store.json('', { schema: z.object({ n: z.number() }).transform(({ n }) => ({ n, twice: 2 * n })) });

@@ -44,7 +44,7 @@ export interface ValueUpdate {
 }
 
 /** `serialize` validates an input, and returns a result with the schema's output. Throws `InvalidValue`. */
-export function* serializeUpdate<R extends { readonly value: unknown }>(
+export function* serializeUpdate<R extends { readonly value: unknown; readonly hidden?: readonly Difference[] }>(
   schema: StandardSchema,
   update: ValueUpdate,
   serialize: (input: unknown) => SchemaRuns<R>,
@@ -64,7 +64,8 @@ export function* serializeUpdate<R extends { readonly value: unknown }>(
       const result = yield* serialize(input);
       const read = {
         stored,
-        transformed,
+        // A normalization, whose result is stored, does no harm if it is applied again.
+        transformed: (result.hidden?.length ?? 0) > 0 ? transformed : new Set(),
         input,
         output: copyTree(result.value),
         isRewritten: firstError !== undefined,
@@ -86,7 +87,7 @@ export function* serializeUpdate<R extends { readonly value: unknown }>(
   const hidden = differencesOf(input, encoded).filter(({ to }) => to === undefined);
   const read = yield* propertiesRead(schema, input, hidden);
   const migrated = (yield* attempt(withChanges(input, [...read]))) ?? (yield* attempt(withChanges(input, hidden)));
-  if (migrated === undefined) throw firstError;
+  if (migrated === undefined) throw firstError as InvalidValue;
   return migrated;
 }
 
