@@ -108,7 +108,13 @@ export function leavesOf(value: unknown): unknown[] {
 /** Whether `to` has the elements of `from`, possibly edited, in another order. */
 export function isReordered(from: readonly unknown[], to: readonly unknown[]): boolean {
   const sources = matchElements(from, to);
-  return !sources.includes(undefined) && sources.some((source, at) => source !== at);
+  if (sources.includes(undefined) || sources.every((source, at) => source === at)) return false;
+  // Small numbers that a schema has transformed may equal those of another element by chance.
+  return sources.every((source, at) => {
+    const [old, fresh] = [new Set(traitsOf(from[source as number])), traitsOf(to[at])];
+    const shared = fresh.filter((trait) => old.has(trait));
+    return source === at || 2 * shared.length > Math.min(old.size, fresh.length) || shared.some(isDistinctive);
+  });
 }
 
 /**
@@ -157,8 +163,7 @@ export function matchElements(
     const [owner, other] = new Set(traits.flatMap((trait) => owners.get(trait) ?? []));
     return other === undefined ? owner : undefined;
   };
-  // Strings and long numbers come first, because a small number is often a position that has been reassigned.
-  match((at) => ownerOf(fresh[at]?.filter((trait) => trait.endsWith('"') || /^\d{7}$/.test(trait.slice(-7)))));
+  match((at) => ownerOf(fresh[at]?.filter(isDistinctive)));
   match((at) => ownerOf(fresh[at]));
 
   if (from.length === to.length) match((at) => (mayBeEdited(old[at] ?? [], fresh[at] ?? []) ? at : undefined));
@@ -170,6 +175,11 @@ function traitsOf(value: unknown, path = ''): string[] {
   if (isContainer(value)) return Object.entries(value).flatMap(([name, child]) => traitsOf(child, `${path}.${name}`));
   if (typeof value === 'string' || types.isDate(value)) return [`${path}=${JSON.stringify(value)}`];
   return typeof value === 'number' || typeof value === 'boolean' || value === null ? [`${path}=${value}`] : [];
+}
+
+/** Whether the trait is a string, a long number or an id. A small number is often a position that is reassigned. */
+function isDistinctive(trait: string): boolean {
+  return /"$|\d{7}$/.test(trait.slice(-7)) || ID_NAMES.some((name) => trait.startsWith(`.${name}=`));
 }
 
 /** An element in which all of several leaves have changed is taken for a new one. */
