@@ -17,6 +17,8 @@ import { benchLatency } from './latency/latency.ts';
 import { LATENCY_COMMAND } from './latency/options.ts';
 import { benchLibrary } from './library/library.ts';
 import { LIBRARY_COMMAND } from './library/options.ts';
+import { OVERLOAD_COMMAND } from './overload/options.ts';
+import { benchOverload } from './overload/overload.ts';
 import { benchProfile } from './profile/profile.ts';
 import { PROFILE_COMMAND } from './profile/options.ts';
 import { benchPubSub } from './pubsub/pubsub.ts';
@@ -50,6 +52,7 @@ export function benchProgram(): Command {
     ENGINE_COMMAND.create(benchEngine),
     SIZE_COMMAND.create(benchSize),
     FAILOVER_COMMAND.create(benchFailover),
+    OVERLOAD_COMMAND.create(benchOverload),
     RECOVERY_COMMAND.create(benchRecovery),
   ];
   for (const benchmark of benchmarks) program.addCommand(benchmark);

@@ -5,6 +5,8 @@
  *    (`block`). Only this node is delayed, not the rest of the simulation.
  * 2. A timer that becomes due while its node is blocked runs when the block ends. `lagMs` reports the delay.
  * 3. After `kill`, no callback of this clock ever runs again.
+ * 4. CPU time (`compute`) blocks the node too, but does not end its turn. The events that became due during one turn
+ *    thus form the next, and a busy node has larger batches, as a real one does.
  *
  * The wall clock is `startMs + rate * time + offset`. A jump changes the offset in either direction.
  */
@@ -29,6 +31,10 @@ export class SimClock implements Clock {
   #wallOffsetMs = 0;
   #blockedUntilMs = 0;
   #lagMs = 0;
+  #cpuMs = 0;
+  /** The scheduler's time at the last turn that used CPU time. */
+  #computingTurnMs: number | undefined;
+  #isEndingTurn = false;
   #alive = true;
 
   constructor(scheduler: Scheduler, options: SimClockOptions = {}) {
@@ -46,9 +52,9 @@ export class SimClock implements Clock {
     return Math.floor(this.#wallStartMs + this.monotonicMs() * this.#wallRate + this.#wallOffsetMs);
   }
 
-  /** Simulated code takes no time, and a blocked node is waiting. */
+  /** Only `compute` counts. A node that is otherwise blocked is waiting. */
   cpuMs(): number {
-    return 0;
+    return this.#cpuMs;
   }
 
   lagMs(): number {
@@ -65,7 +71,7 @@ export class SimClock implements Clock {
       if (!this.#alive || !isWanted) return;
       const nowMs = this.scheduler.nowMs();
       if (nowMs === dueMs && this.#slack?.defers(delayMs, fire) === true) return;
-      if (nowMs < this.#blockedUntilMs) {
+      if (nowMs < this.#blockedUntilMs && nowMs !== this.#computingTurnMs) {
         pending = this.scheduler.at(this.#blockedUntilMs, fire);
         return;
       }
@@ -83,9 +89,25 @@ export class SimClock implements Clock {
 
   onTurnEnd(callback: () => void): void {
     if (!this.#alive) return;
+    if (this.#isEndingTurn && this.#computingTurnMs === this.scheduler.nowMs()) {
+      // The next turn begins when this one's CPU time has passed, and reads its input first.
+      return void this.setTimer(0, () => this.onTurnEnd(callback));
+    }
     this.scheduler.onTurnEnd(() => {
-      if (this.#alive) callback();
+      this.#isEndingTurn = true;
+      try {
+        if (this.#alive) callback();
+      } finally {
+        this.#isEndingTurn = false;
+      }
     });
+  }
+
+  /** Charges CPU time to the current turn. */
+  compute(ms: number): void {
+    this.#computingTurnMs = this.scheduler.nowMs();
+    this.#cpuMs += ms;
+    this.block(ms);
   }
 
   /** Blocks this node for `ms`, like a long synchronous step. */

@@ -99,11 +99,14 @@ export class SimSocket extends EventEmitter {
   /** Delivers a reply to the client immediately, without backpressure. */
   readonly write: (bytes: Uint8Array) => void;
   readonly #clock: Clock;
+  readonly #onDestroy: (() => void) | undefined;
 
-  constructor(clock: Clock, write: (bytes: Uint8Array) => void) {
+  /** `onDestroy` tells the client of the end. Unlike the event `close`, it is also called if the node was killed. */
+  constructor(clock: Clock, write: (bytes: Uint8Array) => void, onDestroy?: () => void) {
     super();
     this.#clock = clock;
     this.write = write;
+    this.#onDestroy = onDestroy;
   }
 
   /** Passes a client's bytes to the server in its next turn. */
@@ -126,7 +129,9 @@ export class SimSocket extends EventEmitter {
   }
 
   destroy(): void {
-    if (!this.destroyed) this.#clock.setTimer(0, () => this.emit('close'));
+    if (this.destroyed) return;
     this.destroyed = true;
+    this.#clock.setTimer(0, () => this.emit('close'));
+    this.#onDestroy?.();
   }
 }

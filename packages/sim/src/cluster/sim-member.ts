@@ -25,6 +25,7 @@ import { createEnginePorts } from '../runs/engine-setup.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
 import type { DbAndKey } from './buckets.ts';
+import { chargeCommands, chargeMessages, type CpuCosts } from './cpu-costs.ts';
 import { SimMemberRespServer, COMMAND_TIMEOUT_MS, type SimServerSettings } from './member-resp-server.ts';
 import { ReplyRecordingConnection } from './reply-recording-connection.ts';
 import type { RequestResult, SimRequest } from './requests.ts';
@@ -44,6 +45,8 @@ export interface MemberOverrides {
   readonly membership?: Pick<JoinRingOptions, 'drainMs' | 'partitionsPerMember' | 'withoutMajority'>;
   readonly server?: SimServerSettings;
   readonly diskFaults?: Partial<FaultRates>;
+  /** Without costs, code takes no time. */
+  readonly cpu?: CpuCosts;
   readonly wrapTransport?: ((transport: Transport, id: string) => Transport) | undefined;
 }
 
@@ -225,6 +228,7 @@ export class SimMember {
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
       server = new SimMemberRespServer(member, clock, random.fork(`server ${incarnation}`), overrides.server);
+      if (overrides.cpu !== undefined) chargeCommands(member, server.resp.runner, clock, overrides.cpu);
       if (incarnation === this.#incarnation && disk.crashed === undefined)
         [this.#member, this.#server] = [member, server];
     } catch (error) {
@@ -314,7 +318,8 @@ export class SimMember {
       transport: (identity) => {
         const features = identity.features.filter((feature) => !this.lacks.includes(feature));
         const opened = network.open({ host, clock, identity: { ...identity, features } });
-        return overrides.wrapTransport?.(opened, this.id) ?? opened;
+        const charged = overrides.cpu === undefined ? opened : chargeMessages(opened, clock, overrides.cpu);
+        return overrides.wrapTransport?.(charged, this.id) ?? charged;
       },
       ...overrides.membership,
     };

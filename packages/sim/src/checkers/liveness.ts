@@ -1,0 +1,44 @@
+/**
+ * Checks that an overload ends when its cause ends: within a bound, the ring serves a light load without errors, and
+ * once that load stops too, it has no work left.
+ */
+
+/** The time after an overload in which the ring may still work off its backlog. */
+export const RECOVERY_MS = 10_000;
+
+/** Requests at the edges of a phase count for its neighbours, so the served share is not exact. */
+const MIN_SERVED_SHARE = 0.9;
+
+/** The requests that have ended in one phase of a load. */
+export interface LoadCounts {
+  durationMs: number;
+  succeeded: number;
+  /** Requests that found all connections busy. */
+  dropped: number;
+  /** Failed requests by error code. */
+  errors: Record<string, number>;
+}
+
+export interface RecoveryObservation {
+  /** The light load that began `RECOVERY_MS` after the overload. */
+  readonly recovered: LoadCounts & { readonly offeredPerSecond: number };
+  /** The numbers of hints, locks, waiting commands and the like, after all load has ended. */
+  readonly leftovers: Readonly<Record<string, number>>;
+}
+
+export function servedPerSecond({ succeeded, durationMs }: LoadCounts): number {
+  return (1000 * succeeded) / durationMs;
+}
+
+export function livenessViolations({ recovered, leftovers }: RecoveryObservation): string[] {
+  const when = `${RECOVERY_MS / 1000} s after the overload`;
+  const [served, offered] = [servedPerSecond(recovered), recovered.offeredPerSecond];
+  const violations = Object.entries(recovered.errors).map(([code, count]) => `${when}, ${count} requests got ${code}`);
+  if (!(served > MIN_SERVED_SHARE * offered)) {
+    violations.push(`${when}, ${served.toFixed(1)} of ${offered.toFixed(1)} requests a second succeeded`);
+  }
+  for (const [what, count] of Object.entries(leftovers)) {
+    if (count !== 0) violations.push(`the idle ring still has ${count} ${what}`);
+  }
+  return violations;
+}
