@@ -17,6 +17,7 @@ export function interceptLeaders(real: RouterApi, actor: number): InterceptedLea
     get allowsTransactions() {
       return real.allowsTransactions;
     },
+    isSaturatedFor: (oldest) => real.isSaturatedFor(oldest),
     enableFastPath: () => void Object.assign(leaders, { local: real.local }),
     leads: (partition) => real.leaderOf(partition) === actor,
     run: (request) =>

@@ -117,6 +117,8 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   mayRunLeaderless = false;
   leaderless: LeaderlessRequestProgress | undefined = undefined;
   isFinished = false;
+  /** Whether it waits for a leader, a lock or a follower, and so is no part of the ring's load. */
+  isStalled = false;
 
   /** The neighbours in the request's chain (`routing/request-chain.ts`). */
   previous: RoutedRequest | undefined = undefined;
@@ -323,6 +325,11 @@ export interface RouterApi {
   pauseOf(db: number): Promise<undefined> | undefined;
   /** Sends a request to its partition's leader. The request may complete before this call returns. */
   run(request: RoutedRequest): void;
+  /**
+   * Whether a client whose oldest pending request is `oldest` should start no other, because the node has as many in
+   * progress as the ring can complete in good time. Stalled requests count only against the clients that have one.
+   */
+  isSaturatedFor(oldest: RoutedRequest | undefined): boolean;
   /** Whether a request that follows this pending one now would travel with it, and not wait for its outcome. */
   mayFollow(request: RoutedRequest): boolean;
   /**

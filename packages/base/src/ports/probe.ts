@@ -159,6 +159,8 @@ export const PLANTED_BUGS = [
   'copies-ignore-flush',
   'stamps-stay-below-flush',
   'transactions-ignore-absent-member',
+  'routed-requests-unlimited',
+  'key-competitors-unlimited',
   'resolve-ranks-now',
   'hint-leaves-write',
   'old-hint-cancels',

@@ -38,12 +38,12 @@ const MAX_INLINE_RESTARTS = 16;
 export class CrossSlotCall implements CrossSlotCommand {
   readonly db: number;
   readonly position: number;
+  readonly keys: readonly EngineKey[];
   readonly hasScripts: boolean;
   isLong = false;
   readonly #call: Call;
   readonly #command: Command;
   readonly #transaction: Transaction<Command> | undefined;
-  readonly #keys: readonly EngineKey[];
   readonly #encodeResult: () => Uint8Array;
   readonly #scriptCalls = new ScriptCallCounter();
   #longRun: KeyLock | undefined;
@@ -57,9 +57,9 @@ export class CrossSlotCall implements CrossSlotCommand {
     this.#command = command;
     this.#encodeResult = encodeResult;
     this.#transaction = call.session.transaction;
-    this.#keys = commandKeys(command, call);
-    this.db = this.#keys[0]?.bucket ?? this.#transaction?.queue[0]?.db ?? call.db;
-    this.position = scriptContext?.position ?? this.#keys[0]?.position ?? 0;
+    this.keys = commandKeys(command, call);
+    this.db = this.keys[0]?.bucket ?? this.#transaction?.queue[0]?.db ?? call.db;
+    this.position = scriptContext?.position ?? this.keys[0]?.position ?? 0;
     this.hasScripts = scriptContext !== undefined;
   }
 
@@ -76,7 +76,7 @@ export class CrossSlotCall implements CrossSlotCommand {
     let effects: CommandEffects | undefined;
     try {
       this.#requireSupported(commands);
-      for (const key of this.#keys) records.request(key);
+      for (const key of this.keys) records.request(key);
       effects = await this.#runUntilComplete(records);
     } catch (error) {
       const isBlocked = error === TRANSACTION_ABORTED && records.transaction.hasMetBusyScript;
@@ -92,7 +92,7 @@ export class CrossSlotCall implements CrossSlotCommand {
   #requireSupported(commands: readonly Command[]): void {
     if (commands.some(({ optionsAt }) => optionsAt !== undefined)) throw new TorcLimitError(VERSIONS_ACROSS_SLOTS);
     const isSupported = ({ bucket }: EngineKey): boolean => supportsCrossSlotCommands(this.#call, bucket);
-    if (!commands.every(worksOnAcquiredRecords) || !this.#keys.every(isSupported)) {
+    if (!commands.every(worksOnAcquiredRecords) || !this.keys.every(isSupported)) {
       throw new TorcLimitError(CROSS_DATABASE_ERROR);
     }
   }

@@ -17,6 +17,7 @@
  * 7. The steps of transactions are exempt from rule 1, because hints and commands may be waiting for them.
  */
 // oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
+import { assert } from '@torc/base/assert';
 import {
   type StallWarningTracker,
   estimateEventLoopStallMs,
@@ -64,6 +65,7 @@ import {
   TOO_LARGE,
   unavailable,
 } from './request-failures.ts';
+import { RequestWindow } from './request-window.ts';
 import type { TransactionHandler } from './transaction-handler.ts';
 import { UnresponsiveLeaderDetector } from './unresponsive-leader-detector.ts';
 
@@ -134,6 +136,7 @@ export class CommandCoordinator {
   readonly held: Map<number, RoutedRequest[]> = new Map();
   readonly #leaderless = new Set<LeaderlessRequestProgress>();
   readonly #leaderTimeout = new UnresponsiveLeaderDetector();
+  readonly #window = new RequestWindow();
   readonly #expiry: EarliestDeadline;
   /**
    * The partitions whose commands are waiting until this node's earlier hinted writes have been delivered to the
@@ -145,6 +148,7 @@ export class CommandCoordinator {
   /** The requests that have become the first of their chains in this event-loop turn, and have yet to start. */
   readonly #due: RoutedRequest[] = [];
   #count = 0;
+  #stalledCount = 0;
 
   constructor(deps: CommandCoordinatorDeps) {
     this.#deps = deps;
@@ -153,6 +157,11 @@ export class CommandCoordinator {
 
   get open(): number {
     return this.#open.size;
+  }
+
+  /** See `RouterApi.isSaturatedFor`. */
+  isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
+    return this.#window.isFilledBy(this.#open.size - (oldest?.isStalled === true ? 0 : this.#stalledCount));
   }
 
   /** Whether the partition has commands waiting for a leader. New commands must queue behind them. */
@@ -191,6 +200,7 @@ export class CommandCoordinator {
     request.receivedMs = this.#leaderTimeout.awakeMs;
     request.sentMs = request.receivedMs;
     this.#open.add(request.count, request);
+    this.#window.onStarted(request.count, this.#open.size);
     this.#expiry.expireBy(request.deadlineMs);
     if (request.previous === undefined) return this.#start(request);
     insertIntoRequestChain(request, request.previous);
@@ -299,11 +309,13 @@ export class CommandCoordinator {
   tick(nowMs: number): void {
     const { busy, node, routes } = this.#deps;
     this.#leaderTimeout.tick(nowMs);
+    this.#window.tick(nowMs);
     for (const request of this.#behindOtherHints.splice(0)) if (!request.isFinished) this.#start(request);
     if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
     this.#open.forEach((request) => {
       const { at, partition, sentMs, leaderless } = request;
+      if (request.previous?.isStalled === true) this.#setStalled(request, true);
       if (leaderless !== undefined || (at === undefined && request.previous !== undefined)) return;
       if (at !== undefined && at !== node && busy.isBusy(at, nowMs)) this.#leaderTimeout.onMessage(at);
       // A `WAIT` request may be delayed by a slow follower, so its delay does not show that the leader is unresponsive.
@@ -441,6 +453,7 @@ export class CommandCoordinator {
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
     if (writes && !request.isRetry) request.firstSentStamp = this.#deps.stamp();
     else if (!writes && request.isRetry) request.firstSentStamp = sendTimestampOfNextWriteInChain(request);
+    this.#setStalled(request, isReplicaCountQuery(request));
     request.at = to;
     request.gap = gap;
     request.attempt += 1;
@@ -484,6 +497,7 @@ export class CommandCoordinator {
     if (leaderless === 'never') request.mayRunLeaderless = false;
     if (typeof leaderless === 'string') return false;
     this.#deps.counts.routed(request.writes ? 'write' : 'read', 'here');
+    this.#setStalled(request, false);
     request.leaderless = leaderless;
     this.#leaderless.add(leaderless);
     leaderless.begin();
@@ -516,7 +530,13 @@ export class CommandCoordinator {
     this.#end(request, request.mayHaveWritten ? unknownOutcome(KEY_IN_DOUBT) : unavailable(request, KEY_IN_DOUBT));
   }
 
+  #setStalled(request: RoutedRequest, isStalled: boolean): void {
+    this.#stalledCount += Number(isStalled) - Number(request.isStalled);
+    request.isStalled = isStalled;
+  }
+
   #onStillRunning(request: RoutedRequest): void {
+    this.#setStalled(request, true);
     request.sentMs = this.#leaderTimeout.awakeMs;
     request.deadlineMs = Math.max(request.deadlineMs, this.#deps.clock.monotonicMs() + EXTENSION_MS);
   }
@@ -538,6 +558,7 @@ export class CommandCoordinator {
 
   /** Makes a request wait whose last attempt has not run. The requests that were sent behind it have not run either. */
   #hold(request: RoutedRequest): void {
+    this.#setStalled(request, !request.isFinished);
     markAsUnsent(request);
     if (request.previous !== undefined) return;
     const { partition } = request;
@@ -587,7 +608,11 @@ export class CommandCoordinator {
   /** Returns the request that has become the first of its chain, if any. */
   #endOne(request: RoutedRequest, outcome: RequestOutcome): RoutedRequest | undefined {
     request.isFinished = true;
+    this.#setStalled(request, false);
     this.#open.take(request.count);
+    assert(this.#stalledCount <= this.#open.size, 'only an open request can be stalled');
+    if (outcome.outcome === 'answered')
+      this.#window.onAnswered(request.count, this.#leaderTimeout.awakeMs - request.sentMs);
     if (request.leaderless !== undefined) {
       request.leaderless.close();
       this.#leaderless.delete(request.leaderless);

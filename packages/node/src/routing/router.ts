@@ -18,7 +18,7 @@ import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
 import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
 import { HintRecordBuilder } from '../hints/hint-record-builder.ts';
-import { ALL_SLOTS, hintedSlotsOf } from '../hints/hinted-slots.ts';
+import { hintedSlotsOf } from '../hints/hinted-slots.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
 import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
@@ -30,7 +30,6 @@ import {
   type NoMajorityPolicy,
   type RouterApi,
   isClientCommand,
-  type SlotRanges,
 } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { rejectedOutcome } from '../outcome.ts';
@@ -155,7 +154,7 @@ export class Router implements RouterApi, ReplicationObserver {
       busy: peers.busy,
       stamp: () => stamps.advance(),
       hints: () => deps.leadership()?.hints ?? { serial: Infinity, areDelivered: () => deps.store.hinted.count === 0 },
-      hintedSlots: (serial) => this.#hintedSlots(serial),
+      hintedSlots: (serial) => hintedSlotsOf(leaders, serial),
       sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
       send: (to, request, sentMs) => {
         if (to !== node) request.place = this.#forwarding.send(to, request);
@@ -205,6 +204,12 @@ export class Router implements RouterApi, ReplicationObserver {
    */
   get open(): number {
     return this.#coordinator.open;
+  }
+
+  isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
+    return (
+      this.#coordinator.isSaturatedFor(oldest) && !this.#deps.node.ports.probe.planted('routed-requests-unlimited')
+    );
   }
 
   get holdsCommands(): boolean {
@@ -362,13 +367,6 @@ export class Router implements RouterApi, ReplicationObserver {
   #onSteppedDown(partition: number): void {
     this.#executor.steppedDown(partition);
     this.#deps.transactions().onTermEnd((other) => other === partition);
-  }
-
-  /** All slots count as hinted while the hints cannot be examined. */
-  #hintedSlots(serial: number): SlotRanges {
-    const { leadership, partitions, hintCount } = this.#deps.leaders;
-    if (leadership === undefined) return hintCount === 0 ? [] : ALL_SLOTS;
-    return hintedSlotsOf(leadership.hints, partitions, serial);
   }
 
   #share(deps: RouterDeps): Shared {

@@ -1,4 +1,5 @@
 /** The interface between the primary of a command across slots, and the code that runs Redis commands. */
+import type { EngineKey } from '@torc/storage/key';
 import type { AcquiredRecords } from './acquired-records.ts';
 import type { CommandEffects } from './command-effects.ts';
 
@@ -18,6 +19,8 @@ export interface CrossSlotCommand {
   readonly db: number;
   /** A ring position in the slot to which the command was routed. */
   readonly position: number;
+  /** The keys that the command names. A script may use others too. */
+  readonly keys: readonly EngineKey[];
   readonly hasScripts: boolean;
   /** Whether it has turned out to need a long run. */
   readonly isLong: boolean;

@@ -18,6 +18,13 @@ export const MAX_FETCHES_PER_COMMAND = 2048;
 /** Further commands wait until one of these has ended. */
 export const MAX_RUNNING_COMMANDS = 1024;
 
+/** The same for the commands that name one key. Only the first `MAX_ADMITTED_KEYS` keys of a command count. */
+export const MAX_COMPETITORS_PER_KEY = 4;
+export const MAX_ADMITTED_KEYS = 64;
+
+/** Further commands on a key are refused. The queue would otherwise grow with clients that give up and reconnect. */
+export const MAX_WAITERS_PER_KEY = 2048;
+
 /** The share of `--memory` for the records and changes of a node's running commands. */
 export const MEMORY_SHARE: number = 1 / 4;
 

@@ -5,6 +5,7 @@
  *    refused.
  * 2. An intent is applied and deleted in one entry.
  * 3. A prepared lock and its stored intent exist together.
+ * 4. A waiting `acquire` ends with its lock. Otherwise that of an aborted transaction would lock its keys again.
  */
 import type { Advice } from '@torc/base/advice';
 import { assert } from '@torc/base/assert';
@@ -49,6 +50,8 @@ export interface ParticipantDeps {
 export class Participant {
   readonly #deps: ParticipantDeps;
   readonly #locks: SlotLocks;
+  /** The lock of each `acquire` that has had to wait. */
+  readonly #waitingLocks = new WeakMap<object, SlotLock>();
   readonly #view = new RecordView();
 
   constructor(deps: ParticipantDeps) {
@@ -57,14 +60,18 @@ export class Participant {
     this.#locks.mergeUnderIntent = (key, rank, merge) => this.#mergeHint(key, rank, merge);
   }
 
-  /** Returns a promise if the request must be repeated after a wait. Throws as `Engine.read` does. */
-  acquire(slot: SlotId, partition: number, request: Acquire): TransactionResponse | Promise<unknown> {
+  /**
+   * Returns a promise if the request must be repeated after a wait, with the same `identity`. Throws as `Engine.read`
+   * does.
+   */
+  acquire(slot: SlotId, partition: number, request: Acquire, identity: object): TransactionResponse | Promise<unknown> {
     const { node } = this.#deps;
     const { table } = this.#locks;
     const { transaction, token } = request;
     const held = table.find(slot, transaction.id);
     const hasEnded = token !== undefined && this.intactLock(slot, transaction.id, token) === undefined;
     if (held?.written !== undefined || (hasEnded && !node.ports.probe.planted('lock-without-token'))) return LOCK_ENDED;
+    if ((this.#waitingLocks.get(identity) ?? held) !== held) return LOCK_ENDED;
     const pause = this.#deps.pauses.queueOf(partition);
     if (pause !== undefined) return pause.wait(transaction.stamp);
     const drain = this.#locks.drainOf(slot, partition);
@@ -79,6 +86,7 @@ export class Participant {
     }
     const lock = held ?? table.open({ transaction, slot, partition, token: this.#deps.uniqueId() });
     const obstacle = table.extend(lock, request.keys)?.queue;
+    if (obstacle !== undefined) this.#waitingLocks.set(identity, lock);
     if (obstacle?.isBusy === true) return BUSY;
     if (obstacle !== undefined) return obstacle.isInDoubt ? IN_DOUBT : obstacle.wait(transaction.stamp);
     const acquired = readAcquiredKeys(node, keys, request);

@@ -7,6 +7,8 @@
  * 2. One entry has the primary's own writes, the commit record, the request id and the reply.
  * 3. The reply is sent when all participants have applied their writes, so an acknowledged write is an ordinary record.
  * 4. Once that entry is logged, the sender is never told that the command has not run.
+ * 5. A command that waits for admission has no locks, and its deadline starts anew whenever one before it succeeds,
+ *    up to the long deadline.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import {
@@ -24,12 +26,14 @@ import type { RoutedRequest } from '../request.ts';
 import type { ResultKind } from '../routing/command-codec.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { TransactionExecutor } from '../routing/transaction-handler.ts';
+import { keyNameOf } from '../store/slot-locks.ts';
 import { sleep } from '../time/sleep.ts';
 import { AcquiredRecords } from './acquired-records.ts';
 import { OUTCOME_ENCODING } from './codec.ts';
 import type { CommandEffects } from './command-effects.ts';
 import type { CrossSlotCommand } from './cross-slot-command.ts';
-import { CHECK_INTERVAL_MS, DEADLINE_MS, LARGE_BYTES } from './limits.ts';
+import type { KeyAdmission } from './key-admission.ts';
+import { CHECK_INTERVAL_MS, DEADLINE_MS, LARGE_BYTES, MAX_ADMITTED_KEYS } from './limits.ts';
 import { type Participant, requireIntentFits } from './participant.ts';
 import { refusalOf, refused } from './refusal.ts';
 import type { Resolver } from './resolver.ts';
@@ -39,6 +43,7 @@ import type { SlotMessenger } from './slot-messenger.ts';
 import type { StoredRecord, StoredRecords } from './stored-records.ts';
 
 const TIMED_OUT = refused('unavailable', 'the keys could not all be locked before the deadline; nothing was written');
+const TOO_MANY_WAITERS = refused('unavailable', 'too many commands wait for one of the keys; nothing was written');
 
 /** Counters since the node started, for the commands whose primary it was. */
 export interface TransactionCounts {
@@ -59,6 +64,7 @@ export interface PrimaryRunDeps {
   readonly counts: TransactionCounts;
   /** The ids of the transactions that have been started here, and have not ended. */
   readonly open: Map<string, Transaction>;
+  readonly admission: KeyAdmission<PrimaryRun>;
   readonly queue: RunQueue<PrimaryRun>;
   readonly upgrade: Pick<DataFormatUpgrade, 'attempt' | 'isDone' | 'obstacle'>;
   partitions(): Partitions;
@@ -75,6 +81,7 @@ export class PrimaryRun {
   readonly #stamp: number;
   readonly #pending = new Set<RoutedRequest>();
   #records: AcquiredRecords | undefined;
+  readonly #arrivedMs: number;
   #beganMs: number;
   /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
   #waitingSinceMs: number | undefined;
@@ -90,7 +97,8 @@ export class PrimaryRun {
     this.#deps = deps;
     this.request = request;
     this.#command = command;
-    this.#beganMs = deps.node.ports.clock.monotonicMs();
+    this.#arrivedMs = deps.node.ports.clock.monotonicMs();
+    this.#beganMs = this.#arrivedMs;
     this.#stamp = request.firstSentStamp || deps.node.stamps.advance();
     this.#isLarge = request.body.length > LARGE_BYTES;
   }
@@ -98,6 +106,8 @@ export class PrimaryRun {
   async run(): Promise<void> {
     const { counts, node, open, queue, upgrade } = this.#deps;
     if (!upgrade.isDone) await this.#awaitUpgrade();
+    const admitted = this.#enterAdmission();
+    if (admitted !== undefined) await admitted;
     while (!this.#hasEnded) {
       if (this.#mustQueue) {
         queue.leave(this);
@@ -130,7 +140,9 @@ export class PrimaryRun {
 
   /** Enforces the deadline, and tells the sender that the command is in progress. Call it regularly. */
   check(nowMs: number): void {
-    if (this.#isPaused) this.#beganMs = nowMs;
+    const { admission } = this.#deps;
+    const progressMs = Math.min(admission.progressMsFor(this), this.#arrivedMs + DEADLINE_MS.long - DEADLINE_MS.short);
+    this.#beganMs = this.#isPaused ? nowMs : Math.max(this.#beganMs, progressMs);
     const lacksLeader = [...this.#pending].some(({ at }) => at === undefined);
     // The long deadline allows for the command's own work. It is no reason to wait longer for a failover.
     const isWaiting = lacksLeader || (this.#isLogged && !this.#isLarge);
@@ -138,6 +150,7 @@ export class PrimaryRun {
     const deadlineMs = Math.min(this.#deadlineMs(), (this.#waitingSinceMs ?? nowMs) + DEADLINE_MS.short);
     if (nowMs >= deadlineMs) return this.#isLogged ? this.#end('unknown') : this.#refuse(this.#timeout());
     this.request.reportRunning();
+    if (lacksLeader || this.#command.isLong) this.#admitNext();
     if (this.#records === undefined) return;
     const { transaction } = this.#records;
     transaction.isBusy = this.#command.isBusy;
@@ -149,6 +162,19 @@ export class PrimaryRun {
   abandon(): void {
     this.#end('left');
   }
+
+  #enterAdmission(): Promise<void> | undefined {
+    const { admission, node } = this.#deps;
+    if (this.#hasEnded || node.ports.probe.planted('key-competitors-unlimited')) return undefined;
+    const names = this.#command.keys.slice(0, MAX_ADMITTED_KEYS).map((key) => `${key.bucket} ${keyNameOf(key)}`);
+    const keys = new Set(names);
+    if (admission.hasRoomFor(keys)) return admission.enter(this, keys);
+    this.#refuse(TOO_MANY_WAITERS);
+    return undefined;
+  }
+
+  /** Call when the command has succeeded, or may wait without locks, so that it no longer competes for its keys. */
+  readonly #admitNext = (): void => this.#deps.admission.leave(this, this.#deps.node.ports.clock.monotonicMs());
 
   async #awaitUpgrade(): Promise<void> {
     const { node, upgrade } = this.#deps;
@@ -167,6 +193,7 @@ export class PrimaryRun {
     const pause = slots.map((slot) => this.#deps.pauseOf(databaseOfSlot(slot))).find((one) => one !== undefined);
     if (pause === undefined) return;
     this.#deps.node.ports.probe.reached('transaction: waits for a layout change');
+    this.#admitNext();
     this.#isPaused = true;
     await pause;
     this.#isPaused = false;
@@ -182,6 +209,7 @@ export class PrimaryRun {
     const excessBytes = Math.max(this.#claimedBytes, bytes - LARGE_BYTES);
     if (this.#deps.queue.resize(this, excessBytes)) return;
     this.#deps.node.ports.probe.reached('transaction: waits for memory');
+    this.#admitNext();
     this.#claimedBytes = excessBytes;
     this.#mustQueue = true;
     this.#isLarge = true;
@@ -214,7 +242,12 @@ export class PrimaryRun {
     // The sender's earlier writes to this slot have not reached its leader yet.
     if (hintedSlots?.some(([first, last]) => slot >= first && slot <= last) === true) this.#end('behind');
     if (this.#hasEnded) return Promise.resolve({ type: 'lock-ended' });
-    return messenger.send(slot, step, { deadlineMs: this.#deadlineMs(), level, pending: this.#pending });
+    return messenger.send(slot, step, {
+      deadlineMs: this.#deadlineMs(),
+      level,
+      pending: this.#pending,
+      onHeld: this.#admitNext,
+    });
   }
 
   async #attempt(records: AcquiredRecords): Promise<void> {
@@ -230,6 +263,7 @@ export class PrimaryRun {
       await transaction.validate();
       for (const event of effects?.events ?? []) node.broker.publishEvent(0, event);
       counts.readOnly += 1;
+      this.#admitNext();
       return this.#end('answered', reply);
     }
     this.#requireOwnLock(transaction);
@@ -246,6 +280,7 @@ export class PrimaryRun {
     const record = this.#commit(records, effects, reply);
     if (record === undefined) return this.#end('elsewhere');
     counts.committed += 1;
+    this.#admitNext();
     node.ports.probe.reached('transaction: committed');
     if (await resolver.complete(record)) this.#end('answered', reply);
     else this.abandon();
@@ -291,6 +326,7 @@ export class PrimaryRun {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#records?.transaction.abort();
+    this.#deps.admission.leave(this);
     this.#deps.queue.leave(this);
     this.#deps.onEnd(this);
     if (reply === undefined) this.request.end(kind);

@@ -21,6 +21,8 @@ export interface SendOptions {
   readonly level?: Level;
   /** Contains the routed request while it is in progress. */
   readonly pending?: Set<RoutedRequest>;
+  /** Called if the request has to wait for a leader. */
+  readonly onHeld?: () => void;
 }
 
 interface SlotMessengerDeps {
@@ -52,6 +54,7 @@ export class SlotMessenger {
       });
       pending?.add(routed);
       this.#deps.run(routed);
+      if (routed.at === undefined && !routed.isFinished) options.onHeld?.();
     });
   }
 

@@ -133,7 +133,8 @@ export class StepHandler {
   /** The records need not be committed yet, because `prepare` or `validate` follows in the same log. */
   #acquire(forwarded: ForwardedRequest, slot: SlotId, request: Acquire): Promise<unknown> | undefined {
     const { node, participant } = this.#deps;
-    const acquire = (): ReturnType<Participant['acquire']> => participant.acquire(slot, forwarded.partition, request);
+    const acquire = (): ReturnType<Participant['acquire']> =>
+      participant.acquire(slot, forwarded.partition, request, forwarded.body);
     try {
       const response = this.#loaded.has(forwarded.body) ? node.engine.withLoaded(acquire) : acquire();
       return response instanceof Promise ? response : this.#answer(forwarded, response, 'now');

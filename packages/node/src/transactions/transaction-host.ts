@@ -19,6 +19,7 @@ import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { OutcomeListener, TransactionHandler, TransactionHandlerDeps } from '../routing/transaction-handler.ts';
 import { sleep } from '../time/sleep.ts';
 import { finishCrossSlotRequest } from './command-outcome.ts';
+import { KeyAdmission } from './key-admission.ts';
 import { CHECK_INTERVAL_MS, DEADLINE_MS, MEMORY_SHARE } from './limits.ts';
 import { Participant } from './participant.ts';
 import { PrimaryRun, type PrimaryRunDeps, type TransactionCounts } from './primary-run.ts';
@@ -60,6 +61,7 @@ export class TransactionHost implements TransactionHandler {
       messenger: new SlotMessenger(given),
       open: new Map<string, Transaction>(),
       queue: new RunQueue<PrimaryRun>(node.engine.parts.memoryBytes * MEMORY_SHARE),
+      admission: new KeyAdmission<PrimaryRun>(),
       counts: this.counts,
       uniqueId: () => requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) }),
       onEnd: (run: PrimaryRun) => void this.#runs.delete(requestIdText(run.request)),
@@ -76,10 +78,10 @@ export class TransactionHost implements TransactionHandler {
     return this.#runs.size === 0 && this.#deps.records.isEmpty && !this.#deps.node.recordStore.slotLocks.any;
   }
 
-  /** For status reports. `commandCount` includes the commands that wait in the queue. */
-  get state(): Pick<PrimaryRunDeps, 'node' | 'queue' | 'records'> & { readonly commandCount: number } {
-    const { node, queue, records } = this.#deps;
-    return { node, queue, records, commandCount: this.#runs.size };
+  /** For status reports. `commandCount` includes the commands that wait to start. */
+  get state(): Pick<PrimaryRunDeps, 'admission' | 'node' | 'queue' | 'records'> & { readonly commandCount: number } {
+    const { admission, node, queue, records } = this.#deps;
+    return { admission, node, queue, records, commandCount: this.#runs.size };
   }
 
   get heldSnapshots(): HeldSnapshots {

@@ -11,6 +11,12 @@ import { ClusterRun } from '../cluster/cluster-run.ts';
 import { generatePlan } from '../cluster/plan-generator.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection-run.ts';
 import { runGossipSimulation } from '../gossip/gossip-run.ts';
+import {
+  HOT_KEY_OVERLOAD,
+  runSimulatedOverload,
+  type SimulatedOverloadPlan,
+  WRITE_OVERLOAD,
+} from '../overload/simulated-overload.ts';
 import { runReplicationOnStorageEngines } from '../replication/engine-replication-run.ts';
 import { ReplicationRun } from '../replication/replication-run.ts';
 import { type ReplicationRunOptions, clusterShapeForSeed } from '../replication/run-options.ts';
@@ -365,6 +371,11 @@ function acrossSlots(name: TransactionScenarioName): BugDetector {
   return { name, cost: 20, run: (seed, planted) => runTransactionScenario(name, seed, planted) };
 }
 
+function overloading(plan: SimulatedOverloadPlan): BugDetector {
+  const run: BugDetector['run'] = async (seed, planted) => (await runSimulatedOverload(seed, planted, plan)).violations;
+  return { name: `liveness after an overload: ${plan.workload}`, cost: 200, run };
+}
+
 function flushing(name: FlushScenarioName): BugDetector {
   return { name, cost: 20, run: (seed, planted) => runFlushScenario(name, seed, planted) };
 }
@@ -556,6 +567,8 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
     cost: 1,
     run: runTransactionUpgradeWorkload,
   },
+  'routed-requests-unlimited': overloading({ ...WRITE_OVERLOAD, restartedNode: 1 }),
+  'key-competitors-unlimited': overloading(HOT_KEY_OVERLOAD),
   'resolve-ranks-now': acrossSlots('a later hint arrives after the intent'),
   'hint-leaves-write': acrossSlots('a later hint meets an intent'),
   'old-hint-cancels': acrossSlots('an earlier hint meets an intent'),

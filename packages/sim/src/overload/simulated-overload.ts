@@ -75,16 +75,18 @@ function targetOf(world: ClusterWorld): OverloadTarget {
       await world.sleep(1000);
       await sim.start();
     },
-    disruptions: async () => ({
-      elections: total(({ leaders }) => [...leaders.counts.elections.values()].reduce((a, b) => a + b, 0), killed),
-      leaderless: total(({ router }) => router.sloppyCommands, killed),
-    }),
-    leftovers: async () => ({
-      hints: total(({ leaders }) => leaders.hintCount),
-      locks: total(({ transactions }) => transactions.state.node.recordStore.slotLocks.table.all.size),
-      'commands across slots': total(({ transactions }) => transactions.state.commandCount),
-      'routed commands': total(({ router }) => router.open),
-    }),
+    disruptions: () =>
+      Promise.resolve({
+        elections: total(({ leaders }) => [...leaders.counts.elections.values()].reduce((a, b) => a + b, 0), killed),
+        leaderless: total(({ router }) => router.sloppyCommands, killed),
+      }),
+    leftovers: () =>
+      Promise.resolve({
+        hints: total(({ leaders }) => leaders.hintCount),
+        locks: total(({ transactions }) => transactions.state.node.recordStore.slotLocks.table.all.size),
+        'commands across slots': total(({ transactions }) => transactions.state.commandCount),
+        'routed commands': total(({ router }) => router.open),
+      }),
   };
 }
 

@@ -126,11 +126,15 @@ export class CrossNodeCommandPipeline {
 
   /**
    * Whether the connection's next command must wait, whatever command it is. That is the case if too many commands are
-   * in progress, if a barrier is in progress, or if the command that it already waits for has not finished.
+   * in progress on the connection or the node, if a barrier is in progress, or if the command that it already waits for
+   * has not finished. Call it only while a reply is outstanding, because only that reply ends the wait.
    */
   mustWait(): boolean {
     if (this.#awaited?.reply !== undefined) this.#awaited = undefined;
-    if (this.#awaited !== undefined || this.#replies.isFull || this.#replies.hasBarrier) this.isWaiting = true;
+    const { next } = this.#replies;
+    const oldest = next instanceof PendingSlot ? next.request : undefined;
+    const isFull = this.#replies.isFull || this.#call.ringHost?.leaders.isSaturatedFor(oldest) === true;
+    if (this.#awaited !== undefined || isFull || this.#replies.hasBarrier) this.isWaiting = true;
     return this.isWaiting;
   }
 

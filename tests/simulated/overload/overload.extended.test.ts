@@ -1,0 +1,23 @@
+/** An overloaded ring keeps most of its throughput, and recovers. `npm run bugs` shows that the checker can fail. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { servedPerSecond } from '@torc/sim/checkers/liveness';
+import { HOT_KEY_OVERLOAD, runSimulatedOverload, WRITE_OVERLOAD } from '@torc/sim/overload/simulated-overload';
+import { SEED } from '@torc/testkit/seed';
+
+for (const plan of [WRITE_OVERLOAD, { ...WRITE_OVERLOAD, isSharded: true }, HOT_KEY_OVERLOAD]) {
+  const name = `${plan.workload}, ${plan.isSharded ? 'sharded' : 'unsharded'}`;
+
+  it(`${name}: five times the capacity causes no error, election or hint`, async () => {
+    const { capacityPerSecond, overloaded, violations } = await runSimulatedOverload(SEED, [], { ...plan, factor: 5 });
+    assert.ok(overloaded.dropped > 0, 'all connections were busy');
+    assert.deepEqual([violations, overloaded.errors, overloaded.elections, overloaded.leaderless], [[], {}, 0, 0]);
+    assert.ok(servedPerSecond(overloaded) > 0.7 * capacityPerSecond, `${servedPerSecond(overloaded)} a second`);
+  });
+
+  it(`${name}: the ring recovers from a restart under overload`, async () => {
+    const { overloaded, violations } = await runSimulatedOverload(SEED, [], { ...plan, restartedNode: 0 });
+    assert.ok(overloaded.elections > 0, 'the node was a leader');
+    assert.deepEqual(violations, []);
+  });
+}
