@@ -21,7 +21,7 @@ export const CALL_OPTIONS: KnownOptions<CallOptions> = { level: 'other', timeout
 
 export interface CallTimeoutClock {
   monotonicMs(): number;
-  /** The timer keeps the process alive, unless it is for the `background`. */
+  /** The timer keeps the process alive, unless `kind` is `background`. */
   setTimer(delayMs: number, callback: () => void, kind?: 'background'): Timer;
 }
 

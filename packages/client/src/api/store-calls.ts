@@ -62,7 +62,7 @@ export class StoreCalls {
     return this.#delayClose(call, this.inOrder(call, keys, send));
   }
 
-  /** Like `submit`, for a call that `close` interrupts. Of `words`, any bytes count as a key. */
+  /** Like `submit`, for a call that `close` interrupts. Every byte array in `words` is treated as a key. */
   inOrder<T>(call: PendingCall, words: Words, send: () => T | Promise<T>): T | Promise<T> {
     if (this.#unsent.isEmpty || isInsideSchema()) return send();
     const mustWait = namesOf(words).some((name) => this.#unsent.isBusy(name));

@@ -39,7 +39,7 @@ export class KeyAdmission<Run> {
     return [...keys].every((key) => (this.#queues.get(key)?.waiting.size ?? 0) < MAX_WAITERS_PER_KEY);
   }
 
-  /** Returns a promise if the command must wait. It also resolves if the command leaves. */
+  /** Returns `undefined` if the command may start, or else a promise that resolves at its admission or `leave`. */
   enter(run: Run, keys: ReadonlySet<string>): Promise<void> | undefined {
     assert(!this.#entries.has(run), 'a command asks for admission once');
     const entry: Entry = { keys, unawaited: new Set(keys), waitsIn: undefined, wake: undefined };

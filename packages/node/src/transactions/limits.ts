@@ -18,7 +18,7 @@ export const MAX_FETCHES_PER_COMMAND = 2048;
 /** Further commands wait until one of these has ended. */
 export const MAX_RUNNING_COMMANDS = 1024;
 
-/** The same for the commands that name one key. Only the first `MAX_ADMITTED_KEYS` keys of a command count. */
+/** Maximum number of running commands per key. Only the first `MAX_ADMITTED_KEYS` keys of a command count. */
 export const MAX_COMPETITORS_PER_KEY = 4;
 export const MAX_ADMITTED_KEYS = 64;
 

@@ -8,13 +8,13 @@ import type { CommandRunner } from '@torc/node/request';
 import type { SimClock } from '../clock.ts';
 
 export interface CpuCosts {
-  /** Routing a command or a transaction's step. */
+  /** CPU time to route one command, or one step of a transaction. */
   readonly routeMs: number;
-  /** Each attempt to run one. */
+  /** CPU time of each attempt to run a command or a step. */
   readonly runMs: number;
-  /** Storing a hint, and merging it. */
+  /** CPU time to store a hint. Merging it costs the same again. */
   readonly hintMs: number;
-  /** Receiving a message from a peer, and each byte of it, which also stands for applying a leader's changes. */
+  /** CPU time to receive a peer's message. `byteMs` is added for each byte, and includes applying replicated writes. */
   readonly messageMs: number;
   readonly byteMs: number;
 }

@@ -17,7 +17,7 @@ import {
   runOverloadScenario,
 } from './overload-scenario.ts';
 
-/** A processor that is about ten times slower than a real one, so that few commands overload it. */
+/** These costs are not calibrated. They are high, so that a short simulation can overload the ring. */
 const SLOW_CPU: CpuCosts = { routeMs: 0.1, runMs: 0.2, hintMs: 0.3, messageMs: 0.1, byteMs: 0.001 };
 
 export interface SimulatedOverloadPlan extends OverloadPlan {

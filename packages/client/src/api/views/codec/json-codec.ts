@@ -64,7 +64,7 @@ export interface Encoded<T> {
 }
 
 interface Serialized<T> extends Encoded<T> {
-  /** The parts whose stored input no read shows. */
+  /** The fields that are stored untransformed, although reads return them transformed. */
   readonly hidden?: readonly Difference[];
 }
 
@@ -209,7 +209,7 @@ export class JsonCodec<T, Input> {
       input === encoded || isAddition(change) || areSameAt(change.path, input, encoded);
     const form = yield* storedFormOf(schema, { input: parseExactly(text), output: copyTree(value) }, isAllowed);
     if (form.unstable !== undefined) throw invalidAt(place, [{ message: ADVICE.unstable, path: form.unstable }]);
-    // A part that `encode` has converted is stored as the application intends, and a date hides nothing.
+    // Do not warn of fields that `encode` has converted, or of conversions to a Date, which conceal no secret.
     const hidden = form.unstored.filter(
       ({ path, from, to }) =>
         from !== undefined && !types.isDate(to) && (encoded === given || areSameAt(path, encoded, given)),

@@ -30,7 +30,7 @@ export function validate(schema: StandardSchema, value: unknown): Pending {
   return asynchronousSchemas.has(schema) ? runAsSchema(run) : run();
 }
 
-/** The first run of a write. It is repeated if it shows that the schema is asynchronous, and needs a context. */
+/** Validates a new value. When a schema first proves asynchronous, it is run again inside `runAsSchema`. */
 export function validateText(schema: StandardSchema, text: string): Pending {
   const result = validate(schema, JSON.parse(text));
   if (!(result instanceof Promise) || asynchronousSchemas.has(schema)) return result;

@@ -65,7 +65,7 @@ export function* storedFormOf(
   return form;
 }
 
-/** Tries fewer and fewer of the schema's changes. */
+/** Searches for JSON that reproduces the output, by applying smaller and smaller subsets of the schema's changes. */
 function* search(
   schema: StandardSchema,
   value: Validated,
@@ -84,7 +84,7 @@ function* search(
   const isDefault = (change: Difference): boolean => isAddition(change) && read.has(change);
   let changes = storable.filter((change) => isDefault(change) || (!isAddition(change) && !read.has(change)));
   let unstable: Path = [];
-  // Issues hide wrong outputs, so it can take two failures to find all changes that are at fault.
+  // A failed validation has no output to compare, so finding all unstorable changes can take two trials.
   for (const fallback of [undefined, undefined, undefined, changes.filter(isDefault), []]) {
     changes = fallback ?? withoutOverlap(changes, trial?.wrong ?? []);
     trial = yield* tryChanges(schema, value, changes, trial);
@@ -100,7 +100,7 @@ function* search(
 
 interface Trial {
   readonly text: string;
-  /** The parts that a read of the text rejects, or returns differently. */
+  /** The paths at which `text` fails validation, or gives an output other than the expected one. */
   readonly wrong: readonly Path[];
 }
 

@@ -182,7 +182,7 @@ function isDistinctive(trait: string): boolean {
   return /"$|\d{7}$/.test(trait.slice(-7)) || ID_NAMES.some((name) => trait.startsWith(`.${name}=`));
 }
 
-/** An element in which all of several leaves have changed is taken for a new one. */
+/** An element with several fields counts as new, not as edited, if all of them differ. */
 function mayBeEdited(old: readonly string[], fresh: readonly string[]): boolean {
   return old.length <= 1 || new Set([...old, ...fresh]).size < old.length + fresh.length;
 }
