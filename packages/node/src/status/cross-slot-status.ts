@@ -36,7 +36,7 @@ export interface CrossSlotStatus {
 
 export function crossSlotStatus(member: RingMember): CrossSlotStatus {
   const { counts, rates, state } = member.transactions;
-  const { admission, node, queue, records, commandCount } = state;
+  const { node, records, commandCount } = state;
   const { table, unloaded } = node.recordStore.slotLocks;
   let [intents, keysInDoubt, commitRecords] = [0, 0, 0];
   let oldest: SlotLock | undefined;
@@ -47,7 +47,7 @@ export function crossSlotStatus(member: RingMember): CrossSlotStatus {
     if (oldest === undefined || isMoreUrgent(lock, oldest)) oldest = lock;
   }
   for (const { content } of records.all()) if (content.type === 'commit') commitRecords += 1;
-  const waiting = admission.waitingCount + queue.waitingCount;
+  const waiting = member.transactions.countWaiting().admission;
   return {
     totals: { ...counts },
     perSecond: rates.perSecond(node.ports.clock.monotonicMs()),

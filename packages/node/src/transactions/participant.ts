@@ -10,7 +10,7 @@
 import type { Advice } from '@torc/base/advice';
 import { assert } from '@torc/base/assert';
 import { winningSiblingLastWriteWinsStamp } from '@torc/base/record/encoded-record';
-import type { SlotLock } from '@torc/cluster/transactions/lock-table';
+import type { SlotLock, WaitQueue } from '@torc/cluster/transactions/lock-table';
 import {
   type Acquire,
   databaseOfSlot,
@@ -48,6 +48,8 @@ export interface ParticipantDeps {
 }
 
 export class Participant {
+  /** The number of `acquire` requests that wait for another transaction's lock. */
+  waitingCount = 0;
   readonly #deps: ParticipantDeps;
   readonly #locks: SlotLocks;
   /** The lock of each `acquire` that has had to wait. */
@@ -88,7 +90,7 @@ export class Participant {
     const obstacle = table.extend(lock, request.keys)?.queue;
     if (obstacle !== undefined) this.#waitingLocks.set(identity, lock);
     if (obstacle?.isBusy === true) return BUSY;
-    if (obstacle !== undefined) return obstacle.isInDoubt ? IN_DOUBT : obstacle.wait(transaction.stamp);
+    if (obstacle !== undefined) return obstacle.isInDoubt ? IN_DOUBT : this.#waitFor(obstacle, lock);
     const acquired = readAcquiredKeys(node, keys, request);
     const pages = readAcquiredPages(node, db, request);
     for (const key of keys) {
@@ -154,6 +156,13 @@ export class Participant {
     const other = table.extend(lock, intent.keys);
     assert(other === undefined, 'a key has at most one intent');
     lock.written = writtenKeysOf(intent);
+  }
+
+  #waitFor(obstacle: WaitQueue, lock: SlotLock): Promise<unknown> {
+    const woken = obstacle.wait(lock.transaction.stamp);
+    this.waitingCount += 1;
+    void woken.then(() => (this.waitingCount -= 1));
+    return woken;
   }
 
   /**

@@ -79,13 +79,19 @@ export class TransactionHost implements TransactionHandler {
   }
 
   /** For status reports. `commandCount` includes the commands that wait to start. */
-  get state(): Pick<PrimaryRunDeps, 'admission' | 'node' | 'queue' | 'records'> & { readonly commandCount: number } {
-    const { admission, node, queue, records } = this.#deps;
-    return { admission, node, queue, records, commandCount: this.#runs.size };
+  get state(): Pick<PrimaryRunDeps, 'node' | 'records'> & { readonly commandCount: number } {
+    const { node, records } = this.#deps;
+    return { node, records, commandCount: this.#runs.size };
   }
 
   get heldSnapshots(): HeldSnapshots {
     return this.#pauses.snapshots;
+  }
+
+  /** Counts the commands that wait for admission here, and the `acquire` requests that wait for another's lock. */
+  countWaiting(): { admission: number; locks: number } {
+    const { admission, participant, queue } = this.#deps;
+    return { admission: admission.waitingCount + queue.waitingCount, locks: participant.waitingCount };
   }
 
   /** Rejects with a `JointSnapshotError` if this attempt fails. */
