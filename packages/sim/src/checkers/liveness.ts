@@ -17,6 +17,7 @@ export interface LoadCounts {
   dropped: number;
   /** Failed requests by error code. */
   errors: Record<string, number>;
+  maxLatencyMs: number;
 }
 
 export interface RecoveryObservation {

@@ -2,50 +2,31 @@
  * A load whose requests arrive at a fixed rate, however slowly the ring answers. Like an application, it has a pool of
  * connections with one request each. A request that finds no free connection is dropped, and none is retried.
  */
-import type { ClientSocket, ClientSocketEvents } from '@torc/wire/resp/client-connection';
-import { ClientConnection } from '@torc/wire/resp/client-connection';
-import { encodeRespCommand } from '@torc/wire/resp/encode-command';
-import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { LoadCounts } from '../checkers/liveness.ts';
+import { LoadConnection, type LoadTarget } from './load-connection.ts';
+import type { Workload } from './workload.ts';
 
 const TICK_MS = 10;
-const RECONNECT_MS = 500;
-
-/** A simulated or a real ring, as its clients see it. */
-export interface LoadTarget {
-  readonly nodeCount: number;
-  nowMs(): number;
-  sleep(ms: number): Promise<void>;
-  dial(node: number, events: ClientSocketEvents): ClientSocket;
-}
-
-/** Returns the commands of the request with this number, which are sent as one pipeline. */
-export type RequestMaker = (serial: number) => readonly (readonly string[])[];
-
-interface PooledConnection {
-  readonly link: ClientConnection;
-  missingReplies: number;
-  /** The code of the current request's first error. */
-  error: string | undefined;
-}
 
 export class OpenLoopLoad {
   readonly #target: LoadTarget;
-  readonly #requestOf: RequestMaker;
-  readonly #all = new Set<PooledConnection>();
+  readonly #workload: Workload;
+  readonly #all: readonly LoadConnection[];
   /** Least recently used first, which spreads the requests over the nodes. */
-  readonly #free = new Set<PooledConnection>();
+  readonly #free: Set<LoadConnection>;
   #counts = emptyCounts();
-  #serial = 0;
   #pendingCount = 0;
   /** In a closed loop, the number of requests to keep pending. */
   #concurrency = 0;
-  #isClosed = false;
 
-  constructor(target: LoadTarget, requestOf: RequestMaker, connectionCount: number) {
+  /** If the workload has workers, they get a third of the connections. */
+  constructor(target: LoadTarget, workload: Workload, connectionCount: number) {
     this.#target = target;
-    this.#requestOf = requestOf;
-    for (let at = 0; at < connectionCount; at += 1) this.#connect(at % target.nodeCount);
+    this.#workload = workload;
+    this.#all = Array.from({ length: connectionCount }, (_, at) => new LoadConnection(target, at));
+    const workers = workload.runWorker === undefined ? [] : this.#all.slice(0, connectionCount / 3);
+    this.#free = new Set(this.#all.slice(workers.length));
+    for (const worker of workers) void workload.runWorker?.(worker, target, (error) => this.#countError(error));
   }
 
   get pendingCount(): number {
@@ -75,60 +56,34 @@ export class OpenLoopLoad {
   }
 
   close(): void {
-    this.#isClosed = true;
-    for (const { link } of this.#all) link.close('the load has ended');
-  }
-
-  #connect(node: number): void {
-    if (this.#isClosed) return;
-    const link = new ClientConnection((events) => this.#target.dial(node, events), [], {
-      ready: () => this.#free.add(connection),
-      reply: (reply) => this.#onReply(connection, reply),
-      ended: () => {
-        this.#all.delete(connection);
-        this.#free.delete(connection);
-        if (connection.missingReplies > 0) this.#onRequestEnd('disconnected');
-        if (!this.#isClosed) void this.#target.sleep(RECONNECT_MS).then(() => this.#connect(node));
-      },
-    });
-    const connection: PooledConnection = { link, missingReplies: 0, error: undefined };
-    this.#all.add(connection);
+    for (const connection of this.#all) connection.close();
   }
 
   #send(): void {
-    const [connection] = this.#free;
-    if (connection === undefined) return void (this.#counts.dropped += 1);
-    const commands = this.#requestOf(this.#serial++);
+    for (const connection of this.#free) {
+      if (connection.isReady) return void this.#request(connection);
+    }
+    this.#counts.dropped += 1;
+  }
+
+  async #request(connection: LoadConnection): Promise<void> {
+    const beganMs = this.#target.nowMs();
     this.#free.delete(connection);
     this.#pendingCount += 1;
-    connection.missingReplies = commands.length;
-    connection.error = undefined;
-    connection.link.write(Buffer.concat(commands.map((command) => encodeRespCommand(command, allocatePooled))));
-  }
-
-  #onReply(connection: PooledConnection, reply: Reply): void {
-    // The reply to EXEC may contain errors.
-    const error: unknown = Array.isArray(reply) ? reply.find((item) => item instanceof ErrorReply) : reply;
-    if (error instanceof ErrorReply) connection.error ??= error.code;
-    connection.missingReplies -= 1;
-    if (connection.missingReplies > 0) return;
-    this.#free.add(connection);
-    this.#onRequestEnd(connection.error);
-  }
-
-  #onRequestEnd(error: string | undefined): void {
-    const counts = this.#counts;
-    if (error === undefined) counts.succeeded += 1;
-    else counts.errors[error] = (counts.errors[error] ?? 0) + 1;
+    const error = await this.#workload.request(connection);
     this.#pendingCount -= 1;
+    this.#free.add(connection);
+    if (error === undefined) this.#counts.succeeded += 1;
+    else this.#countError(error);
+    this.#counts.maxLatencyMs = Math.max(this.#counts.maxLatencyMs, this.#target.nowMs() - beganMs);
     if (this.#pendingCount < this.#concurrency) this.#send();
+  }
+
+  #countError(code: string): void {
+    this.#counts.errors[code] = (this.#counts.errors[code] ?? 0) + 1;
   }
 }
 
 function emptyCounts(): LoadCounts {
-  return { durationMs: 0, succeeded: 0, dropped: 0, errors: {} };
-}
-
-function allocatePooled(length: number): Uint8Array {
-  return Buffer.allocUnsafe(length);
+  return { durationMs: 0, succeeded: 0, dropped: 0, errors: {}, maxLatencyMs: 0 };
 }

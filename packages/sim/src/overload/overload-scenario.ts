@@ -3,13 +3,18 @@
  * processes run this same scenario.
  */
 import { type LoadCounts, RECOVERY_MS, type RecoveryObservation, servedPerSecond } from '../checkers/liveness.ts';
-import { type LoadTarget, OpenLoopLoad, type RequestMaker } from './open-loop-load.ts';
+import { JobQueue } from './job-queue.ts';
+import type { LoadTarget } from './load-connection.ts';
+import { OpenLoopLoad } from './open-loop-load.ts';
+import type { Workload } from './workload.ts';
+import { HotKeyTransfers, PlainWrites } from './write-workloads.ts';
 
-export const OVERLOAD_WORKLOADS = ['writes', 'hot-key'] as const;
+export const OVERLOAD_WORKLOADS = ['writes', 'hot-key', 'job-queue'] as const;
 
-const REQUESTS: Readonly<Record<(typeof OVERLOAD_WORKLOADS)[number], RequestMaker>> = {
-  writes: (serial) => Array.from({ length: 100 }, (_, at) => ['SET', `key:${serial % 1000}:${at}`, String(serial)]),
-  'hot-key': (serial) => [['MULTI'], ['DECRBY', `buyer:${serial % 10_000}`, '1'], ['INCRBY', 'shop', '1'], ['EXEC']],
+const WORKLOADS: Readonly<Record<(typeof OVERLOAD_WORKLOADS)[number], () => Workload>> = {
+  writes: () => new PlainWrites(100),
+  'hot-key': () => new HotKeyTransfers(),
+  'job-queue': () => new JobQueue(),
 };
 
 /** Enough pending requests to keep a ring busy, and too few for any of them to time out. */
@@ -33,7 +38,7 @@ export interface OverloadTarget extends LoadTarget {
 }
 
 export interface OverloadPlan {
-  readonly workload: keyof typeof REQUESTS;
+  readonly workload: keyof typeof WORKLOADS;
   readonly connections: number;
   /** The offered load, as a multiple of the capacity. */
   readonly factor: number;
@@ -57,7 +62,7 @@ export interface OverloadReport extends RecoveryObservation {
 
 export async function runOverloadScenario(target: OverloadTarget, plan: OverloadPlan): Promise<OverloadReport> {
   const { measureMs, overloadMs, restartedNode } = plan;
-  const load = new OpenLoopLoad(target, REQUESTS[plan.workload], plan.connections);
+  const load = new OpenLoopLoad(target, WORKLOADS[plan.workload](), plan.connections);
   await target.sleep(IDLE_MS);
   await load.saturate(CAPACITY_CONCURRENCY, measureMs);
   const capacityPerSecond = servedPerSecond(await load.saturate(CAPACITY_CONCURRENCY, measureMs));
@@ -75,8 +80,10 @@ export async function runOverloadScenario(target: OverloadTarget, plan: Overload
   const recovering = await offer(LIGHT_SHARE, RECOVERY_MS);
   const recovered = await offer(LIGHT_SHARE, measureMs);
   await Promise.all([restarted, target.sleep(IDLE_MS)]);
-  const leftovers = { 'unanswered requests': load.pendingCount, ...(await target.leftovers()) };
+  const unanswered = load.pendingCount;
   load.close();
+  await target.sleep(IDLE_MS);
+  const leftovers = { 'unanswered requests': unanswered, ...(await target.leftovers()) };
   const phases = { overloaded: await overloaded(), recovering: await recovering(), recovered: await recovered() };
   return { capacityPerSecond, ...phases, leftovers };
 }

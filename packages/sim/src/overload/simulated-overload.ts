@@ -37,6 +37,12 @@ export const HOT_KEY_OVERLOAD: SimulatedOverloadPlan = {
   isSharded: true,
   connections: 400,
 };
+/** Each producer leaves a job behind, and the ring must be able to work them off in the time for its recovery. */
+export const JOB_QUEUE_OVERLOAD: SimulatedOverloadPlan = {
+  ...HOT_KEY_OVERLOAD,
+  workload: 'job-queue',
+  connections: 120,
+};
 
 export async function runSimulatedOverload(
   seed: number,

@@ -1,0 +1,47 @@
+/** The requests of a load, and the check that the stored data agrees with their replies. */
+import { type LoadConnection, type LoadTarget, numberOf } from './load-connection.ts';
+
+/** Runs commands whose replies are numbers. */
+export type NumberReader = (commands: readonly (readonly string[])[]) => Promise<number[]>;
+
+export interface Workload {
+  /** Runs one request. Resolves to its error code if it fails. */
+  request(connection: LoadConnection): Promise<string | undefined>;
+  /** Runs a consumer until its connection is closed. */
+  runWorker?(connection: LoadConnection, target: LoadTarget, onError: (code: string) => void): Promise<void>;
+  /** Returns the differences between the stored data and the replies. No request may be pending. */
+  check(read: NumberReader): Promise<string[]>;
+}
+
+const READ_BATCH = 100;
+const MAX_REPORTED = 3;
+
+export async function storedDataViolations(workload: Workload, connection: LoadConnection): Promise<string[]> {
+  let failure: string | undefined;
+  const violations = await workload.check(async (commands) => {
+    const numbers: number[] = [];
+    for (let at = 0; at < commands.length && failure === undefined; at += READ_BATCH) {
+      const { replies, error } = await connection.send(commands.slice(at, at + READ_BATCH));
+      failure = error;
+      numbers.push(...replies.map(numberOf));
+    }
+    return numbers;
+  });
+  return failure === undefined ? violations.slice(0, MAX_REPORTED) : [`reading the stored data failed: ${failure}`];
+}
+
+/** Bounds the number of atomic requests that have taken effect. */
+export class EffectCount {
+  #acknowledged = 0;
+  #uncertain = 0;
+
+  record(error: string | undefined): void {
+    if (error === undefined) this.#acknowledged += 1;
+    else if (error === 'UNKNOWN' || error === 'disconnected') this.#uncertain += 1;
+  }
+
+  check(name: string, stored = 0): string[] {
+    if (stored >= this.#acknowledged && stored <= this.#acknowledged + this.#uncertain) return [];
+    return [`${name} is ${stored} after ${this.#acknowledged} acknowledged and ${this.#uncertain} uncertain requests`];
+  }
+}
