@@ -128,6 +128,17 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
   suspect(partition: number): void;
 }
 
+/** Numbers of clients' commands in progress, by the event that they wait for. */
+export interface WaitingCommandCounts {
+  leader: number;
+  /** The delivery of this node's earlier hints. */
+  hints: number;
+  /** The end of an earlier command of their pipeline. */
+  predecessor: number;
+  /** The reply of a leader, or those of the replicas if there is none. */
+  reply: number;
+}
+
 export class CommandCoordinator {
   readonly #deps: CommandCoordinatorDeps;
   /** Requests in progress by sequence number, oldest first. */
@@ -174,6 +185,24 @@ export class CommandCoordinator {
     let isFound = false;
     this.#open.forEach((request) => (isFound ||= isSelected(request.partition) && !isReplicaCountQuery(request)));
     return isFound;
+  }
+
+  /** Takes time proportional to the number of open requests. */
+  countWaiting(): WaitingCommandCounts {
+    const counts = { leader: 0, hints: 0, predecessor: 0, reply: 0 };
+    this.#open.forEach((request) => {
+      if (isClientCommand(request)) counts[this.#waitReasonOf(request)] += 1;
+    });
+    return counts;
+  }
+
+  #waitReasonOf(request: RoutedRequest): keyof WaitingCommandCounts {
+    const { afterHint, at, earlyOutcome, leaderless, partition } = request;
+    if (leaderless !== undefined || (at !== undefined && earlyOutcome === undefined)) return 'reply';
+    if (request.previous !== undefined) return 'predecessor';
+    if (this.#deps.routes.to(partition) === undefined) return 'leader';
+    const awaitsOtherSlots = (request.hintedSlots?.length ?? 0) > 0;
+    return awaitsOtherSlots || !this.#deps.hints().areDelivered(partition, afterHint) ? 'hints' : 'leader';
   }
 
   /** Returns the id of the connection that sent the open request with this sequence number, or 0. */

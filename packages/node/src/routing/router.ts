@@ -40,7 +40,7 @@ import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-reque
 import { LargeWriteThrottle } from './large-write-throttle.ts';
 import { LeaderExecutor } from './leader-executor.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
-import { CommandCoordinator } from './command-coordinator.ts';
+import { CommandCoordinator, type WaitingCommandCounts } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
 import type { LeaderToClientAffinity } from '../balancing/leader-to-client-affinity.ts';
 import { ReceivedOffers, WithheldReplies } from './reply-offers.ts';
@@ -198,10 +198,7 @@ export class Router implements RouterApi, ReplicationObserver {
     return this.#deps.affinity.colocatedAt;
   }
 
-  /**
-   * The number of local clients' commands that are being routed. Commands that run directly on their connection are not
-   * counted.
-   */
+  /** The number of local clients' commands that are being routed, which excludes those on the fast path. */
   get open(): number {
     return this.#coordinator.open;
   }
@@ -210,6 +207,10 @@ export class Router implements RouterApi, ReplicationObserver {
     return (
       this.#coordinator.isSaturatedFor(oldest) && !this.#deps.node.ports.probe.planted('routed-requests-unlimited')
     );
+  }
+
+  countWaiting(): WaitingCommandCounts {
+    return this.#coordinator.countWaiting();
   }
 
   get holdsCommands(): boolean {

@@ -98,11 +98,13 @@ test('commands wait until a leader is known, and are then sent in arrival order'
   ring.ask('a');
   ring.ask('b');
   assert.deepEqual(ring.here, []);
+  assert.deepEqual(ring.commands.countWaiting(), { leader: 2, hints: 0, predecessor: 0, reply: 0 });
   ring.leader = 1;
   ring.ask('c');
   assert.deepEqual(bodies(ring.here), [], 'none overtakes those that wait');
   ring.commands.tick(ring.clock.monotonicMs());
   assert.deepEqual(bodies(ring.here), ['a', 'b', 'c']);
+  assert.deepEqual(ring.commands.countWaiting(), { leader: 0, hints: 0, predecessor: 0, reply: 3 });
 });
 
 test('a command left unanswered by a failed leader is retried on the new leader with the same request id', () => {
