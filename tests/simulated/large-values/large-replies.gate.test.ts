@@ -63,6 +63,20 @@ test('while the coordinator has no room, its leader keeps few replies, and no re
   assertNothingHeld(ring);
 });
 
+test('replies that wait for slow readers do not delay smaller values, on their own node or at the leader', async () => {
+  const { ring, leader, follower } = await start({ workMemory: { ...BUDGET, largeBytes: 100 } });
+  const value = 'm'.repeat(200);
+  fillOutput(ring, follower);
+  const readers = Array.from({ length: 20 }, () => send(ring, follower, 'GET large'));
+  await ring.world.pass(100);
+  for (const id of [leader, follower]) {
+    const replies = send(ring, id, `SET medium ${value}`, 'GET medium');
+    await ring.world.pass(100);
+    assert.deepEqual(replies, ['OK', value]);
+  }
+  assert.deepEqual(readers.flat(), []);
+});
+
 test('a pipeline keeps its order around a reply that waits', async () => {
   const { ring, follower } = await start();
   const full = fillOutput(ring, follower);

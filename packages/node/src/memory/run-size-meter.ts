@@ -8,6 +8,7 @@
  *    of the queue. Its reservation thus at least doubles each time, and it cannot starve.
  * 3. A reservation lasts for one event-loop turn, and during the command's disk reads. It cannot leak if the command's
  *    client has left.
+ * 4. A command that overtakes others in a full stage is admitted only for the size that it has reached so far.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Engine } from '@torc/storage/engine';
@@ -25,17 +26,19 @@ const COPIES_OF_CHANGES = 2;
 export class Reservation {
   readonly #clock: Clock;
   readonly #holding: MemoryHolding;
+  readonly #isOvertaking: boolean;
   #pendingCount = 1;
 
-  constructor(clock: Clock, holding: MemoryHolding) {
+  constructor(clock: Clock, holding: MemoryHolding, isOvertaking: boolean) {
+    this.#isOvertaking = isOvertaking;
     this.#clock = clock;
     this.#holding = holding;
     this.#endAtTurnEnd();
   }
 
-  /** The reserved size, or 0 once the reservation has ended. */
-  get bytes(): number {
-    return this.#holding.bytes;
+  /** The size that the command may use, or 0 once the reservation has ended. */
+  get usableBytes(): number {
+    return (this.#isOvertaking ? 1 : 2) * this.#holding.bytes;
   }
 
   /** Keeps the reservation until the end of the event-loop turn in which `work` settles. */
@@ -64,6 +67,7 @@ export class RunSizeMeter {
   readonly #memory: WorkMemory;
   #mayWrite = false;
   #bytes = 0;
+  #writtenBytes = 0;
   #limitBytes = UNLIMITED_BYTES;
   #publishedRecordsAtStart = 0;
 
@@ -77,7 +81,9 @@ export class RunSizeMeter {
   begin(mayWrite: boolean, exemptBytes: number, reservation: Reservation | undefined): void {
     this.#mayWrite = mayWrite;
     this.#bytes = 0;
-    this.#limitBytes = this.#memory.largeBytes + exemptBytes + (reservation === undefined ? 0 : 2 * reservation.bytes);
+    this.#writtenBytes = 0;
+    this.#limitBytes =
+      this.#memory.largeBytes + exemptBytes + (reservation === undefined ? 0 : reservation.usableBytes);
     this.#publishedRecordsAtStart = this.#engine.publishedRecords;
     if (this.reservation !== reservation) this.reservation = reservation;
   }
@@ -91,6 +97,12 @@ export class RunSizeMeter {
   add(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes > this.#limitBytes) this.#onLimit();
+  }
+
+  /** Like `add`, for bytes that are stored, and so do not enlarge the reply. */
+  addWritten(bytes: number): void {
+    if (this.#limitBytes !== UNLIMITED_BYTES) this.#writtenBytes += bytes;
+    this.add(bytes);
   }
 
   /** Like `add`, for bytes that will be counted piece by piece. A command then waits once, and for its full size. */
@@ -112,7 +124,8 @@ export class RunSizeMeter {
   reserve(): Promise<Reservation> {
     this.reservation?.release();
     return new Promise((resolve) => {
-      const wake = (holding: MemoryHolding): void => resolve(new Reservation(this.#clock, holding));
+      const wake = (holding: MemoryHolding): void =>
+        resolve(new Reservation(this.#clock, holding, this.#isOvertaking(holding.bytes)));
       this.#memory.reserve(this.#work(), this.#bytes, wake);
     });
   }
@@ -120,12 +133,25 @@ export class RunSizeMeter {
   #onLimit(): void {
     // Background work calls `add` outside any command. Its bytes are dropped here, before the count grows too large.
     if (this.#limitBytes === UNLIMITED_BYTES) this.#bytes = 0;
-    else if (!this.#hasWritten && !this.#memory.admits(this.#work())) throw NEEDS_MEMORY_ERROR;
-    this.exempt();
+    else if (this.#hasWritten) this.exempt();
+    else if (!this.#memory.admits(this.#work())) throw NEEDS_MEMORY_ERROR;
+    else if (!this.#isOvertaking(0)) this.exempt();
+  }
+
+  /** Whether a stage was full before `reservedBytes` were reserved. */
+  #isOvertaking(reservedBytes: number): boolean {
+    const { execution, output } = this.#memory;
+    return execution.excessBytes >= reservedBytes || output.isFull;
   }
 
   #work(): LargeWork {
-    return { stage: this.#memory.execution, mayWrite: this.#mayWrite, hasWaited: this.reservation !== undefined };
+    return {
+      stage: this.#memory.execution,
+      mayWrite: this.#mayWrite,
+      hasWaited: this.reservation !== undefined,
+      sizeBytes: this.#bytes,
+      writtenBytes: this.#writtenBytes,
+    };
   }
 
   get #hasWritten(): boolean {

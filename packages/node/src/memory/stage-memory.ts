@@ -8,6 +8,12 @@ const EVICTION_EXEMPT_BYTES: number = 16 * 1024;
 /** Small work cannot give a client this much, so the memory of such a client has been admitted. */
 const ADMITTED_CLIENT_BYTES: number = 8 * 1024 * 1024;
 
+/** The most by which overtaking work may exceed the share of a stage. It is well below the evictor's limit. */
+const MAX_RESERVE_BYTES: number = 48 * 1024 * 1024;
+
+/** Work stops overtaking once work of a similar or smaller size holds this fraction of the reserve. */
+const SIMILAR_WORK_SHARE = 0.25;
+
 export interface StageMemoryDeps {
   readonly clock: Clock;
   /** Work above this size is large. */
@@ -32,6 +38,8 @@ export class StageMemory {
   readonly #evictor: StalledClientEvictor;
   /** The large holdings that are still growing, oldest first. */
   readonly #growing = new Set<MemoryHolding>();
+  /** The total of the large holdings in each size class, without slow uploads. */
+  readonly #bytesBySizeClass = new Float64Array(33);
 
   constructor(maxBytes: number, deps: StageMemoryDeps) {
     this.maxBytes = maxBytes;
@@ -73,10 +81,39 @@ export class StageMemory {
     return bytes > this.#deps.largeBytes;
   }
 
+  /**
+   * Whether work of this size may proceed although the stage is full, because much larger work or slow uploads have
+   * filled it. Overtaking work cannot keep the stage full by itself, so the waiting work does not starve.
+   * `heldBytes` is the large holding that the work already has.
+   */
+  mayOvertake(sizeBytes: number, heldBytes = 0): boolean {
+    const reserveBytes = Math.min(this.maxBytes, MAX_RESERVE_BYTES);
+    if (this.excessBytes - (this.oldestGrowing?.bytes ?? 0) + sizeBytes - heldBytes > reserveBytes) return false;
+    // The next class is included, because work may hold twice its size.
+    const similar = this.#bytesBySizeClass.subarray(0, sizeClassOf(sizeBytes) + 2);
+    return similar.reduce((sum, bytes) => sum + bytes, 0) - heldBytes < reserveBytes * SIMILAR_WORK_SHARE;
+  }
+
+  /** @internal */
+  onSpeedChanged({ bytes, isSlow }: MemoryHolding): void {
+    this.#countInSizeClass(bytes, isSlow ? -1 : 1);
+    this.#deps.onFreed();
+  }
+
+  #countInSizeClass(bytes: number, sign: 1 | -1): void {
+    if (!this.isLarge(bytes)) return;
+    const sizeClass = sizeClassOf(bytes);
+    this.#bytesBySizeClass[sizeClass] = (this.#bytesBySizeClass[sizeClass] as number) + sign * bytes;
+  }
+
   /** @internal */
   onResized(holding: MemoryHolding, beforeBytes: number): void {
     const { bytes, client } = holding;
     this.bytes += bytes - beforeBytes;
+    if (!holding.isSlow) {
+      this.#countInSizeClass(beforeBytes, -1);
+      this.#countInSizeClass(bytes, 1);
+    }
     if (holding.grows && (this.isLarge(bytes) || this.isLarge(beforeBytes))) this.#updateOrder(holding, beforeBytes);
     if (client !== undefined) this.#updateClient(client, beforeBytes, bytes);
     if (client !== undefined && !holding.grows)
@@ -103,6 +140,11 @@ export class StageMemory {
   }
 }
 
+/** Sizes between two powers of two form a class. */
+function sizeClassOf(bytes: number): number {
+  return 32 - Math.clz32(bytes);
+}
+
 function admittedPartOf(clientBytes: number): number {
   return clientBytes > ADMITTED_CLIENT_BYTES ? clientBytes : 0;
 }
@@ -115,6 +157,7 @@ export class MemoryHolding {
   bytes = 0;
   /** The position of a large, growing holding in the order of arrival. */
   ticket = 0;
+  #isSlow = false;
 
   constructor(stage: StageMemory, grows: boolean, client: MemoryClient | undefined) {
     this.stage = stage;
@@ -125,7 +168,20 @@ export class MemoryHolding {
   /** Small work may always grow, and so may the oldest large work, which can therefore always finish. */
   get mayGrow(): boolean {
     const { stage } = this;
-    return !stage.isFull || !stage.isLarge(this.bytes) || stage.oldestGrowing === this;
+    if (!stage.isFull || !stage.isLarge(this.bytes) || stage.oldestGrowing === this) return true;
+    // A client's buffer grows by doubling.
+    return this.client !== undefined && !this.#isSlow && stage.mayOvertake(2 * this.bytes, this.bytes);
+  }
+
+  /** A slow upload neither overtakes other work, nor keeps other work from overtaking. */
+  get isSlow(): boolean {
+    return this.#isSlow;
+  }
+
+  set isSlow(isSlow: boolean) {
+    if (isSlow === this.#isSlow) return;
+    this.#isSlow = isSlow;
+    this.stage.onSpeedChanged(this);
   }
 
   set(bytes: number): void {

@@ -12,7 +12,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 
 /** Published in `docs/reference/limits.md`. */
-const TIMEOUT_MS = 2000;
+export const CLIENT_TIMEOUT_MS = 2000;
 const MIN_TIMEOUT_MS = 250;
 const MAX_EXCESS_BYTES: number = 96 * 1024 * 1024;
 
@@ -54,8 +54,8 @@ export class StalledClientEvictor {
   readonly #stage: WatchedStage;
   /** The progress of a client is first observed when the stage is full. */
   readonly #clients = new Map<MemoryClient, LastProgress | undefined>();
-  /** The timeout just after the last eviction. It doubles with every `TIMEOUT_MS` since. */
-  #reducedTimeoutMs = TIMEOUT_MS;
+  /** The timeout just after the last eviction. It doubles with every `CLIENT_TIMEOUT_MS` since. */
+  #reducedTimeoutMs = CLIENT_TIMEOUT_MS;
   #evictedAtMs = 0;
   #isTimerSet = false;
   #isUrgentCheckSet = false;
@@ -102,7 +102,10 @@ export class StalledClientEvictor {
     // A single client may fill the stage for as long as no other work needs it.
     if (!stage.isFull || (stage.waiterCount === 0 && this.#clients.size === 1)) return;
     const nowMs = this.#clock.monotonicMs();
-    const timeoutMs = Math.min(TIMEOUT_MS, this.#reducedTimeoutMs * 2 ** ((nowMs - this.#evictedAtMs) / TIMEOUT_MS));
+    const timeoutMs = Math.min(
+      CLIENT_TIMEOUT_MS,
+      this.#reducedTimeoutMs * 2 ** ((nowMs - this.#evictedAtMs) / CLIENT_TIMEOUT_MS),
+    );
     for (const { client, idleMs } of this.#byIdleTime(nowMs)) {
       if (!stage.isFull || (idleMs < timeoutMs && !this.#isOverfull)) break;
       if (!client.evict()) continue;

@@ -11,6 +11,7 @@
  * | output     | replies that clients have not read, and room for those that leaders are sending             |
  *
  * 1. Large work enters a stage only while the stage has room, in the order of arrival. Small work never waits.
+ *    Work of a known size may overtake much larger work and slow uploads (`StageMemory.mayOvertake`).
  * 2. Work never waits for memory of an earlier stage, on this node or on another, so the waits cannot form a cycle.
  * 3. Work of any size may enter, and the oldest work may always grow. Everything within the limits can thus finish.
  * 4. The large commands of one event-loop turn move about `turnBytes`. Further ones wait, and the next turn is left to
@@ -60,9 +61,13 @@ export interface LargeWork {
   readonly mayWrite: boolean;
   /** Work that has waited before keeps its place at the front of the queue. */
   readonly hasWaited: boolean;
+  /** Work without a size never overtakes. */
+  readonly sizeBytes?: number | undefined;
+  /** The part of a command's size that it writes, which needs no room in `output`. */
+  readonly writtenBytes?: number;
 }
 
-interface Waiter extends Pick<LargeWork, 'stage' | 'mayWrite'> {
+interface Waiter extends Omit<LargeWork, 'hasWaited'> {
   readonly ticket: number;
   /** For new work, the number of bytes to reserve. For work in progress, its holding. */
   readonly need: number | MemoryHolding;
@@ -119,15 +124,15 @@ export class WorkMemory {
   admits(work: LargeWork): boolean {
     const { stage, hasWaited } = work;
     if (!hasWaited && (stage.waiterCount > 0 || this.#waitsForFlush(work))) return false;
-    return this.#hasRoom(stage) && (stage !== this.execution || this.#turnBytes < this.#maxTurnBytes);
+    return this.#hasRoom(work) && (stage !== this.execution || this.#turnBytes < this.#maxTurnBytes);
   }
 
   /**
    * Waits for room in the stage, and then calls `wake` with a holding of `bytes`, which the caller must release. It is
    * called at the end of an event-loop turn.
    */
-  reserve({ stage, mayWrite, hasWaited }: LargeWork, bytes: number, wake: (holding: MemoryHolding) => void): void {
-    this.#enqueue({ stage, mayWrite, ticket: hasWaited ? 0 : this.#nextTicket(), need: bytes, wake });
+  reserve({ hasWaited, ...work }: LargeWork, bytes: number, wake: (holding: MemoryHolding) => void): void {
+    this.#enqueue({ ...work, ticket: hasWaited ? 0 : this.#nextTicket(), need: bytes, wake });
   }
 
   /** Waits for room in the stage without keeping it. Ask `admits` again afterwards, with `hasWaited`. */
@@ -167,8 +172,11 @@ export class WorkMemory {
   }
 
   /** A command's reply may end up in `output`, so executing it needs room there too. */
-  #hasRoom(stage: StageMemory): boolean {
-    return !stage.isFull && (stage !== this.execution || !this.output.isFull);
+  #hasRoom({ stage, sizeBytes = Number.POSITIVE_INFINITY, writtenBytes = 0 }: Omit<LargeWork, 'hasWaited'>): boolean {
+    if (stage.isFull && !stage.mayOvertake(sizeBytes)) return false;
+    if (stage !== this.execution || !this.output.isFull) return true;
+    const replyBytes = sizeBytes - writtenBytes;
+    return replyBytes <= this.largeBytes || this.output.mayOvertake(replyBytes);
   }
 
   #waitsForFlush({ mayWrite, stage }: Pick<LargeWork, 'mayWrite' | 'stage'>): boolean {
@@ -226,7 +234,7 @@ export class WorkMemory {
     for (const waiter of this.#waiters.slice()) {
       const { need, stage } = waiter;
       const isNew = typeof need === 'number';
-      if (isNew ? !this.#hasRoom(stage) : !need.mayGrow) continue;
+      if (isNew ? !this.#hasRoom(waiter) : !need.mayGrow) continue;
       const isExecution = isNew && stage === this.execution;
       if ((isExecution && grantedBytes >= this.#maxTurnBytes) || this.#waitsForFlush(waiter)) continue;
       if (isExecution) grantedBytes += need;

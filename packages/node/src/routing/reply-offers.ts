@@ -152,7 +152,7 @@ export class ReceivedOffers {
       offer.holding = holding;
       this.#deps.wake();
     };
-    const work = { stage: workMemory.output, mayWrite: false, hasWaited: false };
+    const work = { stage: workMemory.output, mayWrite: false, hasWaited: false, sizeBytes };
     if (workMemory.admits(work)) onRoom(work.stage.hold(sizeBytes));
     else workMemory.reserve(work, sizeBytes, onRoom);
   }

@@ -115,7 +115,7 @@ export class WriteAdmission {
     if (this.#running.isActive) this.#running.requireRoom(next.valueEnd - next.valueStart);
     if (this.#hasRoom) return;
     this.#engine.admit(next.tombstone);
-    this.#runSize.add(next.valueEnd - next.valueStart);
+    this.#runSize.addWritten(next.valueEnd - next.valueStart);
     if (this.#slotLocks.any) this.#slotLocks.requireWritable(key);
   }
 

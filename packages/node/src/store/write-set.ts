@@ -256,7 +256,7 @@ export class WriteSet implements PageReader, PageEditor {
     if (sizeBytes > MAX_PAGE_BYTES) {
       throw new Refusal('value-too-long', `element too long (at most ${MAX_PAGE_BYTES} bytes); nothing was written`);
     }
-    this.#store.runSize.add(sizeBytes);
+    this.#store.runSize.addWritten(sizeBytes);
     this.#store.garbage.createdPages += 1;
     const content = this.#journal.allocate(sizeBytes);
     this.#addPage(db, id, number, new UncommittedPageDraft(this.#journal, content), -1);

@@ -10,6 +10,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Session } from '@torc/commands/session';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
+import { UploadTimer } from '@torc/node/memory/upload-timer';
 import type { ServerInfo } from '../admin/server-info.ts';
 import { type ClientSocket, queuedBytesOf } from '../net/client-socket.ts';
 import type { Connection } from '../resp/connection.ts';
@@ -89,14 +90,17 @@ export class HttpConnection {
   /** Reads the body of the current request. Rejects with an `HttpError`. */
   body(incoming: IncomingMessage): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      if (Number(incoming.headers['content-length']) > MAX_BODY_BYTES) return reject(bodyTooLarge());
+      const announcedBytes = Number(incoming.headers['content-length'] ?? 0);
+      if (announcedBytes > MAX_BODY_BYTES) return reject(bodyTooLarge());
       if (incoming.destroyed) return reject(bodyIncomplete());
       const chunks: Buffer[] = [];
+      const upload = new UploadTimer(this.#host.clock);
       let bytes = 0;
       const settle = (error?: HttpError): void => {
         incoming.off('data', take).off('end', settle);
         this.#failBody = undefined;
         this.#held.release();
+        this.#held.isSlow = false;
         if (error === undefined) resolve(Buffer.concat(chunks, bytes));
         else reject(error);
       };
@@ -105,9 +109,13 @@ export class HttpConnection {
         if (bytes > MAX_BODY_BYTES) return settle(bodyTooLarge());
         chunks.push(chunk);
         this.#held.set(bytes + chunks.length * CHUNK_OVERHEAD_BYTES);
+        this.#held.isSlow = upload.isSlow(bytes, Math.max(bytes, announcedBytes));
         if (this.#held.mayGrow) return;
         incoming.pause();
-        this.#host.node.workMemory.whenMayGrow(this.#held, () => incoming.resume());
+        this.#host.node.workMemory.whenMayGrow(
+          this.#held,
+          upload.pauseUntil(() => incoming.resume()),
+        );
       };
       this.#failBody = settle;
       incoming.on('data', take).on('end', settle);

@@ -8,9 +8,11 @@
 import type { BufferPool } from '@torc/base/buffer-pool';
 import { copyBytes } from '@torc/base/bytes';
 import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
+import type { Clock } from '@torc/base/ports/clock';
 import type { Session } from '@torc/commands/session';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import type { MemoryClient } from '@torc/node/memory/stalled-client-evictor';
+import { UploadTimer } from '@torc/node/memory/upload-timer';
 import type { LargeWork, WorkMemory } from '@torc/node/memory/work-memory';
 import { NEED_MORE, RespDecoder, type DecodeResult } from '@torc/wire/resp/decoder';
 import type { RespLimits } from '@torc/wire/resp/limits';
@@ -23,6 +25,7 @@ const FIRST_PIECE_BYTES = 4 * 1024;
 const LARGEST_PIECE_BYTES = 64 * 1024;
 
 interface InputHost {
+  readonly clock: Clock;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool;
   readonly node: { readonly workMemory: WorkMemory };
@@ -50,13 +53,19 @@ export class CommandInput {
   /** All other input, and the session's transaction. */
   readonly #queued: MemoryHolding;
   #hasWaitedForBuffer = false;
+  readonly #clock: Clock;
+  /** Set while the decoder has a substantial part of a command. */
+  #upload: UploadTimer | undefined;
+  /** The decoder's `partialBytes` at the last report. A decrease means that a new command has begun. */
+  #partialBytes = 0;
   readonly #onMove: () => void;
 
   /**
    * `onMove` is called just before the method `next` relocates the bytes in the decoder's input buffer. Saved offsets
    * into that buffer are invalid afterwards.
    */
-  constructor({ inputBuffers, limits, node }: InputHost, client: MemoryClient, onMove: () => void) {
+  constructor({ clock, inputBuffers, limits, node }: InputHost, client: MemoryClient, onMove: () => void) {
+    this.#clock = clock;
     this.#pool = inputBuffers;
     this.#memory = node.workMemory;
     this.#largeBuffer = node.workMemory.receiving.growingHolding(client);
@@ -87,15 +96,16 @@ export class CommandInput {
 
   /** Calls `wake` when `mayQueue` has become true. */
   whenMayQueue(wake: () => void): void {
-    this.#memory.whenMayGrow(this.#queued, wake);
+    this.#memory.whenMayGrow(this.#queued, this.#upload?.pauseUntil(wake) ?? wake);
   }
 
   /** Calls `wake` when `next` can use the input that it has left over. */
   whenBufferMayGrow(wake: () => void): void {
-    if (this.#largeBuffer.bytes > 0) return this.#memory.whenMayGrow(this.#largeBuffer, wake);
+    const resume = this.#upload?.pauseUntil(wake) ?? wake;
+    if (this.#largeBuffer.bytes > 0) return this.#memory.whenMayGrow(this.#largeBuffer, resume);
     this.#memory.reserve(this.#bufferWork(), 0, () => {
       this.#hasWaitedForBuffer = true;
-      wake();
+      resume();
     });
   }
 
@@ -133,13 +143,29 @@ export class CommandInput {
   }
 
   #takeRoomForBuffer(): boolean {
+    // The speed is judged only before the buffer grows. Otherwise uploads that overtake and then slow down would make
+    // way for one another, until they had used up the stage's reserve.
+    this.#largeBuffer.isSlow = this.#isSlow();
     const hasRoom = this.#largeBuffer.bytes > 0 ? this.#largeBuffer.mayGrow : this.#memory.admits(this.#bufferWork());
     if (hasRoom) this.#hasWaitedForBuffer = false;
     return hasRoom;
   }
 
   #bufferWork(): LargeWork {
-    return { stage: this.#memory.receiving, mayWrite: false, hasWaited: this.#hasWaitedForBuffer };
+    const { announcedBytes, heldBytes } = this.decoder;
+    const sizeBytes = this.#largeBuffer.isSlow ? undefined : Math.max(announcedBytes, heldBytes);
+    return { stage: this.#memory.receiving, mayWrite: false, hasWaited: this.#hasWaitedForBuffer, sizeBytes };
+  }
+
+  #isSlow(): boolean {
+    return this.#upload?.isSlow(this.decoder.partialBytes, this.decoder.expectedBytes) === true;
+  }
+
+  #timeUpload(partialBytes: number): void {
+    if (partialBytes < this.#partialBytes) this.#upload = undefined;
+    if (partialBytes > FIRST_PIECE_BYTES) this.#upload ??= new UploadTimer(this.#clock);
+    this.#partialBytes = partialBytes;
+    this.#queued.isSlow = this.#isSlow();
   }
 
   /**
@@ -155,7 +181,8 @@ export class CommandInput {
 
   /** Reports the memory of the buffered input and of the session's transaction. */
   reportUsage({ transaction }: Session): void {
-    const { heldBytes } = this.decoder;
+    const { heldBytes, partialBytes } = this.decoder;
+    if (partialBytes !== this.#partialBytes) this.#timeUpload(partialBytes);
     const largeBytes = heldBytes > LARGE_BUFFER_BYTES ? heldBytes : 0;
     this.#largeBuffer.set(largeBytes);
     this.#queued.set(heldBytes - largeBytes + this.waitingBytes + (transaction?.keptBytes ?? 0));
