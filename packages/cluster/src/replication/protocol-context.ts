@@ -105,6 +105,8 @@ export interface ReplicationProtocolDeps {
    * reason other than a message or a command.
    */
   readonly wake?: () => void;
+  /** Asks for another `flush` in the next event-loop turn. Without it, catch-up continues on the next tick. */
+  readonly flushSoon?: () => void;
   /** Tracks which nodes, including this one, have warned that their event loop will stall. */
   readonly busy?: StallWarningTracker;
 }
@@ -148,6 +150,7 @@ export class ReplicationProtocolContext {
   readonly holdsCommands: () => boolean;
   readonly hasClients: () => boolean;
   readonly wake: () => void;
+  readonly flushSoon: () => void;
   readonly busy: StallWarningTracker;
   /**
    * The reasons why each node should not lead (`Ack.condition` bits), including this node. Nodes with none are omitted.
@@ -209,6 +212,7 @@ export class ReplicationProtocolContext {
     this.holdsCommands = deps.holdsCommands ?? (() => false);
     this.hasClients = deps.hasClients ?? (() => false);
     this.wake = deps.wake ?? (() => {});
+    this.flushSoon = deps.flushSoon ?? (() => {});
     this.busy = deps.busy ?? new StallWarningTracker();
     this.node = node;
     this.boot = boot;

@@ -102,7 +102,8 @@ export class EngineReplicaStore implements ReplicaStore {
   #histories: ReadonlyMap<number, ChangedKeyHistory> | undefined;
   #commitDueMs = 0;
 
-  constructor(parts: NodeParts, partitions: () => Partitions) {
+  /** `onLoaded` is called when a read that had to wait for the disk can be repeated. */
+  constructor(parts: NodeParts, partitions: () => Partitions, onLoaded: () => void = () => {}) {
     const { engine, ports } = parts;
     this.#parts = parts;
     this.#partitions = partitions;
@@ -112,7 +113,7 @@ export class EngineReplicaStore implements ReplicaStore {
       engine,
       this.#putter,
       this.#patches,
-      new BackgroundDiskReads(ports.clock),
+      new BackgroundDiskReads(ports.clock, onLoaded),
     );
     this.#merger = new ReplicaMerger(parts, this.#putter, this.#records);
     this.#unchangedRanges = new ReplicationStateRecords(engine, this.#putter);

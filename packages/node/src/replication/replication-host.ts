@@ -157,7 +157,7 @@ export class ReplicationHost {
       split: (renumbering, renumber) => this.#split(renumbering, renumber),
       onLayoutChange: () => this.#onLayoutChange(),
     });
-    this.store = new EngineReplicaStore(node, partitions);
+    this.store = new EngineReplicaStore(node, partitions, () => this.wake());
     this.appends = new LogBatchToReplicationAppendMap(engine.durableBatch);
     this.store.onMerged = (number) => this.appends.wrote(engine.openBatch, number);
     const placed = { ...deps, store: this.store, placing: this.#placing, partitions };
@@ -328,6 +328,7 @@ export class ReplicationHost {
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,
       hasClients: (): boolean => node.pacer.ringLoad().hasClients,
       wake: (): void => this.#ticker.wake(),
+      flushSoon: (): void => this.wake(),
       busy: peers.busy,
       tables: this.transfers,
       store: this.store,

@@ -30,6 +30,9 @@
  * 10. Rule 9 does not look at the follower's records, so it must not be applied if the follower discarded its replica
  *     after sending the inventory. To detect that, a probe is sent with the first piece. Its answer arrives before the
  *     last piece is acknowledged.
+ * 11. The pieces between the first and the last are sent without waiting, within a window. The stream delivers them in
+ *     order or ends, and a follower that rejects one says so in every later acknowledgement. The acknowledgement of the
+ *     last piece therefore confirms all of them, and the final `CatchUpMessage` waits for it.
  */
 import { assert } from '@torc/base/assert';
 import {
@@ -92,8 +95,24 @@ function hasMajority({ group, replica, serves }: LeaderState): boolean {
   return serves && (group?.followers.length ?? 0) + 1 >= replica.majority;
 }
 
+interface UnacknowledgedData {
+  readonly partition: number;
+  readonly number: number;
+  readonly sizeBytes: number;
+}
+
+/** Moves the partitions with data in flight to the end, so that a large one cannot keep the window to itself. */
+function idleFirst(partitions: readonly number[], sent: readonly UnacknowledgedData[]): readonly number[] {
+  if (sent.length === 0) return partitions;
+  const active = new Set(sent.map(({ partition }) => partition));
+  return [
+    ...partitions.filter((partition) => !active.has(partition)),
+    ...partitions.filter((partition) => active.has(partition)),
+  ];
+}
+
 export class CatchUpSender implements CatchUpDriver {
-  readonly #unacknowledged = new WeakMap<OutgoingStream, { readonly number: number; readonly sizeBytes: number }[]>();
+  readonly #unacknowledged = new WeakMap<OutgoingStream, UnacknowledgedData[]>();
   readonly #context: ReplicationProtocolContext;
   readonly #restoredReplicas: RestoredReplicaMerger;
   readonly #leader: Leader;
@@ -129,7 +148,7 @@ export class CatchUpSender implements CatchUpDriver {
     this.#unacknowledged.set(stream, sent);
     let sentBytes = sent.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     let [loading, turnBytes] = [0, 0];
-    for (const partition of lagging) {
+    for (const partition of idleFirst(lagging, sent)) {
       const before = stream.sizeBytes;
       // Stop once the replication message being built has reached half of its size limit. The remaining partitions are
       // caught up in a later event-loop turn.
@@ -158,9 +177,10 @@ export class CatchUpSender implements CatchUpDriver {
       if (isHeldUp && !this.#context.isDamaged(partition)) loading += 1;
       const sizeBytes = stream.sizeBytes - before;
       if (sizeBytes <= 0) continue;
-      sent.push({ number: this.#context.ownStream.number, sizeBytes });
+      sent.push({ partition, number: this.#context.ownStream.number, sizeBytes });
       sentBytes += sizeBytes;
       turnBytes += sizeBytes;
+      if (mayLoad) this.#context.flushSoon();
     }
   }
 
@@ -324,7 +344,7 @@ export class CatchUpSender implements CatchUpDriver {
         tail.pop();
         if (changes.length === 0) continue;
         stream.addEntry(partition, byteRangeOfRecordChanges(changes));
-        stream.setProgress(partition, { ...progress, number: this.#leader.openAppend() });
+        this.#onSent(stream, partition, progress, tail.length === 0);
       }
       return;
     }
@@ -347,12 +367,18 @@ export class CatchUpSender implements CatchUpDriver {
     const page = store.page(partition, progress.from, differing === 'all' ? undefined : differing);
     if (page === undefined) return;
     stream.addPiece({ partition, term, changes: page.changes, isFirst: false, inPlace });
-    stream.setProgress(partition, {
-      ...progress,
-      from: page.next,
-      isLast: page.next === undefined,
-      number: this.#leader.openAppend(),
-    });
+    const isLast = page.next === undefined;
+    this.#onSent(stream, partition, { ...progress, from: page.next, isLast }, isLast);
+  }
+
+  #onSent(
+    stream: OutgoingStream,
+    partition: number,
+    progress: FollowerProgressInPhase<'sending-pieces'>,
+    awaitsAck: boolean,
+  ): void {
+    const number = this.#leader.openAppend();
+    stream.setProgress(partition, { ...progress, number: awaitsAck ? number : progress.number });
   }
 
   /**
@@ -385,7 +411,8 @@ export class CatchUpSender implements CatchUpDriver {
     changed.pop();
     if (page.rest !== undefined) changed.push(page.rest);
     stream.addPiece({ partition, term, changes: page.changes, isFirst: false, inPlace: progress.inPlace });
-    stream.setProgress(partition, { ...progress, isLast: changed.length === 0, number: this.#leader.openAppend() });
+    const isLast = changed.length === 0;
+    this.#onSent(stream, partition, { ...progress, isLast }, isLast);
   }
 
   #sendCatchUp(

@@ -113,8 +113,8 @@ export type FollowerProgress =
       readonly inPlace: boolean;
       readonly isOld: boolean;
       /**
-       * The number of the append that carried the latest chunk of the full copy. The next chunk is sent once that
-       * append is acknowledged.
+       * The number of the append that the follower must acknowledge before the full copy continues. It carried the
+       * first piece, the end of `tail`, or the last piece.
        */
       readonly number: number;
     }

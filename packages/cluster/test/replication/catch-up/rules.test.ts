@@ -236,6 +236,19 @@ test('a follower whose data is damaged after it reported its log position gets a
   assert.equal(group.valueAt(2, 'a'), 'first');
 });
 
+test('pieces are sent without waiting, and a follower that rejects some of them is not caught up by the rest', () => {
+  const group = afterLongAbsence({ missedKeysBytes: 1 });
+  group.reconnect(2);
+  group.until(() => copiedKeys(group, 0, 2).length > 0);
+  group.stalledDisks.add(2);
+  group.damage(2, 'a');
+  group.pass(LEASE_MS / 4);
+  assert.deepEqual(copiedKeys(group, 0, 2), ['a', 'b', 'c']);
+  group.stalledDisks.delete(2);
+  group.until(() => group.isCaughtUp(0, 2));
+  for (const key of ['a', 'b', 'c']) assert.equal(group.valueAt(2, key), group.valueAt(0, key), key);
+});
+
 test('a follower that is needed for a majority keeps its old data until it has received the whole full copy', () => {
   const group = withFollowerBeyondBacklog();
   group.isolate(1);

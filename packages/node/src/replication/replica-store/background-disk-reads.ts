@@ -9,11 +9,13 @@ import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 
 export class BackgroundDiskReads {
   readonly #clock: Clock;
+  readonly #onLoaded: () => void;
   /** Whether each load has finished, keyed by the name passed to `answer`. */
   readonly #arrived = new Map<string, boolean>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, onLoaded: () => void) {
     this.#clock = clock;
+    this.#onLoaded = onLoaded;
   }
 
   /**
@@ -49,6 +51,7 @@ export class BackgroundDiskReads {
       await Promise.resolve();
       await load();
       this.#arrived.set(name, true);
+      this.#onLoaded();
     } catch (error) {
       // Forget the load, so that the next call of `answer` retries it.
       this.#arrived.delete(name);

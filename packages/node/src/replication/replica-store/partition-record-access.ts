@@ -189,14 +189,25 @@ export class PartitionRecordAccess {
     list: EncodedKeys,
     isOwn: (start: number) => boolean,
   ): RecordPageForKeyList | undefined {
-    const load = (): Promise<void> => {
+    const load = (): Promise<void> => this.#readAhead(list, isOwn);
+    return this.#loads.answer(`keys of ${partition}`, (mayWait) => this.#pageOfKeys(list, isOwn, mayWait), load);
+  }
+
+  /** Loads the records of about one page into the caches. The page is read later, because they may change meanwhile. */
+  async #readAhead(list: EncodedKeys, isOwn: (start: number) => boolean): Promise<void> {
+    const reader = new ChangeListReader(list);
+    const view = new RecordView();
+    for (let sizeBytes = 0; sizeBytes < PARTITION_SCAN_PAGE_BYTES; ) {
       const keys: EngineKey[] = [];
-      for (const reader = new ChangeListReader(list); keys.length < LOADED_KEYS && reader.next(); ) {
+      while (keys.length < LOADED_KEYS && reader.next()) {
         if (isOwn(reader.keyStart)) keys.push(new EngineKey().pointAtEncoded(list, reader.keyStart, reader.keyEnd));
       }
-      return this.#engine.load(keys, new RecordView());
-    };
-    return this.#loads.answer(`keys of ${partition}`, (mayWait) => this.#pageOfKeys(list, isOwn, mayWait), load);
+      await this.#engine.load(keys, view);
+      if (keys.length < LOADED_KEYS) return;
+      for (const key of keys) {
+        if (this.#engine.withLoaded(() => this.#engine.readStored(key, view))) sizeBytes += view.end - view.start;
+      }
+    }
   }
 
   /**

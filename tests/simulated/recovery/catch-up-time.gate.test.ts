@@ -1,0 +1,24 @@
+/** Catch-up does not wait for a round trip after each piece, and survives faults while pieces are in flight. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { assertCatchUpBeatsRebuild, keyCountOf, ringAfterAbsence } from './catch-up-time.ts';
+
+test('a distant replica catches up on cold keys no slower than it is rebuilt', () =>
+  assertCatchUpBeatsRebuild({ layout: 'unsharded', count: 2000, valueBytes: 1000 }));
+
+for (const fault of ['a reset connection', 'a crash of the leader']) {
+  test(`the pieces that ${fault} has lost are sent again`, async () => {
+    const ring = await ringAfterAbsence({ layout: 'unsharded', count: 60, valueBytes: 50_000 });
+    const { world } = ring;
+    const leader = ring.leader('key0') as string;
+    await ring.startNode('n3');
+    await world.scheduler.runUntil(() => keyCountOf(ring, 'n3') > 0, 5000);
+    assert.ok(keyCountOf(ring, 'n3') < 30);
+    if (fault === 'a reset connection') world.network.reset(['n3']);
+    else {
+      ring.sim(leader).crash('process');
+      await ring.startNode(leader);
+    }
+    assert.ok(await world.scheduler.runUntil(() => keyCountOf(ring, 'n3') === 60, 5000));
+  });
+}
