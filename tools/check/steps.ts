@@ -107,6 +107,11 @@ function nightlySteps(seed: string): readonly Step[] {
     simulate('crash', 'crash enumeration, 40 scripts', `crash.ts --scripts 40 --seed ${seed}`),
     simulate('bugs', 'planted bugs are found without their stored seeds', 'bugs.ts --most 1000'),
     simulate('nodes', 'one node, and one engine', `node-runs.ts --seed ${seed} --runs 1500`),
+    simulate(
+      'overload',
+      'whole clusters under overloads and faults',
+      `main.ts --overload --pace hours --seed ${seed} --seeds 8`,
+    ),
     simulate('dc-loss', 'a data centre lost and back', 'main.ts --scenario dc-loss'),
     alone(
       'clients',

@@ -23,6 +23,7 @@ export const PLAN_FLAGS = {
   eviction: booleanFlag('--eviction', 'add clients that overfill a cache to every run (default: to one of three)'),
   flushes: booleanFlag('--flushes', 'add clients that flush a database to every run (default: one of 24)'),
   layouts: booleanFlag('--layouts', 'keep changing the layout of database 0 in every run (default: in one of four)'),
+  overload: booleanFlag('--overload', 'add an overload on slow CPUs for every 20 faults'),
   replicas: booleanFlag('--replicas', 'keep changing the replication factor in every run (default: in one of five)'),
   tracking: booleanFlag('--tracking', 'add clients with client-side caches to every run (default: to one of three)'),
   transactions: booleanFlag(
@@ -45,6 +46,7 @@ export function planOptions(seed: number, flags: Values<typeof PLAN_FLAGS>): Par
     changesLayout: layouts || shouldSeedChangeShardingLayout(seed),
     changesReplicas: replicas || shouldSeedChangeReplicas(seed),
     hasFlushes: flushes || (shouldSeedFlush(seed) && !tracking),
+    hasOverload: flags.overload,
     hasTracking: tracking || (shouldSeedTrack(seed) && !flushes),
     hasTransactions: transactions || shouldSeedCrossSlots(seed),
     hasWatches: watches || shouldSeedWatch(seed),

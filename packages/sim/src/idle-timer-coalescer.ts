@@ -35,6 +35,11 @@ export class IdleTimerCoalescer {
     this.#scheduler = scheduler;
   }
 
+  /** The number of unsettled calls of `during`. */
+  get holdCount(): number {
+    return this.#holds;
+  }
+
   /** Ends the idle period: delayed timers fire now, and new ones fire on time. */
   wake(): void {
     this.#idleFromMs = this.#scheduler.nowMs() + IDLE_AFTER_MS;

@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- overload`. */
 import { OVERLOAD_WORKLOADS } from '@torc/sim/overload/overload-scenario';
-import { defineCommand, flag, type OptionsOf, optionalFlag } from '../../cli/command-line.ts';
-import { decimal, integer, oneOf } from '../../cli/flag-parsers.ts';
+import { booleanFlag, defineCommand, flag, type OptionsOf, optionalFlag } from '../../cli/command-line.ts';
+import { decimal, integer, listOf, subsetOf } from '../../cli/flag-parsers.ts';
 import { outputFlags, SHARDED_FLAG, TORC_FLAG } from '../shared-flags.ts';
 
 export const OVERLOAD_COMMAND = defineCommand({
@@ -9,14 +9,29 @@ export const OVERLOAD_COMMAND = defineCommand({
   summary: 'the throughput of an overloaded ring, and its recovery',
   description:
     'Measures the capacity of a ring of three, offers a multiple of it, and then half of it. A request of the ' +
-    'workload writes is a pipeline of 100 SETs, and one of hot-key is a MULTI that moves a unit from one of many ' +
-    'keys to a shared one. No request is retried. Exits with 1 unless the ring has recovered 10 s after the overload.',
+    'workload writes is a pipeline of 100 SETs. One of hot-key is a MULTI that moves a unit from one of many keys ' +
+    'to a shared one. One of job-queue adds a job with a script, and ends when a worker has finished it. Each ' +
+    'workload and layout gets one ring for all its runs. Exits with 1 unless the ring recovers within 10 s, stays ' +
+    'within its memory bound, and stores the acknowledged writes. Without a restart or a new node, it must also ' +
+    'serve 70 % of its capacity, with no error, election or hint.',
   flags: {
-    workload: flag('--workload <name>', OVERLOAD_WORKLOADS.join(' or '), oneOf(OVERLOAD_WORKLOADS), 'writes'),
-    factor: flag('--factor <n>', 'offered load, as a multiple of the capacity', decimal(1, 100), '2'),
-    seconds: flag('--seconds <n>', 'duration of the overload', integer(5, 3600), '60'),
+    workloads: flag('--workload <list>', OVERLOAD_WORKLOADS.join(', '), subsetOf(OVERLOAD_WORKLOADS), 'writes'),
+    factors: flag('--factor <list>', 'offered loads, as multiples of the capacity', listOf(decimal(1, 100)), '2'),
+    seconds: flag('--seconds <n>', 'duration of each overload; 0 for only --restart and --add', integer(0, 3600), '60'),
     connections: flag('--connections <n>', 'connections, spread over the nodes', integer(12, 20_000), '1000'),
-    restart: optionalFlag('--restart <node>', 'kill and restart this node halfway through', integer(1, 3)),
+    restart: optionalFlag(
+      '--restart <node>',
+      'repeat the last factor, and kill and restart this node halfway',
+      integer(1, 3),
+    ),
+    add: optionalFlag('--add <n>', 'repeat the last factor, and add this many nodes halfway', integer(1, 3)),
+    changeSeconds: flag(
+      '--change-seconds <n>',
+      'duration of the overloads of --restart and --add',
+      integer(2, 3600),
+      '60',
+    ),
+    bothLayouts: booleanFlag('--both-layouts', 'run with the default layout, and then with sharded databases'),
     sharded: SHARDED_FLAG,
     torc: TORC_FLAG,
     ...outputFlags('overload'),

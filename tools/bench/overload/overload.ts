@@ -1,92 +1,114 @@
 /** `npm run bench -- overload`: runs the simulator's overload scenario on real processes. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { createDialer } from '@torc/client/socket';
-import type { RingStatus } from '@torc/node/status/ring-status';
-import { livenessViolations, servedPerSecond } from '@torc/sim/checkers/liveness';
-import { type OverloadReport, type OverloadTarget, runOverloadScenario } from '@torc/sim/overload/overload-scenario';
-import { Redis } from 'ioredis';
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { type LoadCounts, servedPerSecond } from '@torc/sim/checkers/liveness';
+import {
+  type LoadPlan,
+  type OverloadPlan,
+  type OverloadReport,
+  OverloadScenario,
+  stabilityViolations,
+} from '@torc/sim/overload/overload-scenario';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, ringNodeCommands, ringText } from '../ring.ts';
+import { mainFileOf, ringText } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { type Program, type ServerProcess, startServer } from '../server-process.ts';
 import { machineText, ratioText, renderTable } from '../text.ts';
 import type { OverloadBenchOptions } from './options.ts';
+import { ProcessRing } from './process-ring.ts';
 
-const MEASURE_MS = 8000;
+const MEASURE_MS = 5000;
+/** The default `--memory`, and the 400 MiB that docs/operating/install.md adds to it. */
+const MEMORY_BOUND_MIB = 512 + 400;
+
+interface RingPlan extends LoadPlan {
+  readonly sharded: boolean;
+}
+
+interface RunResult extends OverloadReport {
+  readonly plan: RingPlan & OverloadPlan;
+  readonly peakResidentMib: number;
+}
 
 export async function benchOverload(options: OverloadBenchOptions): Promise<void> {
-  const { connections, factor, restart, seconds, workload } = options;
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
-  const programs = await ringNodeCommands(dataRoot, mainFileOf(options.torc), options);
-  const nodes = await Promise.all(programs.map((program) => startServer(program)));
-  const restartedNode = restart === undefined ? undefined : restart - 1;
-  const plan = { workload, connections, factor, overloadMs: 1000 * seconds, measureMs: MEASURE_MS, restartedNode };
-  process.stderr.write(`overload: this takes about ${seconds + 40} s\n`);
-  const report = await runOverloadScenario(targetOf(programs, nodes), plan);
-  await Promise.all(nodes.map((node) => node.stop()));
-  const violations = livenessViolations(report);
-  const lines = [
-    machineText(machine, `Node ${process.version}`),
-    `${workload} on ${ringText(options)}: a capacity of ${report.capacityPerSecond.toFixed(0)} requests a second`,
-    tableOf(report),
-    ...(violations.length === 0 ? ['the ring has recovered'] : violations),
+  print(machineText(machine, `Node ${process.version}`));
+  const runs: RunResult[] = [];
+  for (const sharded of options.bothLayouts ? [false, true] : [options.sharded]) {
+    for (const workload of options.workloads) {
+      const ringPlan = { sharded, workload, connections: options.connections, measureMs: MEASURE_MS };
+      const plans = plansOf(options);
+      while (plans.length > 0) runs.push(...(await runOnRing(dataRoot, ringPlan, plans, options)));
+    }
+  }
+  const passed = runs.filter(({ violations }) => violations.length === 0).length;
+  print(`\n${passed} of ${runs.length} runs passed`);
+  writeResult(options.jsonFile, { bench: 'overload', machine, runs });
+  if (passed === 0 || passed < runs.length) process.exitCode = 1;
+}
+
+function plansOf({ factors, seconds, restart, add, changeSeconds }: OverloadBenchOptions): OverloadPlan[] {
+  const last = { factor: factors.at(-1) as number, overloadMs: 1000 * changeSeconds };
+  return [
+    ...(seconds === 0 ? [] : factors.map((factor) => ({ factor, overloadMs: 1000 * seconds }))),
+    ...(restart === undefined ? [] : [{ ...last, restartedNode: restart - 1 }]),
+    ...(add === undefined ? [] : [{ ...last, addedNodes: add }]),
   ];
-  process.stdout.write(`${lines.join('\n')}\n`);
-  writeResult(options.jsonFile, { bench: 'overload', machine, plan, ...report, violations });
-  if (violations.length > 0) process.exitCode = 1;
+}
+
+/** Runs and removes the first of `plans`, until none is left, or the ring has not recovered. */
+async function runOnRing(
+  dataRoot: string,
+  ringPlan: RingPlan,
+  plans: OverloadPlan[],
+  { add = 0, torc }: OverloadBenchOptions,
+): Promise<RunResult[]> {
+  await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), mainFileOf(torc));
+  const scenario = new OverloadScenario(await ring.start(ringPlan.sharded, add), ringPlan);
+  const capacityPerSecond = await scenario.measureCapacity();
+  print(
+    `\n${ringPlan.workload} on ${ringText(ringPlan)}: a capacity of ${capacityPerSecond.toFixed(0)} requests a second`,
+  );
+  const runs: RunResult[] = [];
+  for (let plan = plans.shift(); plan !== undefined; plan = plans.shift()) {
+    const report = await scenario.overload(capacityPerSecond, plan);
+    const peakResidentMib = Math.ceil(ring.peakResidentBytes / 2 ** 20);
+    const change = changeText(plan);
+    const violations = [...(change === '' ? stabilityViolations(report) : []), ...report.violations];
+    if (peakResidentMib > MEMORY_BOUND_MIB) violations.push('a node has exceeded the memory bound');
+    const verdict = violations.length === 0 ? 'passed' : 'FAILED';
+    print(`factor ${plan.factor}${change}: ${verdict}; peak memory ${peakResidentMib} of ${MEMORY_BOUND_MIB} MiB`);
+    print(tableOf(report) + violations.map((violation) => `  ${violation}\n`).join(''));
+    runs.push({ ...report, plan: { ...ringPlan, ...plan }, peakResidentMib, violations });
+    if (report.violations.length === 0) continue;
+    // A new node shares the same cores, and may cause database 0 to be sharded.
+    if (plan.addedNodes !== undefined) print(`  the capacity is now ${(await scenario.measureCapacity()).toFixed(0)}`);
+    break;
+  }
+  return runs;
+}
+
+function changeText({ restartedNode, addedNodes }: OverloadPlan): string {
+  if (restartedNode !== undefined) return ' with a restart';
+  return addedNodes === undefined ? '' : ' with torc add';
 }
 
 function tableOf(report: OverloadReport): string {
   const rows = (['overloaded', 'recovering', 'recovered'] as const).map((name) => {
     const phase = report[name];
     const shares = [phase.offeredPerSecond, servedPerSecond(phase)].map((rate) => rate / report.capacityPerSecond);
-    const errors = Object.entries(phase.errors).map(([code, count]) => `${count} ${code}`);
-    return [name, ...shares.map(ratioText), String(phase.elections), String(phase.leaderless), errors.join(', ')];
+    const disruptions = [phase.elections, phase.leaderless].map(String);
+    return [name, ...shares.map(ratioText), ...disruptions, outcomeText(phase), outcomeText(phase.bystander)];
   });
-  return renderTable(['phase', 'offered', 'served', 'elections', 'without a leader', 'errors'], rows);
+  return renderTable(['phase', 'offered', 'served', 'elections', 'hints', 'slowest, errors', 'bystander'], rows);
 }
 
-/** A restart replaces the node in `nodes`. */
-function targetOf(programs: readonly Program[], nodes: ServerProcess[]): OverloadTarget {
-  const dial = createDialer(undefined, new Uint8Array(64 * 1024));
-  const killed: RingStatus[] = [];
-  let restarted: Promise<void> | undefined;
-  const statuses = (): Promise<RingStatus[]> => Promise.resolve(restarted).then(() => Promise.all(nodes.map(statusOf)));
-  const sum = (counts: readonly (number | undefined)[]): number => counts.reduce<number>((a, b = 0) => a + b, 0);
-  const restart = async (at: number): Promise<void> => {
-    const node = nodes[at] as ServerProcess;
-    killed.push(await statusOf(node));
-    await node.kill();
-    await sleep(1000);
-    nodes[at] = await startServer(programs[at] as Program);
-  };
-  return {
-    nodeCount: nodes.length,
-    nowMs: () => performance.now(),
-    sleep: (ms) => sleep(ms),
-    dial: (node, events) => dial(`127.0.0.1:${nodes[node]?.port}`, events),
-    restart: (node) => (restarted = restart(node)),
-    async disruptions() {
-      const all = [...(await statuses()), ...killed];
-      return {
-        elections: sum(all.flatMap(({ leaders }) => Object.values(leaders?.elections ?? {}))),
-        leaderless: sum(all.map(({ leaders }) => leaders?.sloppyCommands)),
-      };
-    },
-    async leftovers() {
-      const all = await statuses();
-      return {
-        hints: sum(all.map(({ leaders }) => leaders?.hints)),
-        locks: sum(all.flatMap(({ crossSlot }) => [crossSlot?.locks, crossSlot?.intents])),
-        'commands across slots': sum(all.flatMap(({ crossSlot }) => [crossSlot?.running, crossSlot?.waiting])),
-      };
-    },
-  };
+function outcomeText({ maxLatencyMs, errors }: LoadCounts): string {
+  return [`${maxLatencyMs.toFixed(0)} ms`, ...Object.entries(errors).map(([code, count]) => `${count} ${code}`)].join(
+    ', ',
+  );
 }
 
-async function statusOf({ port }: ServerProcess): Promise<RingStatus> {
-  const client = new Redis({ host: '127.0.0.1', port, enableReadyCheck: false, disableClientInfo: true });
-  const text = await client.call('TORC.STATUS').finally(() => client.disconnect());
-  return (JSON.parse(text as string) as { ring: RingStatus }).ring;
+function print(line: string): void {
+  process.stdout.write(`${line}\n`);
 }

@@ -21,8 +21,8 @@ export interface LoadCounts {
 }
 
 export interface RecoveryObservation {
-  /** The light load that began `RECOVERY_MS` after the overload. */
-  readonly recovered: LoadCounts & { readonly offeredPerSecond: number };
+  /** The light load that began `RECOVERY_MS` after the overload, if there was one. */
+  readonly recovered?: LoadCounts & { readonly offeredPerSecond: number };
   /** The numbers of hints, locks, waiting commands and the like, after all load has ended. */
   readonly leftovers: Readonly<Record<string, number>>;
 }
@@ -31,15 +31,19 @@ export function servedPerSecond({ succeeded, durationMs }: LoadCounts): number {
   return (1000 * succeeded) / durationMs;
 }
 
+export function requestErrors({ errors }: LoadCounts): string[] {
+  return Object.entries(errors).map(([code, count]) => `${count} requests got ${code}`);
+}
+
 export function livenessViolations({ recovered, leftovers }: RecoveryObservation): string[] {
-  const when = `${RECOVERY_MS / 1000} s after the overload`;
+  const left = Object.entries(leftovers).flatMap(([what, count]) =>
+    count === 0 ? [] : `the idle ring still has ${count} ${what}`,
+  );
+  if (recovered === undefined) return left;
   const [served, offered] = [servedPerSecond(recovered), recovered.offeredPerSecond];
-  const violations = Object.entries(recovered.errors).map(([code, count]) => `${when}, ${count} requests got ${code}`);
-  if (!(served > MIN_SERVED_SHARE * offered)) {
-    violations.push(`${when}, ${served.toFixed(1)} of ${offered.toFixed(1)} requests a second succeeded`);
-  }
-  for (const [what, count] of Object.entries(leftovers)) {
-    if (count !== 0) violations.push(`the idle ring still has ${count} ${what}`);
-  }
-  return violations;
+  const failures = requestErrors(recovered);
+  if (recovered.dropped > 0) failures.push(`${recovered.dropped} requests found all connections busy`);
+  if (!(served > MIN_SERVED_SHARE * offered))
+    failures.push(`${served.toFixed(1)} of ${offered.toFixed(1)} requests a second succeeded`);
+  return [...failures.map((what) => `${RECOVERY_MS / 1000} s after the overload, ${what}`), ...left];
 }

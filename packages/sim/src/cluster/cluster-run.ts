@@ -23,6 +23,7 @@ import { FaultInjector } from './fault-injector.ts';
 import { flushAndCompactAllMembers, stopNodesWhosePeersAllLeft, convergenceProblems } from './convergence.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
 import { checkMixedConsistencyLevels } from './mixed-keys.ts';
+import { EPISODE_CPU, OverloadEpisodes } from './overload-episodes.ts';
 import { TransactionWorkload } from './transactions/workload.ts';
 import { checkWriteDurability, type WriteDurabilityCheckInput } from './write-durability.ts';
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
@@ -85,6 +86,7 @@ export class ClusterRun {
   readonly #transactions: TransactionWorkload | undefined;
   readonly #flushes: FlushWorkload | undefined;
   readonly #watches: WatchWorkload | undefined;
+  readonly #overloads: OverloadEpisodes | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
   readonly #samples: WriteDurabilityCheckInput[] = [];
@@ -94,6 +96,8 @@ export class ClusterRun {
     const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
     const { collections, flushes, tracking, transactions, watches } = plan.workload;
+    const hasOverload = plan.faults.some(({ kind }) => kind === 'overload');
+    const cpu = { ...EPISODE_CPU, isActive: () => this.#overloads?.isActive === true };
     this.#plan = plan;
     this.#random = random;
     this.#probe = new SimCoverageAndFaultProbe({
@@ -112,6 +116,7 @@ export class ClusterRun {
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
       ...(flushes && FLUSH_WORLD_OPTIONS),
+      ...(hasOverload && { overrides: { ...(flushes && FLUSH_WORLD_OPTIONS.overrides), cpu } }),
       settings: plan.shape.isCruel === true ? UNRELIABLE_NETWORK : RELIABLE_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
       spareAfterMs: plan.shape.spareAfterMs,
@@ -121,7 +126,8 @@ export class ClusterRun {
     });
     const { eviction } = plan.workload;
     this.#eviction = eviction && new EvictionWorkload(plan, eviction, this.#world, random.fork('eviction'));
-    this.#faults = new FaultInjector(this.#world, random.fork('fault runner'));
+    this.#overloads = hasOverload ? this.#createOverloads() : undefined;
+    this.#faults = new FaultInjector(this.#world, random.fork('fault runner'), this.#overloads);
     this.log = new CallLog(this.#world);
     this.#collections =
       collections && new CollectionWorkload(plan, collections, this.#world, this.log, random.fork('collections'));
@@ -167,6 +173,15 @@ export class ClusterRun {
     };
   }
 
+  #createOverloads(): OverloadEpisodes {
+    return new OverloadEpisodes({
+      world: this.#world,
+      random: this.#random.fork('overloads'),
+      isCalmSince: (sinceMs) => this.#plan.shape.isCruel !== true && this.#faults.isCalmSince(sinceMs),
+      reportViolation: (what) => this.#violations.push(what),
+    });
+  }
+
   async #runWorkload(): Promise<void> {
     const [world, plan] = [this.#world, this.#plan];
     await world.start();
@@ -195,6 +210,7 @@ export class ClusterRun {
     const world = this.#world;
     world.trace.note(() => 'everything heals');
     await world.settle(this.#faults.heal());
+    if (this.#overloads !== undefined) await world.settle(this.#overloads.rest());
     const keys = [...this.log.byKey().values()].map(([first]) => first as CompletedCall);
     let left = await this.#untilHealed(keys);
     if (left.length === 0 && (this.#plan.shape.tombstoneGraceMs ?? Infinity) <= 0) {
@@ -214,6 +230,7 @@ export class ClusterRun {
     this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
+    this.#violations.push(...((await this.#overloads?.checkFinalState()) ?? []));
   }
 
   /**

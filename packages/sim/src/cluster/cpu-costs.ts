@@ -17,15 +17,17 @@ export interface CpuCosts {
   /** CPU time to receive a peer's message. `byteMs` is added for each byte, and includes applying replicated writes. */
   readonly messageMs: number;
   readonly byteMs: number;
+  /** Whether the costs apply at the moment. Default: always. */
+  readonly isActive?: () => boolean;
 }
 
-export function chargeMessages(transport: Transport, clock: SimClock, { messageMs, byteMs }: CpuCosts): Transport {
+export function chargeMessages(transport: Transport, clock: SimClock, costs: CpuCosts): Transport {
   const charged = (handler: ConnectionHandler): ConnectionHandler => ({
     opened: () => handler.opened(),
     drained: () => handler.drained(),
     closed: (reason) => handler.closed(reason),
     received(bytes, start, end): void {
-      clock.compute(messageMs + byteMs * (end - start));
+      if (costs.isActive?.() !== false) clock.compute(costs.messageMs + costs.byteMs * (end - start));
       handler.received(bytes, start, end);
     },
   });
@@ -45,7 +47,7 @@ export function chargeCommands(member: RingMember, runner: CommandRunner, clock:
   ): void => {
     const method = owner[name].bind(owner);
     owner[name] = (...args) => {
-      clock.compute(ms);
+      if (costs.isActive?.() !== false) clock.compute(ms);
       return method(...args);
     };
   };

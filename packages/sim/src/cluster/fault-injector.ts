@@ -1,5 +1,6 @@
 /** Injects the faults of a plan into a running cluster, and ends each one after its duration. */
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import { memberOf } from '@torc/cluster/topology/topology';
 import type { UnsyncedDataLossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
@@ -12,6 +13,7 @@ import {
 } from './fault-plan.ts';
 import { isMemberFullyRecovered } from './convergence.ts';
 import { SimClusterOperator } from './operator.ts';
+import type { OverloadEpisodes } from './overload-episodes.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** Maximum random delay before a node that crashed by itself is restarted. */
@@ -38,17 +40,21 @@ export class FaultInjector {
   readonly operator: SimClusterOperator;
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
+  readonly #overloads: OverloadEpisodes | undefined;
   /** The active faults, keyed by the function that ends each. */
   readonly #ends = new Map<() => void, Fault>();
   /** The hosts on the two sides of each network partition. */
   readonly #sides = new WeakMap<Fault, readonly (readonly string[])[]>();
   #initialMemberCount = 0;
   #steadyFromMs = FIRST_DIALS_MS;
+  /** The last time at which a fault ended, or one other than an overload began. */
+  #disturbedAtMs = 0;
   #isHealed = false;
   /** The member whose disk has a flipped bit. */
   #corruptedMember: SimMember | undefined;
 
-  constructor(world: ClusterWorld, random: SimRandom) {
+  constructor(world: ClusterWorld, random: SimRandom, overloads?: OverloadEpisodes) {
+    this.#overloads = overloads;
     this.#random = random;
     this.#world = world;
     this.operator = new SimClusterOperator(world, random.fork('operator'));
@@ -82,12 +88,23 @@ export class FaultInjector {
     await this.operator.rest();
   }
 
+  /** Whether the ring has been complete, and without any fault except overloads, since this time. */
+  isCalmSince(sinceMs: number): boolean {
+    const { changedAtMs, members, network } = this.#world;
+    if (this.#ends.size > 0 || sinceMs < Math.max(this.#disturbedAtMs, network.slowedUntilMs, changedAtMs))
+      return false;
+    const isListed = ({ actor }: SimMember): boolean => memberOf(this.#world.topology, actor) !== undefined;
+    return members.every((sim) => isListed(sim) && isMemberFullyRecovered(sim.member));
+  }
+
   /**
    * Returns the running members that the member `from` has been able to reach without interruption since the time
    * `sinceMs`. Returns undefined if the injected faults make the answer uncertain.
    */
   reachable(from: SimMember, sinceMs: number): readonly SimMember[] | undefined {
     const { members } = this.#world;
+    // A failover on slow CPUs has no time limit.
+    if (this.#overloads?.isActive === true) return undefined;
     const holding = [...this.#ends.values()];
     if (sinceMs < this.#steadyFromMs || holding.some(({ kind }) => !CLEAN.has(kind))) return undefined;
     if (sinceMs < Math.max(this.#world.network.slowedUntilMs, this.#world.changedAtMs + RECONNECT_MS)) return undefined;
@@ -132,6 +149,7 @@ export class FaultInjector {
 
   #unsettle(forMs: number): void {
     this.#world.slack.wake();
+    this.#disturbedAtMs = this.#world.scheduler.nowMs();
     this.#steadyFromMs = Math.max(this.#steadyFromMs, this.#world.scheduler.nowMs() + forMs);
   }
 
@@ -150,7 +168,15 @@ export class FaultInjector {
     scheduler.at(scheduler.nowMs() + 50 + this.#random.fraction() * REVIVE_MS, () => this.#restartCrashed());
   }
 
+  #overload(fault: Fault): void {
+    if (this.#overloads === undefined || this.#overloads.isActive) return;
+    this.#world.trace.note(() => `fault: overload for ${fault.lastsMs} ms`);
+    this.injected.push(fault);
+    void this.#overloads.run(fault.lastsMs).then(() => this.#unsettle(RECONNECT_MS));
+  }
+
   #inject(fault: Fault): void {
+    if (fault.kind === 'overload') return this.#overload(fault);
     const { members, network } = this.#world;
     const member = this.#memberAt(fault.node);
     const names = [...new Set(fault.side.map((at) => this.#memberAt(at).host))];
@@ -197,9 +223,7 @@ export class FaultInjector {
         return this.#scheduleEnd(fault, () => member.disk.faults.set({ laterMs: [0, 0.2] }));
       case 'full-disk':
         member.disk.capacityBytes = member.disk.usedBytes() + 200;
-        return this.#scheduleEnd(fault, () => {
-          member.disk.capacityBytes = Number.POSITIVE_INFINITY;
-        });
+        return this.#scheduleEnd(fault, () => void (member.disk.capacityBytes = Number.POSITIVE_INFINITY));
       case 'clock-jump':
         return member.clock.jumpWall(fault.ms);
       case 'stall':

@@ -32,7 +32,7 @@ const CHANGE_WEIGHTS = {
 
 export type MembershipChangeKind = keyof typeof CHANGE_WEIGHTS;
 
-export type FaultKind = MembershipChangeKind | FailureKind;
+export type FaultKind = MembershipChangeKind | FailureKind | 'overload';
 
 type FailureKind =
   /** The process dies; its unsynced writes survive in the operating system's cache. */
@@ -106,7 +106,7 @@ const WEIGHTS: Readonly<Record<FailureKind, number>> = {
 const FAILURE_KINDS = Object.keys(WEIGHTS) as readonly FailureKind[];
 const CHANGE_KINDS = Object.keys(CHANGE_WEIGHTS) as readonly MembershipChangeKind[];
 
-export const FAULT_KINDS: readonly FaultKind[] = [...FAILURE_KINDS, ...CHANGE_KINDS];
+export const FAULT_KINDS: readonly FaultKind[] = [...FAILURE_KINDS, ...CHANGE_KINDS, 'overload'];
 
 export function isMembershipChange(kind: FaultKind): kind is MembershipChangeKind {
   return kind in CHANGE_WEIGHTS;
@@ -166,6 +166,21 @@ export function generateReplicationChanges(
   takesDisks: boolean,
 ): Fault[] {
   return scheduleChanges(random, faults, count, takesDisks ? ['replicas'] : ['replicas', 'few-replicas']);
+}
+
+/** Generates `count` overloads. Each begins a few seconds before one of `faults`, which then strikes a busy ring. */
+export function generateOverloads(random: SimRandom, faults: readonly Fault[], count: number): Fault[] {
+  return Array.from({ length: faults.length === 0 ? 0 : count }, () => {
+    const other = random.pick(faults);
+    const lastsMs = 3000 + random.below(4000);
+    return {
+      ...other,
+      kind: 'overload',
+      atMs: Math.max(other.atMs - 2000 - random.below(lastsMs), 0),
+      lastsMs,
+      side: [],
+    };
+  });
 }
 
 function scheduleChanges(

@@ -15,6 +15,7 @@ import { SimRandom } from '../random.ts';
 import {
   generateMembershipChanges,
   generateFaults,
+  generateOverloads,
   generateReplicationChanges,
   type Fault,
   isMembershipChange,
@@ -67,6 +68,8 @@ export interface GeneratePlanOptions {
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
   readonly changesReplicas?: boolean;
+  /** Whether the faults include overloads. Default: false. */
+  readonly hasOverload?: boolean;
   /** The format in which a stored seed was found. Default: the current one. */
   readonly format?: ClusterPlan['format'];
 }
@@ -76,6 +79,7 @@ const TRACKING_CLIENTS = 3;
 const OPERATIONS = 2200;
 const KEYS = 12;
 const FLUSHES = 8;
+const FAULTS_PER_OVERLOAD = 20;
 const DENSE_PAUSE_MS = 12;
 /**
  * Estimated duration of a client operation, without the pause between operations. `NEAR_MS` applies to a cluster in one
@@ -166,6 +170,8 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   faults.push(...generateMembershipChanges(random.fork('changes'), faults, changeCount, takesDisks));
   if (options.changesReplicas === true)
     faults.push(...generateReplicationChanges(random.fork('replicas'), faults, Math.ceil(count / 5), takesDisks));
+  if (options.hasOverload === true)
+    faults.push(...generateOverloads(random.fork('overloads'), faults, Math.ceil(count / FAULTS_PER_OVERLOAD)));
   const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
   // The downtime after which a member's replicas move to other members. It is usually short enough for ordinary faults
   // to trigger moves.

@@ -5,6 +5,7 @@
 import type { Reply } from '@torc/wire/resp/reply';
 import { isCollectionKey } from './collections/key-names.ts';
 import { CACHED_KEY_PREFIX } from './tracking/cached-keys.ts';
+import { LOAD_KEY_PREFIX } from '../overload/write-workloads.ts';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
 import {
@@ -21,7 +22,7 @@ import { WATCHED_KEY_PREFIX } from './watch-workload.ts';
 
 const MAX_FAILURES = 3;
 /** The writes of these keys are not in the call log, because their workloads have checkers of their own. */
-const UNLOGGED_PREFIXES = [CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX, WATCHED_KEY_PREFIX];
+const UNLOGGED_PREFIXES = [CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX, WATCHED_KEY_PREFIX, LOAD_KEY_PREFIX];
 
 /**
  * Scans a whole database with SCAN, one page of keys at a time. Returns undefined if the scan was abandoned because too

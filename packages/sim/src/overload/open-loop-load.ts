@@ -7,6 +7,7 @@ import { LoadConnection, type LoadTarget } from './load-connection.ts';
 import type { Workload } from './workload.ts';
 
 const TICK_MS = 10;
+const LAST_REPLY_MS = 5000;
 
 export class OpenLoopLoad {
   readonly #target: LoadTarget;
@@ -33,30 +34,46 @@ export class OpenLoopLoad {
     return this.#pendingCount;
   }
 
-  /** Offers requests for a time, and counts those that end in it. */
+  /** Offers requests for a time. Like the next two methods, it counts those that have ended since the last call. */
   async offer(perSecond: number, durationMs: number): Promise<LoadCounts> {
     const beganMs = this.#target.nowMs();
-    const counts = (this.#counts = emptyCounts());
-    for (let offered = 0; counts.durationMs < durationMs; ) {
+    for (let offered = 0, elapsedMs = 0; elapsedMs < durationMs; ) {
       await this.#target.sleep(TICK_MS);
-      counts.durationMs = this.#target.nowMs() - beganMs;
-      for (; offered < (perSecond * counts.durationMs) / 1000; offered += 1) this.#send();
+      elapsedMs = this.#target.nowMs() - beganMs;
+      for (; offered < (perSecond * elapsedMs) / 1000; offered += 1) this.#send();
     }
-    this.#counts = emptyCounts();
-    return counts;
+    return this.#takeCounts(beganMs);
   }
 
-  /** Keeps a fixed number of requests pending instead, which measures the capacity. */
+  /** Keeps a fixed number of requests pending instead, and waits for the last ones. This measures the capacity. */
   async saturate(concurrency: number, durationMs: number): Promise<LoadCounts> {
+    const beganMs = this.#target.nowMs();
     this.#concurrency = concurrency;
     for (let count = this.#pendingCount; count < concurrency; count += 1) this.#send();
-    const counts = await this.offer(0, durationMs);
+    await this.#target.sleep(durationMs);
     this.#concurrency = 0;
-    return counts;
+    return { ...(await this.drain(LAST_REPLY_MS)), durationMs: this.#target.nowMs() - beganMs };
+  }
+
+  /** Waits for the pending requests. Queued jobs are stored data, not waiting commands, so each has its own timeout. */
+  async drain(timeoutMs: number): Promise<LoadCounts> {
+    const beganMs = this.#target.nowMs();
+    for (let sinceMs = beganMs; this.#pendingCount > 0 && this.#target.nowMs() < sinceMs + timeoutMs; ) {
+      const before = this.#pendingCount;
+      await this.#target.sleep(TICK_MS);
+      if (this.#workload.runWorker !== undefined && this.#pendingCount < before) sinceMs = this.#target.nowMs();
+    }
+    return this.#takeCounts(beganMs);
   }
 
   close(): void {
     for (const connection of this.#all) connection.close();
+  }
+
+  #takeCounts(beganMs: number): LoadCounts {
+    const counts = { ...this.#counts, durationMs: this.#target.nowMs() - beganMs };
+    this.#counts = emptyCounts();
+    return counts;
   }
 
   #send(): void {

@@ -1,26 +1,29 @@
 /** Runs the overload scenario on a simulated ring of three, whose members have a limited CPU. */
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import type { RingMember } from '@torc/node/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { DEFAULT_RING_API_OPTIONS } from '@torc/node/ring-api';
-import type { ClientSocket, ClientSocketEvents } from '@torc/wire/resp/client-connection';
-import { livenessViolations } from '../checkers/liveness.ts';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import type { CpuCosts } from '../cluster/cpu-costs.ts';
-import { SimSocket } from '../cluster/member-resp-server.ts';
+import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { createSmallRingFixture } from '../workloads/small-ring.ts';
 import {
+  type LoadPlan,
   type OverloadPlan,
   type OverloadReport,
+  OverloadScenario,
   type OverloadTarget,
-  runOverloadScenario,
 } from './overload-scenario.ts';
+import { leftoversOf, loadTargetOf } from './simulated-target.ts';
 
 /** These costs are not calibrated. They are high, so that a short simulation can overload the ring. */
 const SLOW_CPU: CpuCosts = { routeMs: 0.1, runMs: 0.2, hintMs: 0.3, messageMs: 0.1, byteMs: 0.001 };
+const ADD_WITHIN_MS = 120_000;
+const POLL_MS = 100;
 
-export interface SimulatedOverloadPlan extends OverloadPlan {
+export interface SimulatedOverloadPlan extends LoadPlan, OverloadPlan {
   readonly isSharded: boolean;
 }
 
@@ -48,7 +51,7 @@ export async function runSimulatedOverload(
   seed: number,
   planted: readonly PlantedBug[],
   plan: SimulatedOverloadPlan,
-): Promise<OverloadReport & { readonly violations: readonly string[] }> {
+): Promise<OverloadReport> {
   const engine = { ...DEFAULT_NODE_OPTIONS.engine, segmentBytes: 256 * 1024, reserveBytes: 4096, aheadBytes: 0 };
   const server = { timeoutMs: DEFAULT_RING_API_OPTIONS.deadlineMs };
   const { world, violations } = createSmallRingFixture(seed, 'overload', {
@@ -61,19 +64,19 @@ export async function runSimulatedOverload(
     overrides: { cpu: SLOW_CPU, diskFaults: {}, node: { engine }, server },
   });
   await world.start();
-  const report = await world.settle(runOverloadScenario(targetOf(world), plan));
-  return { ...report, violations: [...violations, ...livenessViolations(report)] };
+  const scenario = new OverloadScenario(targetOf(world), plan);
+  const capacityPerSecond = await world.settle(scenario.measureCapacity());
+  const report = await world.settle(scenario.overload(capacityPerSecond, plan));
+  return { ...report, violations: [...violations, ...report.violations] };
 }
 
 function targetOf(world: ClusterWorld): OverloadTarget {
   const killed: RingMember[] = [];
-  const total = (countOf: (member: RingMember) => number, others: readonly RingMember[] = []): number =>
-    [...world.members.flatMap(({ member }) => member ?? []), ...others].reduce((sum, one) => sum + countOf(one), 0);
+  const total = (countOf: (member: RingMember) => number): number =>
+    [...world.members.flatMap(({ member }) => member ?? []), ...killed].reduce((sum, one) => sum + countOf(one), 0);
   return {
-    nodeCount: world.members.length,
-    nowMs: () => world.scheduler.nowMs(),
-    sleep: (ms) => world.sleep(ms),
-    dial: (node, events) => dial(world, world.members[node] as SimMember, events),
+    ...loadTargetOf(world),
+    add: (count) => addNodes(world, count),
     async restart(node): Promise<void> {
       const sim = world.members[node] as SimMember;
       killed.push(sim.running);
@@ -83,26 +86,23 @@ function targetOf(world: ClusterWorld): OverloadTarget {
     },
     disruptions: () =>
       Promise.resolve({
-        elections: total(({ leaders }) => [...leaders.counts.elections.values()].reduce((a, b) => a + b, 0), killed),
-        leaderless: total(({ router }) => router.sloppyCommands, killed),
+        elections: total(({ leaders }) => [...leaders.counts.elections.values()].reduce((a, b) => a + b, 0)),
+        leaderless: total(({ router }) => router.sloppyCommands),
       }),
-    leftovers: () =>
-      Promise.resolve({
-        hints: total(({ leaders }) => leaders.hintCount),
-        locks: total(({ transactions }) => transactions.state.node.recordStore.slotLocks.table.all.size),
-        'commands across slots': total(({ transactions }) => transactions.state.commandCount),
-        'routed commands': total(({ router }) => router.open),
-      }),
+    leftovers: () => Promise.resolve(leftoversOf(world)),
   };
 }
 
-function dial(world: ClusterWorld, { clock, server }: SimMember, events: ClientSocketEvents): ClientSocket {
-  const onDestroy = (): void => void world.clock.setTimer(0, () => events.closed('the connection was closed'));
-  const socket = new SimSocket(clock, (bytes) => events.data(bytes), onDestroy);
-  if (server === undefined) socket.destroy();
-  else {
-    server.accept(socket);
-    world.clock.setTimer(0, () => events.opened());
+async function addNodes(world: ClusterWorld, count: number): Promise<string | undefined> {
+  for (let added = 0; added < count; added += 1) {
+    const id = `a${world.members.length + 1}`;
+    const node = { id, address: id, host: id, rack: 'r', dc: 'a', weight: 100 };
+    const answer = await callMembershipApi(world.members[0] as SimMember, (api) => api.apply({ kind: 'add', node }));
+    if (answer === undefined || 'refused' in answer) return answer?.message ?? 'no reply';
+    for (let waitedMs = 0; unfinishedMemberChanges(world.topology).length > 0; waitedMs += POLL_MS) {
+      if (waitedMs >= ADD_WITHIN_MS) return `${id} lacks replicas after ${waitedMs} ms`;
+      await world.sleep(POLL_MS);
+    }
   }
-  return { write: (bytes) => socket.receive(bytes), destroy: () => socket.destroy() };
+  return undefined;
 }

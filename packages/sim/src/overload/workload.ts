@@ -1,5 +1,5 @@
 /** The requests of a load, and the check that the stored data agrees with their replies. */
-import { type LoadConnection, type LoadTarget, numberOf } from './load-connection.ts';
+import { LoadConnection, type LoadTarget, numberOf, RECONNECT_MS } from './load-connection.ts';
 
 /** Runs commands whose replies are numbers. */
 export type NumberReader = (commands: readonly (readonly string[])[]) => Promise<number[]>;
@@ -16,9 +16,11 @@ export interface Workload {
 const READ_BATCH = 100;
 const MAX_REPORTED = 3;
 
-export async function storedDataViolations(workload: Workload, connection: LoadConnection): Promise<string[]> {
-  let failure: string | undefined;
-  const violations = await workload.check(async (commands) => {
+export async function storedDataViolations(target: LoadTarget, workloads: readonly Workload[]): Promise<string[]> {
+  const connection = new LoadConnection(target, 0);
+  await target.sleep(RECONNECT_MS);
+  let failure = (await connection.send([['TORC.LEVEL', 'READ', 'strict']])).error;
+  const read: NumberReader = async (commands) => {
     const numbers: number[] = [];
     for (let at = 0; at < commands.length && failure === undefined; at += READ_BATCH) {
       const { replies, error } = await connection.send(commands.slice(at, at + READ_BATCH));
@@ -26,8 +28,11 @@ export async function storedDataViolations(workload: Workload, connection: LoadC
       numbers.push(...replies.map(numberOf));
     }
     return numbers;
-  });
-  return failure === undefined ? violations.slice(0, MAX_REPORTED) : [`reading the stored data failed: ${failure}`];
+  };
+  const violations: string[] = [];
+  for (const workload of workloads) violations.push(...(await workload.check(read)).slice(0, MAX_REPORTED));
+  connection.close();
+  return failure === undefined ? violations : [`reading the stored data failed: ${failure}`];
 }
 
 /** Bounds the number of atomic requests that have taken effect. */

@@ -2,26 +2,28 @@
 import type { LoadConnection } from './load-connection.ts';
 import { EffectCount, type NumberReader, type Workload } from './workload.ts';
 
-const KEY_GROUPS = 1000;
-const BUYERS = 10_000;
+export const LOAD_KEY_PREFIX = 'load:';
+const SHOP = `${LOAD_KEY_PREFIX}shop`;
 
 /** A request sets one group of keys to its serial number. */
 export class PlainWrites implements Workload {
+  readonly #groups: number;
   readonly #pipelineLength: number;
   /** The values that each group may hold, with the last serial number that was sent before their acknowledgement. */
   readonly #candidates: Map<number, number>[] = [];
   #serial = 0;
 
-  constructor(pipelineLength: number) {
+  constructor({ groups, pipelineLength }: { readonly groups: number; readonly pipelineLength: number }) {
+    this.#groups = groups;
     this.#pipelineLength = pipelineLength;
   }
 
   async request(connection: LoadConnection): Promise<string | undefined> {
-    const group = this.#serial % KEY_GROUPS;
+    const group = this.#serial % this.#groups;
     const serial = (this.#serial += 1);
     const candidates = (this.#candidates[group] ??= new Map([[0, 0]])).set(serial, Infinity);
     const { error } = await connection.send(
-      Array.from({ length: this.#pipelineLength }, (_, at) => ['SET', `key:${group}:${at}`, String(serial)]),
+      Array.from({ length: this.#pipelineLength }, (_, at) => ['SET', keyOf(group, at), String(serial)]),
     );
     if (error !== undefined) return error;
     candidates.set(serial, this.#serial);
@@ -31,7 +33,7 @@ export class PlainWrites implements Workload {
 
   /** Reads one key of each group. */
   async check(read: NumberReader): Promise<string[]> {
-    const keys = this.#candidates.map((_, group) => `key:${group}:${group % this.#pipelineLength}`);
+    const keys = this.#candidates.map((_, group) => keyOf(group, group % this.#pipelineLength));
     const values = await read(keys.map((key) => ['GET', key]));
     return values.flatMap((value, group) =>
       this.#candidates[group]?.has(value) === true ? [] : `${keys[group]} has the overwritten value ${value}`,
@@ -42,23 +44,28 @@ export class PlainWrites implements Workload {
 /** A request is a transaction that moves a unit from one of many keys to a shared one. */
 export class HotKeyTransfers implements Workload {
   readonly #purchases: EffectCount[] = [];
+  readonly #buyers: number;
   #serial = 0;
 
+  constructor(buyers: number) {
+    this.#buyers = buyers;
+  }
+
   async request(connection: LoadConnection): Promise<string | undefined> {
-    const buyer = this.#serial++ % BUYERS;
+    const buyer = this.#serial++ % this.#buyers;
     const purchases = (this.#purchases[buyer] ??= new EffectCount());
-    const transfer = [['MULTI'], ['DECRBY', `buyer:${buyer}`, '1'], ['INCRBY', 'shop', '1'], ['EXEC']];
+    const transfer = [['MULTI'], ['DECRBY', keyOf('buyer', buyer), '1'], ['INCRBY', SHOP, '1'], ['EXEC']];
     const { error } = await connection.send(transfer);
     purchases.record(error);
     return error;
   }
 
   async check(read: NumberReader): Promise<string[]> {
-    const balances = await read([...this.#purchases.map((_, buyer) => ['GET', `buyer:${buyer}`]), ['GET', 'shop']]);
+    const balances = await read([...this.#purchases.map((_, buyer) => ['GET', keyOf('buyer', buyer)]), ['GET', SHOP]]);
     const total = balances.reduce((sum, balance) => sum + balance, 0);
     return [
       ...(total === 0 ? [] : [`the balances of the shop and its buyers add up to ${total}`]),
-      ...this.#purchases.flatMap((count, buyer) => count.check(`the debt of buyer:${buyer}`, -(balances[buyer] ?? 0))),
+      ...this.#purchases.flatMap((count, buyer) => count.check(`the debt of buyer ${buyer}`, -(balances[buyer] ?? 0))),
     ];
   }
 }
@@ -77,4 +84,8 @@ export class BystanderIncrements implements Workload {
     const [stored] = await read([['GET', 'bystander']]);
     return this.#increments.check("the bystander's counter", stored);
   }
+}
+
+function keyOf(group: number | string, index: number): string {
+  return `${LOAD_KEY_PREFIX}${group}:${index}`;
 }

@@ -7,6 +7,9 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '@torc/base/ports/random';
 import type { NodeStatus } from '@torc/server/status';
+import { OpenLoopLoad } from '@torc/sim/overload/open-loop-load';
+import { HotKeyTransfers, PlainWrites } from '@torc/sim/overload/write-workloads';
+import { loadTargetAt } from '../../clients/load-target.ts';
 import { until } from '../../until.ts';
 import { NemesisClient } from '../client.ts';
 import type { FaultInjectableMachine } from './fault-injectable-machine.ts';
@@ -18,6 +21,8 @@ const WRITE_MS = 5000;
 const FILLER_KEYS = 8;
 const FILLER_BYTES = 256 * 1024;
 const HOUR_MS = 3_600_000;
+const OVERLOAD_CONNECTIONS = 300;
+const OVERLOAD_PER_SECOND = 50_000;
 
 export interface FaultContext {
   readonly ring: NemesisRing;
@@ -58,6 +63,11 @@ const TABLE = {
   slow: { summary: 'links are delayed by 20 ms to 2 s', ...LINK, inject: slow },
   'full-disk': { summary: 'a disk is full for 1 to 10 s', needs: 'small disks', inject: fullDisk },
   clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', reordersHints: true, inject: clock },
+  overload: {
+    summary: '300 clients send more than the ring can serve, for up to 20 s',
+    reordersHints: true,
+    inject: overload,
+  },
   'lost-disk': { summary: 'kill -9, then a restart on an empty directory', ...DISK, inject: lostDisk },
   'old-copy': { summary: 'kill -9, then a restart on a copy from before the last start', ...DISK, inject: oldCopy },
   'two-nodes': { summary: 'two nodes are killed or stalled at the same time', isExclusive: true, inject: twoNodes },
@@ -170,6 +180,22 @@ async function clock(scene: FaultContext): Promise<boolean> {
   await wait(ms);
   victim.setClock(0);
   return isOff;
+}
+
+/** Keeps many connections busy with pipelines of writes, or with transactions on one key, and then abandons them. */
+async function overload(scene: FaultContext): Promise<boolean> {
+  const { ring, draw, longestMs, wait, note } = scene;
+  const [ms, hasHotKey] = [Math.min(5000 + draw.below(15_000), longestMs), draw.below(2) === 0];
+  note(`${hasHotKey ? 'transactions on one key' : 'pipelines of writes'} overload the ring for up to ${ms} ms`);
+  const workload = hasHotKey ? new HotKeyTransfers(1000) : new PlainWrites({ groups: 100, pipelineLength: 100 });
+  const load = new OpenLoopLoad(loadTargetAt(ring.ports), workload, OVERLOAD_CONNECTIONS);
+  let hasBacklog = false;
+  for (const untilMs = performance.now() + ms; performance.now() < untilMs && (await wait(0)); ) {
+    const { dropped } = await load.offer(OVERLOAD_PER_SECOND, LOOK_MS);
+    hasBacklog ||= dropped > 0 && load.pendingCount > OVERLOAD_CONNECTIONS / 2;
+  }
+  load.close();
+  return hasBacklog;
 }
 
 function lostDisk(scene: FaultContext): Promise<boolean> {

@@ -1,0 +1,37 @@
+/** Connects loads to a simulated ring, and counts the work in its members. */
+import type { RingMember } from '@torc/node/member';
+import type { RecoveryObservation } from '../checkers/liveness.ts';
+import type { ClusterWorld } from '../cluster/cluster-world.ts';
+import { SimSocket } from '../cluster/member-resp-server.ts';
+import type { SimMember } from '../cluster/sim-member.ts';
+import type { LoadTarget } from './load-connection.ts';
+
+export function loadTargetOf(world: ClusterWorld): LoadTarget {
+  return {
+    nodeCount: world.members.length,
+    nowMs: () => world.scheduler.nowMs(),
+    sleep: (ms) => world.sleep(ms),
+    dial(node, events) {
+      const { clock, server } = world.members[node % world.members.length] as SimMember;
+      const onDestroy = (): void => void world.clock.setTimer(0, () => events.closed('the connection was closed'));
+      const socket = new SimSocket(clock, (bytes) => events.data(bytes), onDestroy);
+      if (server === undefined) socket.destroy();
+      else {
+        server.accept(socket);
+        world.clock.setTimer(0, () => events.opened());
+      }
+      return { write: (bytes) => socket.receive(bytes), destroy: () => socket.destroy() };
+    },
+  };
+}
+
+export function leftoversOf({ members }: ClusterWorld): RecoveryObservation['leftovers'] {
+  const total = (countOf: (member: RingMember) => number): number =>
+    members.reduce((sum, { member }) => sum + (member === undefined ? 0 : countOf(member)), 0);
+  return {
+    hints: total(({ leaders }) => leaders.hintCount),
+    locks: total(({ transactions }) => transactions.state.node.recordStore.slotLocks.table.all.size),
+    'commands across slots': total(({ transactions }) => transactions.state.commandCount),
+    'routed commands': total(({ router }) => router.open),
+  };
+}
