@@ -219,14 +219,14 @@ function transactionsOf(
   { node, parts, start }: Opened,
   member: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders' | 'mover' | 'router'>,
 ): Pick<RingMember, 'transactions' | 'formatUpgrade'> {
-  const { leaders, mover, router } = member;
+  const { leaders, mover, peers, router } = member;
   const upgrade = new DataFormatUpgrade({
     ...member,
     ...parts.ports,
     mayMoveReplicas: () => mover.mayAllowMoves(),
   });
   upgrade.guard(parts.recordStore.formatGate, parts.engine);
-  const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions, upgrade };
+  const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions, peers, upgrade };
   const transactions = router.handleTransactions(
     (routing) => new TransactionHost({ ...deps, ...routing, load: (keys) => node.load(keys) }),
   );

@@ -160,7 +160,7 @@ export const PLANTED_BUGS = [
   'stamps-stay-below-flush',
   'transactions-ignore-absent-member',
   'routed-requests-unlimited',
-  'key-competitors-unlimited',
+  'aborted-acquires-pile-up',
   'resolve-ranks-now',
   'hint-leaves-write',
   'old-hint-cancels',

@@ -19,10 +19,16 @@ export type WaitOutcome = 'changed' | 'in-doubt' | 'busy';
 
 type WaitState = 'pending' | 'in-doubt' | 'busy' | 'ended';
 
+interface Waiter {
+  readonly stamp: number;
+  readonly owner: SlotLock | undefined;
+  readonly wake: (outcome: WaitOutcome) => void;
+}
+
 /** The commands that wait for one obstacle. */
 export class WaitQueue {
   #state: WaitState = 'pending';
-  #waiters: { readonly stamp: number; readonly wake: (outcome: WaitOutcome) => void }[] = [];
+  #waiters: Waiter[] = [];
 
   get isInDoubt(): boolean {
     return this.#state === 'in-doubt';
@@ -32,10 +38,16 @@ export class WaitQueue {
     return this.#state === 'busy';
   }
 
-  /** `stamp` is the age of the waiting command. */
-  wait(stamp: number): Promise<WaitOutcome> {
+  /** `stamp` is the age of the waiting command. `owner` is the lock that it wants to extend, if any. */
+  wait(stamp: number, owner?: SlotLock): Promise<WaitOutcome> {
     if (this.#state !== 'pending') return Promise.resolve(outcomeOf(this.#state));
-    return new Promise((wake) => void this.#waiters.push({ stamp, wake }));
+    return new Promise((wake) => void this.#waiters.push({ stamp, owner, wake }));
+  }
+
+  /** Wakes only the waiters of this lock. */
+  withdraw(lock: SlotLock): void {
+    for (const { owner, wake } of this.#waiters) if (owner === lock) wake('changed');
+    this.#waiters = this.#waiters.filter(({ owner }) => owner !== lock);
   }
 
   /** Changes the state, and wakes all waiters, oldest first. */
@@ -72,6 +84,8 @@ interface LockedSlot {
 export class LockTable {
   readonly #all = new Set<SlotLock>();
   readonly #slots = new Map<SlotId, LockedSlot>();
+  /** The obstacle of each lock that waits for keys. */
+  readonly #obstacles = new Map<SlotLock, SlotLock>();
   readonly #onChange: () => void;
   readonly #olderWaits: boolean;
 
@@ -83,6 +97,11 @@ export class LockTable {
 
   get all(): ReadonlySet<SlotLock> {
     return this.#all;
+  }
+
+  /** The number of locks that wait for keys. */
+  get waitingCount(): number {
+    return this.#obstacles.size;
   }
 
   /** Returns the locks of a slot by key, or `undefined` if it has none. */
@@ -118,6 +137,7 @@ export class LockTable {
   extend(lock: SlotLock, keys: readonly string[]): SlotLock | undefined {
     assert(this.#all.has(lock) && lock.written === undefined, 'only an open lock can gain keys');
     const { byKey } = this.#slots.get(lock.slot) as LockedSlot;
+    this.#obstacles.delete(lock);
     let obstacle: SlotLock | undefined;
     for (const key of keys) {
       const holder = byKey.get(key);
@@ -132,6 +152,14 @@ export class LockTable {
     return obstacle;
   }
 
+  /** Resolves when the obstacle that `extend` has returned changes, or when the waiting lock itself ends. */
+  wait(lock: SlotLock, obstacle: SlotLock): Promise<WaitOutcome> {
+    const isSafe = obstacle.written !== undefined || isOlder(obstacle.transaction, lock.transaction);
+    assert(isSafe || this.#olderWaits, 'a transaction waits only for an older or a prepared one');
+    this.#obstacles.set(lock, obstacle);
+    return obstacle.queue.wait(lock.transaction.stamp, lock);
+  }
+
   /** Ends a lock for a command that needs one of its keys. Returns false if that command must wait instead. */
   preempt(holder: SlotLock, isHolderOlder: boolean): boolean {
     if (holder.written !== undefined || isHolderOlder || this.#olderWaits) return false;
@@ -142,7 +170,12 @@ export class LockTable {
   end(lock: SlotLock): void {
     if (!this.#all.delete(lock)) return;
     const { byKey, byTransaction } = this.#slots.get(lock.slot) as LockedSlot;
-    for (const key of lock.keys) byKey.delete(key);
+    for (const key of lock.keys) {
+      assert(byKey.get(key) === lock, 'a key has at most one lock');
+      byKey.delete(key);
+    }
+    this.#obstacles.get(lock)?.queue.withdraw(lock);
+    this.#obstacles.delete(lock);
     byTransaction.delete(lock.transaction.id);
     if (byTransaction.size === 0) this.#slots.delete(lock.slot);
     lock.queue.update('ended');
@@ -150,7 +183,7 @@ export class LockTable {
   }
 }
 
-/** False for two attempts of one command, so a new attempt does not wait for the locks of an aborted one. */
+/** False for two attempts with one age, so a new attempt does not wait for the locks of an aborted one. */
 function isOlder({ stamp, request }: TransactionInfo, other: TransactionInfo): boolean {
   const { node, boot, count } = other.request;
   return (stamp - other.stamp || request.node - node || request.boot - boot || request.count - count) < 0;

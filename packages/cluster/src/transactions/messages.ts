@@ -24,13 +24,13 @@ export function firstPositionOfSlot(slot: SlotId): number {
   return (slot % SLOT_COUNT) * (2 ** 32 / SLOT_COUNT);
 }
 
-/** Identifies one attempt to run a command. All attempts have the same `stamp` and `request`, which are their age. */
+/** Identifies one attempt to run a command. `stamp` and `request` are its age, which a conflict does not change. */
 export interface TransactionInfo {
   /** Never reused. */
   readonly id: string;
   /** The slot whose leader runs the command, and which stores the commit record. */
   readonly primary: SlotId;
-  /** The timestamp at which the command was first sent. */
+  /** The timestamp at which the command was first sent, or last admitted after a wait. */
   readonly stamp: number;
   readonly request: RequestId;
 }

@@ -41,6 +41,7 @@ export class Transaction {
   readonly #probe: TestInstrumentationProbe;
   /** The lock token of each slot in which a lock was requested, or `undefined` until that lock is granted. */
   readonly #tokens = new Map<SlotId, string | undefined>();
+  #isPrepared = false;
 
   constructor(info: TransactionInfo, send: SendToSlot, probe: TestInstrumentationProbe) {
     this.info = info;
@@ -88,6 +89,13 @@ export class Transaction {
       return { type: 'prepare', id: this.info.id, token: this.tokenOf(slot), changes, needsRoom };
     };
     await this.#sendAll(this.participants.map((slot) => [slot, requestFor(slot)]));
+    this.#isPrepared = true;
+  }
+
+  /** Call in the entry that logs the commit record. */
+  commit(): void {
+    assert(this.isOpen && this.#isPrepared, 'only an open transaction whose participants are prepared may commit');
+    this.isOpen = false;
   }
 
   /** Releases the locks. A participant that misses the message learns the outcome by `status`. */

@@ -10,6 +10,8 @@
  * | execution  | the writes and replies of long runs, uncommitted changes, and replies on their way to peers |
  * | output     | replies that clients have not read, and room for those that leaders are sending             |
  *
+ * Commands across slots use the stage `transactions` in place of `execution`, and wait for it in their admission queue.
+ *
  * 1. Large work enters a stage only while the stage has room, in the order of arrival. Small work never waits.
  *    Work of a known size may overtake much larger work and slow uploads (`StageMemory.mayOvertake`).
  * 2. Work never waits for memory of an earlier stage, on this node or on another, so the waits cannot form a cycle.
@@ -30,6 +32,7 @@ export interface WorkMemoryLimits {
   readonly receivingBytes: number;
   readonly forwardingBytes: number;
   readonly executionBytes: number;
+  readonly transactionsBytes: number;
   readonly outputBytes: number;
 }
 
@@ -45,6 +48,7 @@ export function workMemoryLimitsOf(memoryBytes: number): WorkMemoryLimits {
     // These two keep large commands and their changes within the send queue to a peer.
     forwardingBytes: 16 * MIB,
     executionBytes: 32 * MIB,
+    transactionsBytes: memoryBytes / 4,
     outputBytes: 48 * MIB,
   };
 }
@@ -82,6 +86,7 @@ export class WorkMemory {
   readonly receiving: StageMemory;
   readonly forwarding: StageMemory;
   readonly execution: StageMemory;
+  readonly transactions: StageMemory;
   readonly output: StageMemory;
   readonly #clock: Clock;
   readonly #maxTurnBytes: number;
@@ -113,6 +118,7 @@ export class WorkMemory {
     this.receiving = new StageMemory(limits.receivingBytes, deps);
     this.forwarding = new StageMemory(limits.forwardingBytes, deps);
     this.execution = new StageMemory(limits.executionBytes, deps);
+    this.transactions = new StageMemory(limits.transactionsBytes, deps);
     this.output = new StageMemory(limits.outputBytes, deps);
   }
 

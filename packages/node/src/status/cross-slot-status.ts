@@ -10,7 +10,7 @@ import type { RingMember } from '../member.ts';
 import type { TransactionCounts } from '../transactions/primary-run.ts';
 
 export interface OldestIntent {
-  /** The time since the command that created the intent was first sent. */
+  /** The time since the command that created the intent was first sent, or admitted after a wait. */
   readonly ageMs: number;
   /** The slot that decides the outcome; 0 in an unsharded database. `leader` is null if it is not known. */
   readonly primary: { readonly db: number; readonly slot: number; readonly leader: string | null };

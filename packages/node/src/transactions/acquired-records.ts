@@ -54,6 +54,8 @@ export interface AcquiredRecordsDeps {
   readonly partitions: Partitions;
   /** Sets the memory that the transaction needs. Throws `TRANSACTION_ABORTED` if it must wait for that. */
   reserve(bytes: number): void;
+  /** Called before keys are locked. Throws `TRANSACTION_ABORTED` if the command must wait for its turn on one. */
+  admitKeys(slot: SlotId, names: readonly string[]): void;
 }
 
 export class AcquiredRecords implements WriteSetSource {
@@ -141,6 +143,7 @@ export class AcquiredRecords implements WriteSetSource {
     });
     this.#missing = new Map();
     this.#missingKeyCount = 0;
+    for (const [slot, { keys }] of wanted) this.#deps.admitKeys(slot, keys);
     this.#deps.reserve(wanted.reduce((sum, [, one]) => sum + maxResponseBytes(one), this.sizeBytes));
     for (const [at, { keys, pages }] of (await this.transaction.acquire(new Map(wanted))).entries()) {
       const db = databaseOfSlot(wanted[at]?.[0] as SlotId);

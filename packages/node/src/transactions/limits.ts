@@ -22,13 +22,13 @@ export const MAX_RUNNING_COMMANDS = 1024;
 export const MAX_COMPETITORS_PER_KEY = 4;
 export const MAX_ADMITTED_KEYS = 64;
 
-/** Further commands on a key are refused. The queue would otherwise grow with clients that give up and reconnect. */
-export const MAX_WAITERS_PER_KEY = 2048;
+/**
+ * Further commands that would wait for the same key, or for the node, are refused. The queue would otherwise grow
+ * without bound if clients give up and reconnect. This is above the default connection limit of three nodes.
+ */
+export const MAX_WAITERS = 32_768;
 
-/** The share of `--memory` for the records and changes of a node's running commands. */
-export const MEMORY_SHARE: number = 1 / 4;
-
-/** A command with more data than this gets the long deadline. Only the excess counts as its memory. */
+/** A command with more data than this gets the long deadline, and counts as work memory. */
 export const LARGE_BYTES: number = 256 * 1024;
 
 /** A command that has not committed by then is aborted. `long` applies to long runs and large values. */

@@ -10,7 +10,7 @@
 import type { Advice } from '@torc/base/advice';
 import { assert } from '@torc/base/assert';
 import { winningSiblingLastWriteWinsStamp } from '@torc/base/record/encoded-record';
-import type { SlotLock, WaitQueue } from '@torc/cluster/transactions/lock-table';
+import type { SlotLock } from '@torc/cluster/transactions/lock-table';
 import {
   type Acquire,
   databaseOfSlot,
@@ -48,8 +48,6 @@ export interface ParticipantDeps {
 }
 
 export class Participant {
-  /** The number of `acquire` requests that wait for another transaction's lock. */
-  waitingCount = 0;
   readonly #deps: ParticipantDeps;
   readonly #locks: SlotLocks;
   /** The lock of each `acquire` that has had to wait. */
@@ -73,7 +71,8 @@ export class Participant {
     const held = table.find(slot, transaction.id);
     const hasEnded = token !== undefined && this.intactLock(slot, transaction.id, token) === undefined;
     if (held?.written !== undefined || (hasEnded && !node.ports.probe.planted('lock-without-token'))) return LOCK_ENDED;
-    if ((this.#waitingLocks.get(identity) ?? held) !== held) return LOCK_ENDED;
+    const hasEndedInWait = (this.#waitingLocks.get(identity) ?? held) !== held;
+    if (hasEndedInWait && !node.ports.probe.planted('aborted-acquires-pile-up')) return LOCK_ENDED;
     const pause = this.#deps.pauses.queueOf(partition);
     if (pause !== undefined) return pause.wait(transaction.stamp);
     const drain = this.#locks.drainOf(slot, partition);
@@ -87,10 +86,10 @@ export class Participant {
       return longRun.isBusy ? BUSY : longRun.waited;
     }
     const lock = held ?? table.open({ transaction, slot, partition, token: this.#deps.uniqueId() });
-    const obstacle = table.extend(lock, request.keys)?.queue;
+    const obstacle = table.extend(lock, request.keys);
     if (obstacle !== undefined) this.#waitingLocks.set(identity, lock);
-    if (obstacle?.isBusy === true) return BUSY;
-    if (obstacle !== undefined) return obstacle.isInDoubt ? IN_DOUBT : this.#waitFor(obstacle, lock);
+    if (obstacle?.queue.isBusy === true) return BUSY;
+    if (obstacle !== undefined) return obstacle.queue.isInDoubt ? IN_DOUBT : table.wait(lock, obstacle);
     const acquired = readAcquiredKeys(node, keys, request);
     const pages = readAcquiredPages(node, db, request);
     for (const key of keys) {
@@ -113,6 +112,7 @@ export class Participant {
     const lock = this.intactLock(slot, id, token);
     if (lock === undefined) return LOCK_ENDED;
     const db = databaseOfSlot(slot);
+    assert(lock.written === undefined, 'a prepared lock has a stored intent');
     const content: Intent = { type: 'intent', transaction: lock.transaction, keys: [...lock.keys], changes };
     requireIntentFits(this.#deps.node.advice, db, content);
     admitChanges(node, db, changes, needsRoom);
@@ -156,13 +156,6 @@ export class Participant {
     const other = table.extend(lock, intent.keys);
     assert(other === undefined, 'a key has at most one intent');
     lock.written = writtenKeysOf(intent);
-  }
-
-  #waitFor(obstacle: WaitQueue, lock: SlotLock): Promise<unknown> {
-    const woken = obstacle.wait(lock.transaction.stamp);
-    this.waitingCount += 1;
-    void woken.then(() => (this.waitingCount -= 1));
-    return woken;
   }
 
   /**

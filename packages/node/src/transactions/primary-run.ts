@@ -7,9 +7,12 @@
  * 2. One entry has the primary's own writes, the commit record, the request id and the reply.
  * 3. The reply is sent when all participants have applied their writes, so an acknowledged write is an ordinary record.
  * 4. Once that entry is logged, the sender is never told that the command has not run.
- * 5. A command that waits for admission has no locks, and its deadline starts anew whenever one before it succeeds,
- *    up to the long deadline.
+ * 5. The deadline counts from the arrival, or from the last success of a command that this one waited for in the
+ *    admission queue. A moving queue thus causes no timeout, and the waiters of a stuck key fail together.
+ * 6. The age counts from the last wait for admission. Otherwise the whole backlog of one node would have precedence
+ *    over the commands of other nodes, and over commands within one slot.
  */
+import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import {
   databaseOfSlot,
@@ -21,6 +24,7 @@ import {
 import { Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
 import type { DataFormatUpgrade } from '../membership/data-format-upgrade.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { Peers } from '../peers/peers.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { RoutedRequest } from '../request.ts';
 import type { ResultKind } from '../routing/command-codec.ts';
@@ -28,22 +32,21 @@ import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { TransactionExecutor } from '../routing/transaction-handler.ts';
 import { keyNameOf } from '../store/slot-locks.ts';
 import { sleep } from '../time/sleep.ts';
-import { AcquiredRecords } from './acquired-records.ts';
+import { AcquiredRecords, type AcquiredRecordsDeps } from './acquired-records.ts';
+import type { AdmissionQueue, AdmissionTicket } from './admission-queue.ts';
 import { OUTCOME_ENCODING } from './codec.ts';
 import type { CommandEffects } from './command-effects.ts';
 import type { CrossSlotCommand } from './cross-slot-command.ts';
-import type { KeyAdmission } from './key-admission.ts';
 import { CHECK_INTERVAL_MS, DEADLINE_MS, LARGE_BYTES, MAX_ADMITTED_KEYS } from './limits.ts';
 import { type Participant, requireIntentFits } from './participant.ts';
 import { refusalOf, refused } from './refusal.ts';
 import type { Resolver } from './resolver.ts';
-import type { RunQueue } from './run-queue.ts';
 import { admitChanges, applyChanges } from './slot-changes.ts';
 import type { SlotMessenger } from './slot-messenger.ts';
 import type { StoredRecord, StoredRecords } from './stored-records.ts';
 
 const TIMED_OUT = refused('unavailable', 'the keys could not all be locked before the deadline; nothing was written');
-const TOO_MANY_WAITERS = refused('unavailable', 'too many commands wait for one of the keys; nothing was written');
+const TOO_MANY_WAITERS = refused('unavailable', 'too many commands across slots are waiting; nothing was written');
 
 /** Counters since the node started, for the commands whose primary it was. */
 export interface TransactionCounts {
@@ -64,8 +67,8 @@ export interface PrimaryRunDeps {
   readonly counts: TransactionCounts;
   /** The ids of the transactions that have been started here, and have not ended. */
   readonly open: Map<string, Transaction>;
-  readonly admission: KeyAdmission<PrimaryRun>;
-  readonly queue: RunQueue<PrimaryRun>;
+  readonly admission: AdmissionQueue;
+  readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown'>;
   readonly upgrade: Pick<DataFormatUpgrade, 'attempt' | 'isDone' | 'obstacle'>;
   partitions(): Partitions;
   pauseOf(db: number): Promise<undefined> | undefined;
@@ -78,16 +81,16 @@ export class PrimaryRun {
   request: ForwardedRequest;
   readonly #deps: PrimaryRunDeps;
   readonly #command: CrossSlotCommand;
-  readonly #stamp: number;
-  readonly #pending = new Set<RoutedRequest>();
+  readonly #ticket: AdmissionTicket;
+  readonly #skipsKeyAdmission: boolean;
+  readonly #pending = new Map<RoutedRequest, SlotId>();
+  #stamp: number;
   #records: AcquiredRecords | undefined;
-  readonly #arrivedMs: number;
+  /** The attempt whose connection has closed, so that its sender cannot receive the answer. */
+  #orphanedRequest: ForwardedRequest | undefined;
   #beganMs: number;
   /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
   #waitingSinceMs: number | undefined;
-  /** The memory that the command has queued for. It stays reserved, so that a restart need not queue again. */
-  #claimedBytes = 0;
-  #mustQueue = true;
   #isPaused = false;
   #isLarge: boolean;
   #isLogged = false;
@@ -97,22 +100,22 @@ export class PrimaryRun {
     this.#deps = deps;
     this.request = request;
     this.#command = command;
-    this.#arrivedMs = deps.node.ports.clock.monotonicMs();
-    this.#beganMs = this.#arrivedMs;
+    this.#skipsKeyAdmission = deps.node.ports.probe.planted('aborted-acquires-pile-up');
+    const keys = this.#skipsKeyAdmission ? [] : command.keys.slice(0, MAX_ADMITTED_KEYS);
+    this.#ticket = deps.admission.createTicket(
+      keys.map((key) => admissionKey(deps.partitions().slotAt(key.bucket, key.position), keyNameOf(key))),
+    );
+    this.#beganMs = deps.node.ports.clock.monotonicMs();
     this.#stamp = request.firstSentStamp || deps.node.stamps.advance();
     this.#isLarge = request.body.length > LARGE_BYTES;
   }
 
   async run(): Promise<void> {
-    const { counts, node, open, queue, upgrade } = this.#deps;
+    const { counts, node, open, upgrade } = this.#deps;
     if (!upgrade.isDone) await this.#awaitUpgrade();
-    const admitted = this.#enterAdmission();
-    if (admitted !== undefined) await admitted;
     while (!this.#hasEnded) {
-      if (this.#mustQueue) {
-        queue.leave(this);
-        const turn = queue.enter(this, this.#claimedBytes);
-        this.#mustQueue = false;
+      if (this.#ticket.state !== 'admitted') {
+        const turn = this.#enterAdmission();
         if (turn !== undefined) await turn;
         continue;
       }
@@ -129,6 +132,7 @@ export class PrimaryRun {
         transaction.abort();
         open.delete(transaction.info.id);
       }
+      assert(!this.#isLogged, 'a command that has committed does not run again');
       this.#records = undefined;
       counts.conflicts += 1;
       node.ports.probe.reached('transaction: restarted');
@@ -140,41 +144,76 @@ export class PrimaryRun {
 
   /** Enforces the deadline, and tells the sender that the command is in progress. Call it regularly. */
   check(nowMs: number): void {
-    const { admission } = this.#deps;
-    const progressMs = Math.min(admission.progressMsFor(this), this.#arrivedMs + DEADLINE_MS.long - DEADLINE_MS.short);
-    this.#beganMs = this.#isPaused ? nowMs : Math.max(this.#beganMs, progressMs);
-    const lacksLeader = [...this.#pending].some(({ at }) => at === undefined);
+    if (this.#ticket.state === 'waiting' && !this.#isAwaited()) return this.#withdraw();
+    if (this.#isPaused) this.#beganMs = nowMs;
+    const leaderlessSlot = this.#findLeaderlessSlot();
+    const lacksLeader = leaderlessSlot !== undefined;
     // The long deadline allows for the command's own work. It is no reason to wait longer for a failover.
     const isWaiting = lacksLeader || (this.#isLogged && !this.#isLarge);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : undefined;
     const deadlineMs = Math.min(this.#deadlineMs(), (this.#waitingSinceMs ?? nowMs) + DEADLINE_MS.short);
     if (nowMs >= deadlineMs) return this.#isLogged ? this.#end('unknown') : this.#refuse(this.#timeout());
     this.request.reportRunning();
-    if (lacksLeader || this.#command.isLong) this.#admitNext();
     if (this.#records === undefined) return;
     const { transaction } = this.#records;
     transaction.isBusy = this.#command.isBusy;
-    // Keep no locks while a slot has no leader.
-    if (lacksLeader) transaction.abort();
+    if (lacksLeader) {
+      // Keep no locks while a slot has no leader.
+      transaction.abort();
+      this.#stallOn(leaderlessSlot);
+    } else if (this.#command.isLong && !transaction.isOpen && this.#pending.size === 0) {
+      // The command waits for a worker, which may be busy with other keys.
+      this.#deps.admission.stall(this.#ticket);
+    }
   }
 
   /** Returns the command to its sender, because this node's term has ended. */
   abandon(): void {
-    this.#end('left');
+    // The sender need not treat a command without a transaction as a retry, whose outcome could become unknown.
+    this.#end(this.#records === undefined ? 'elsewhere' : 'left');
+  }
+
+  /** Call when the sender's connection has closed. A command that is running continues, so that a retry can join it. */
+  onSenderLeft(): void {
+    this.#orphanedRequest = this.request;
+    if (this.#ticket.state === 'waiting') this.#withdraw();
+  }
+
+  /** Also keeps the failure detector probing the sender, to which this node may send no other request. */
+  #isAwaited(): boolean {
+    const { node, peers } = this.#deps;
+    const sender = this.request.node;
+    if (sender === node.identity.actor) return true;
+    peers.check(sender);
+    return this.request !== this.#orphanedRequest && !peers.isDown(sender);
+  }
+
+  /** A sender that is still there sends the command again. */
+  #withdraw(): void {
+    this.#deps.node.ports.probe.reached('transaction: withdrawn');
+    this.#end('elsewhere');
   }
 
   #enterAdmission(): Promise<void> | undefined {
     const { admission, node } = this.#deps;
-    if (this.#hasEnded || node.ports.probe.planted('key-competitors-unlimited')) return undefined;
-    const names = this.#command.keys.slice(0, MAX_ADMITTED_KEYS).map((key) => `${key.bucket} ${keyNameOf(key)}`);
-    const keys = new Set(names);
-    if (admission.hasRoomFor(keys)) return admission.enter(this, keys);
-    this.#refuse(TOO_MANY_WAITERS);
+    assert(this.#records === undefined, 'a command waits for admission without a transaction');
+    const turn = admission.enter(this.#ticket);
+    if (turn === 'overflow') this.#refuse(TOO_MANY_WAITERS);
+    if (typeof turn === 'string') return undefined;
+    return turn.then(() => {
+      if (!this.#hasEnded) this.#stamp = node.stamps.advance();
+    });
+  }
+
+  #findLeaderlessSlot(): SlotId | undefined {
+    for (const [{ at }, slot] of this.#pending) if (at === undefined) return slot;
     return undefined;
   }
 
-  /** Call when the command has succeeded, or may wait without locks, so that it no longer competes for its keys. */
-  readonly #admitNext = (): void => this.#deps.admission.leave(this, this.#deps.node.ports.clock.monotonicMs());
+  /** Keeps only the places in a slot without a leader, so that commands on the other keys can proceed. */
+  #stallOn(slot: SlotId): void {
+    this.#deps.admission.stall(this.#ticket, (key) => key.startsWith(admissionKey(slot, '')));
+  }
 
   async #awaitUpgrade(): Promise<void> {
     const { node, upgrade } = this.#deps;
@@ -193,7 +232,7 @@ export class PrimaryRun {
     const pause = slots.map((slot) => this.#deps.pauseOf(databaseOfSlot(slot))).find((one) => one !== undefined);
     if (pause === undefined) return;
     this.#deps.node.ports.probe.reached('transaction: waits for a layout change');
-    this.#admitNext();
+    this.#deps.admission.leave(this.#ticket);
     this.#isPaused = true;
     await pause;
     this.#isPaused = false;
@@ -206,18 +245,30 @@ export class PrimaryRun {
   }
 
   #reserve(transaction: Transaction, bytes: number): void {
-    const excessBytes = Math.max(this.#claimedBytes, bytes - LARGE_BYTES);
-    if (this.#deps.queue.resize(this, excessBytes)) return;
+    // A script may run on for a moment after its command has left the queue.
+    if (this.#ticket.state === 'outside') throw TRANSACTION_ABORTED;
+    if (this.#deps.admission.resize(this.#ticket, bytes > LARGE_BYTES ? bytes : 0)) return;
     this.#deps.node.ports.probe.reached('transaction: waits for memory');
-    this.#admitNext();
-    this.#claimedBytes = excessBytes;
-    this.#mustQueue = true;
     this.#isLarge = true;
+    this.#queueAgain(transaction);
+  }
+
+  #admitKeys(transaction: Transaction, slot: SlotId, names: readonly string[]): void {
+    const { admission, node } = this.#deps;
+    if (this.#skipsKeyAdmission || names.every((name) => admission.addKey(this.#ticket, admissionKey(slot, name))))
+      return;
+    node.ports.probe.reached('transaction: waits for an undeclared key');
+    this.#queueAgain(transaction);
+  }
+
+  #queueAgain(transaction: Transaction): never {
     transaction.abort();
+    this.#deps.admission.leave(this.#ticket);
     throw TRANSACTION_ABORTED;
   }
 
   #deadlineMs(): number {
+    this.#beganMs = Math.max(this.#beganMs, this.#deps.admission.progressMsOf(this.#ticket));
     this.#isLarge ||= (this.#records?.sizeBytes ?? 0) > LARGE_BYTES;
     return this.#beganMs + (this.#isLarge || this.#command.isLong ? DEADLINE_MS.long : DEADLINE_MS.short);
   }
@@ -229,7 +280,12 @@ export class PrimaryRun {
     const [id, primary] = [this.#deps.uniqueId(), partitions.slotAt(db, position)];
     const info = { id, primary, stamp: this.#stamp, request: { node, boot, count } };
     const transaction = new Transaction(info, (slot, step) => this.#send(slot, step), this.#deps.node.ports.probe);
-    const deps = { node: this.#deps.node, partitions, reserve: (bytes: number) => this.#reserve(transaction, bytes) };
+    const deps: AcquiredRecordsDeps = {
+      node: this.#deps.node,
+      partitions,
+      reserve: (bytes) => this.#reserve(transaction, bytes),
+      admitKeys: (slot, names) => this.#admitKeys(transaction, slot, names),
+    };
     return (this.#records = new AcquiredRecords(deps, transaction, hasScripts));
   }
 
@@ -246,12 +302,12 @@ export class PrimaryRun {
       deadlineMs: this.#deadlineMs(),
       level,
       pending: this.#pending,
-      onHeld: this.#admitNext,
+      onHeld: () => this.#stallOn(slot),
     });
   }
 
   async #attempt(records: AcquiredRecords): Promise<void> {
-    const { counts, node, resolver } = this.#deps;
+    const { admission, counts, node, resolver } = this.#deps;
     const { transaction } = records;
     const { reply: result, effects, isInterrupted } = await this.#command.run(records);
     const writtenSlots = effects?.writtenSlots ?? [];
@@ -263,7 +319,7 @@ export class PrimaryRun {
       await transaction.validate();
       for (const event of effects?.events ?? []) node.broker.publishEvent(0, event);
       counts.readOnly += 1;
-      this.#admitNext();
+      admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
       return this.#end('answered', reply);
     }
     this.#requireOwnLock(transaction);
@@ -280,7 +336,7 @@ export class PrimaryRun {
     const record = this.#commit(records, effects, reply);
     if (record === undefined) return this.#end('elsewhere');
     counts.committed += 1;
-    this.#admitNext();
+    admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
     node.ports.probe.reached('transaction: committed');
     if (await resolver.complete(record)) this.#end('answered', reply);
     else this.abandon();
@@ -311,25 +367,30 @@ export class PrimaryRun {
       const content = { type: 'commit', transaction: info, participants } as const;
       record = records.put({ slot: info.primary, partition: this.request.partition, content }, stamp);
       this.#isLogged = true;
-      transaction.isOpen = false;
+      transaction.commit();
       participant.resolve(info.primary, info.id, true);
     });
     return record;
   }
 
   #refuse(refusal: Refused): void {
+    assert(!this.#isLogged, 'a logged command is not refused');
     if (!this.#hasEnded) this.#deps.counts.failed += 1;
     this.#end('answered', OUTCOME_ENCODING.encode(refusal));
   }
 
   #end(kind: ResultKind, reply?: Uint8Array): void {
     if (this.#hasEnded) return;
+    assert(!this.#isLogged || (kind !== 'elsewhere' && kind !== 'behind'), 'a logged command is not reported as unrun');
     this.#hasEnded = true;
     this.#records?.transaction.abort();
-    this.#deps.admission.leave(this);
-    this.#deps.queue.leave(this);
+    this.#deps.admission.leave(this.#ticket);
     this.#deps.onEnd(this);
     if (reply === undefined) this.request.end(kind);
     else this.request.answer(ByteRange.of(reply));
   }
+}
+
+function admissionKey(slot: SlotId, name: string): string {
+  return `${slot} ${name}`;
 }

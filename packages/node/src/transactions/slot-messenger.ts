@@ -19,8 +19,8 @@ export interface SendOptions {
   readonly deadlineMs: number;
   /** Default: `quorum`. */
   readonly level?: Level;
-  /** Contains the routed request while it is in progress. */
-  readonly pending?: Set<RoutedRequest>;
+  /** Contains the routed request and its slot while it is in progress. */
+  readonly pending?: Map<RoutedRequest, SlotId>;
   /** Called if the request has to wait for a leader. */
   readonly onHeld?: () => void;
 }
@@ -52,7 +52,7 @@ export class SlotMessenger {
         const hasMoved = outcome.outcome !== 'answered' && this.#rangeIdOf(slot) !== rangeId;
         resolve(hasMoved ? this.send(slot, request, options) : responseOf(outcome));
       });
-      pending?.add(routed);
+      pending?.set(routed, slot);
       this.#deps.run(routed);
       if (routed.at === undefined && !routed.isFinished) options.onHeld?.();
     });

@@ -2,6 +2,7 @@
  * Connects the protocol for commands across slots (`docs/internals/transactions.md`) to a member's routing and terms.
  * Locks and open transactions last for one term. Intents and commit records are data, which a new leader loads.
  */
+import { assert } from '@torc/base/assert';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { requestIdText } from '@torc/cluster/replication/request-log';
@@ -9,6 +10,7 @@ import { databaseOfSlot } from '@torc/cluster/transactions/messages';
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import { runInBackground } from '@torc/storage/background-errors';
 import { transactionBucketOf } from '@torc/storage/key';
+import { AdmissionQueue } from './admission-queue.ts';
 import { BackupPauses } from './backup-pauses.ts';
 import type { HeldSnapshots } from '../backup/held-snapshots.ts';
 import { type JointSnapshot, takeJointSnapshot } from './joint-snapshot.ts';
@@ -19,13 +21,11 @@ import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { OutcomeListener, TransactionHandler, TransactionHandlerDeps } from '../routing/transaction-handler.ts';
 import { sleep } from '../time/sleep.ts';
 import { finishCrossSlotRequest } from './command-outcome.ts';
-import { KeyAdmission } from './key-admission.ts';
-import { CHECK_INTERVAL_MS, DEADLINE_MS, MEMORY_SHARE } from './limits.ts';
+import { CHECK_INTERVAL_MS, DEADLINE_MS } from './limits.ts';
 import { Participant } from './participant.ts';
 import { PrimaryRun, type PrimaryRunDeps, type TransactionCounts } from './primary-run.ts';
 import { TransactionRateMeter } from './rate-meter.ts';
 import { Resolver } from './resolver.ts';
-import { RunQueue } from './run-queue.ts';
 import { SlotMessenger } from './slot-messenger.ts';
 import { StepHandler, type StepHandlerDeps } from './step-handler.ts';
 import { StoredRecords } from './stored-records.ts';
@@ -33,7 +33,7 @@ import { StoredRecords } from './stored-records.ts';
 export interface TransactionHostDeps
   extends TransactionHandlerDeps,
     Pick<StepHandlerDeps, 'load'>,
-    Pick<PrimaryRunDeps, 'upgrade'> {
+    Pick<PrimaryRunDeps, 'peers' | 'upgrade'> {
   readonly node: NodeParts;
   readonly bootId: number;
   partitions(): Partitions;
@@ -60,8 +60,7 @@ export class TransactionHost implements TransactionHandler {
       records: new StoredRecords(node),
       messenger: new SlotMessenger(given),
       open: new Map<string, Transaction>(),
-      queue: new RunQueue<PrimaryRun>(node.engine.parts.memoryBytes * MEMORY_SHARE),
-      admission: new KeyAdmission<PrimaryRun>(),
+      admission: new AdmissionQueue(node.workMemory.transactions),
       counts: this.counts,
       uniqueId: () => requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) }),
       onEnd: (run: PrimaryRun) => void this.#runs.delete(requestIdText(run.request)),
@@ -72,6 +71,9 @@ export class TransactionHost implements TransactionHandler {
     const { slotLocks } = node.recordStore;
     slotLocks.partitionOf = ({ bucket, position }) => given.partitions().at(bucket, position);
     slotLocks.slotOf = ({ bucket, position }) => given.partitions().slotAt(bucket, position);
+    given.peers.handlers.on('left', (peer) => {
+      for (const run of this.#runs.values()) if (run.request.node === peer) run.onSenderLeft();
+    });
   }
 
   get isIdle(): boolean {
@@ -90,8 +92,8 @@ export class TransactionHost implements TransactionHandler {
 
   /** Counts the commands that wait for admission here, and the `acquire` requests that wait for another's lock. */
   countWaiting(): { admission: number; locks: number } {
-    const { admission, participant, queue } = this.#deps;
-    return { admission: admission.waitingCount + queue.waitingCount, locks: participant.waitingCount };
+    const { admission, node } = this.#deps;
+    return { admission: admission.waitingCount, locks: node.recordStore.slotLocks.table.waitingCount };
   }
 
   /** Rejects with a `JointSnapshotError` if this attempt fails. */
@@ -224,7 +226,7 @@ export class TransactionHost implements TransactionHandler {
   }
 
   #scheduleCheck(): void {
-    const { node, resolver } = this.#deps;
+    const { admission, node, resolver } = this.#deps;
     const { clock } = node.ports;
     if (this.#isClosed) return;
     this.#timer ??= clock.setTimer(CHECK_INTERVAL_MS, () => {
@@ -232,6 +234,7 @@ export class TransactionHost implements TransactionHandler {
       for (const [partition, { isInDoubt }] of node.recordStore.slotLocks.unloaded)
         if (isInDoubt) this.#load(partition);
       for (const run of this.#runs.values()) run.check(clock.monotonicMs());
+      assert(this.#runs.size > 0 || admission.isEmpty, 'a command that has ended keeps no place and no memory');
       resolver.check();
       this.rates.sample(clock.monotonicMs());
       if (!this.isIdle) this.#scheduleCheck();

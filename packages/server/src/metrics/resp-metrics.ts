@@ -30,7 +30,7 @@ export const ERROR_CODES: readonly string[] = [
   'NOTBUSY',
 ];
 
-const WORK_STAGES = ['queued', 'receiving', 'forwarding', 'execution', 'output'] as const;
+const WORK_STAGES = ['queued', 'receiving', 'forwarding', 'execution', 'transactions', 'output'] as const;
 
 export const RESP_METRICS: readonly Metric[] = defineMetrics({
   torc_connections: {
