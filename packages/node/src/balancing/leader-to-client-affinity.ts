@@ -9,6 +9,7 @@ import { lastResortLeadersOf } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Clock } from '@torc/base/ports/clock';
 import type { RingView } from '../membership/ring-view.ts';
+import type { RequestRole } from '../request.ts';
 
 /**
  * Interval between checks of whether a member that was temporarily taken out of service (quiesced) may lead partitions
@@ -55,8 +56,18 @@ export class LeaderToClientAffinity {
   }
 
   /** Counts commands that a peer forwarded to this node. */
-  served(peer: number, commands: number, writes: number): void {
-    this.#colocation.served(peer, commands);
+  served(
+    peer: number,
+    commands: readonly { readonly writes: boolean; readonly role?: RequestRole | undefined }[],
+  ): void {
+    let steps = 0;
+    let writes = 0;
+    for (const command of commands) {
+      if (command.role === 'transaction-step') steps += 1;
+      if (command.writes) writes += 1;
+    }
+    // Steps do not show where the clients are. Leaders would move to a busy primary, which would hand them back.
+    this.#colocation.served(peer, commands.length - steps);
     this.#writeOrigins.countWrites(this.#deps.ring.dcOf(peer), writes);
   }
 

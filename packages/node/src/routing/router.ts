@@ -452,15 +452,11 @@ export class Router implements RouterApi, ReplicationObserver {
     const sender: ForwardedRequestSender = { node: from, bootId, sentMs, onEnd };
     const { largeBytes } = this.#deps.node.workMemory;
     let nowMs = receivedMs;
-    let writes = 0;
-    let steps = 0;
     const requests: ForwardedRequest[] = [];
     for (const command of commands) {
       const request = new ForwardedRequest(sender, command, this.#partitionOf(command.rangeId));
       const previous = command.gap === 0 ? undefined : requests[requests.length - command.gap];
       requests.push(request);
-      if (command.writes) writes += 1;
-      if (command.role === 'transaction-step') steps += 1;
       if (command.isFetch) {
         this.#fetch(request);
         continue;
@@ -483,8 +479,7 @@ export class Router implements RouterApi, ReplicationObserver {
       if (command.body.length > largeBytes && command.writes && request.kind !== 'elsewhere')
         this.#throttle.onLargeWrite(from);
     }
-    // Steps do not show where the clients are. Leaders would move to a busy primary, which would hand them back.
-    this.#deps.affinity.served(from, commands.length - steps, writes);
+    this.#deps.affinity.served(from, commands);
   }
 
   /**
