@@ -69,9 +69,9 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   role: RequestRole;
   /** See `ForwardedCommand.hintedSlots`. */
   hintedSlots: SlotRanges | undefined = undefined;
-  /** The deadline when the leader first returned the request because of `hintedSlots`. It is never extended. */
+  /** The deadline when the leader first returned the request because of `hintedSlots`. Only hints renew it. */
   hintDeadlineMs: number | undefined = undefined;
-  /** Deadline on the monotonic clock. It is extended while the leader reports that the command is running. */
+  /** Deadline on the monotonic clock. It is renewed whenever the request makes progress. */
   deadlineMs: number;
   /** Whether the deadline has been extended for a stall warning, which happens at most once. */
   hasBusyExtension = false;
@@ -87,14 +87,16 @@ export abstract class RoutedRequest implements RoutedRequestInit {
    */
   afterHint = 0;
   /**
-   * The time at which the request arrived. Like `sentMs`, it is read from a clock that excludes this node's own stalls
-   * (`UnresponsiveLeaderDetector.awakeMs`).
+   * The time at which the request arrived, or last made progress. Like `sentMs`, it is read from a clock that excludes
+   * this node's own stalls (`UnresponsiveLeaderDetector.awakeMs`).
    */
-  receivedMs = 0;
+  progressMs = 0;
   sentMs = 0;
   /** The node that the request was sent to. Undefined while it is queued here or served without the leader. */
   at: number | undefined = undefined;
   attempt = 0;
+  /** The number of attempts that a leader has returned because it could not start them in time. */
+  lateCount = 0;
   /**
    * Set once the request has been sent to a leader that may have executed it. It is this node's hybrid logical clock
    * timestamp at the first such send.
@@ -117,6 +119,8 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   mayRunLeaderless = false;
   leaderless: LeaderlessRequestProgress | undefined = undefined;
   isFinished = false;
+  /** Set by the caller when it no longer needs the outcome. A read that is still unsent is then rejected. */
+  isAbandoned = false;
   /** Whether it waits for a leader, a lock or a follower, and so is no part of the ring's load. */
   isStalled = false;
 
@@ -125,7 +129,7 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   next: RoutedRequest | undefined = undefined;
   /** The keys that the request uses, or `undefined` if they are unknown. The caller sets them before `run`. */
   keys: KeyHashes | undefined = undefined;
-  /** The time that a request has left when the one before it succeeds. */
+  /** The time that a request has left after it has made progress. */
   timeoutMs = 0;
   /** The number of the last attempt among all commands that were sent to its receiver. */
   place = 0;
@@ -243,6 +247,12 @@ export interface CommandResult {
   readonly keepsLongReply: boolean;
 }
 
+export interface DeclaredKeys {
+  readonly keys: readonly EngineKey[];
+  /** False if the command may use further keys, as a script may. */
+  readonly areAll: boolean;
+}
+
 /** Executes commands on this node's records. Implemented by the server. */
 export interface CommandRunner {
   /**
@@ -268,6 +278,8 @@ export interface CommandRunner {
    * current value. Returns `undefined` for any other command.
    */
   hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined;
+  /** Returns `undefined` if the command names no keys or very many, or covers a whole database. */
+  declaredKeys(body: Uint8Array): DeclaredKeys | undefined;
   /** Whether `hintableKeys` would return keys. It does not list them, which takes long if there are many. */
   isHintable(body: Uint8Array): boolean;
   /** Returns the condition for which a blocking command waits. Throws a `CodecError` for any other body. */
@@ -340,6 +352,3 @@ export interface RouterApi {
   /** The numeric node id of the partition's last known leader. */
   leaderOf(partition: number): number | undefined;
 }
-
-/** A request with this deadline has used up its time while it waited for memory. It is rejected without being sent. */
-export const OVERDUE_DEADLINE_MS = -1;

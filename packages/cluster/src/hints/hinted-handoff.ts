@@ -15,6 +15,8 @@
  *    nothing on the leader, so its hint will still be merged.
  * 7. Delivery is rate-limited only when no new hints are arriving. While they are arriving, delivery must keep up with
  *    them, because commands wait for earlier hints to be delivered.
+ * 8. A leader ignores a hint that it cannot merge yet. After a timeout the holder sends only two hints until one is
+ *    confirmed: the oldest, and each of the others in turn, so that a hint which must wait does not block them.
  */
 import { HYBRID_CLOCK_STAMPS_PER_MS } from '@torc/base/record/dot';
 import { byteRangeOfRecordChanges } from '../replication/changes.ts';
@@ -28,10 +30,10 @@ import { estimateMessageItemBytes } from '../replication/codec/message-size.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from '../replication/position.ts';
 
 /**
- * Maximum number of a partition's hints that may have been sent to the leader and not yet acknowledged. While the
- * leader does not respond, the limit is one instead.
+ * Limits on the hints that have been sent and not yet confirmed. The partitions with hints share `count` and `bytes`,
+ * but each may have `minCount` hints, and always one of any size.
  */
-const WINDOW = 128;
+const WINDOW = { count: 1024, minCount: 16, bytes: 8 * 1024 * 1024 };
 
 /**
  * Once no new hint has arrived for this long, the undelivered hints count as a backlog, whose delivery is rate-limited.
@@ -47,6 +49,8 @@ interface HeldHint {
    * from the write's timestamp.
    */
   readonly sinceMs: number;
+  /** How often the hint was sent out of order after a timeout. */
+  probeCount: number;
 }
 
 /** Statistics on the hints held for one partition. */
@@ -78,9 +82,29 @@ class HintQueue {
   sentSerial = 0;
   /** The time at which unconfirmed hints are resent. */
   resendAtMs: number = Number.POSITIVE_INFINITY;
-  window: number = WINDOW;
+  /** Whether the leader has confirmed no hint since the last timeout. */
+  isProbing = false;
   /** Total size of the encoded writes in this queue's hints. */
   bytes = 0;
+  /** A new iterator would skip all deleted entries again, which makes draining a long queue quadratic. */
+  readonly #cursor = this.open.values();
+  #oldest: HeldHint | undefined;
+
+  get oldest(): HeldHint | undefined {
+    if (this.open.size === 0) return undefined;
+    if (this.#oldest === undefined || !this.open.has(this.#oldest)) this.#oldest = this.#cursor.next().value;
+    return this.#oldest;
+  }
+
+  /** Selects the newest of the hints that were selected least often, other than the oldest. */
+  takeProbe(): Hint | undefined {
+    const { oldest } = this;
+    let probe: HeldHint | undefined;
+    for (const held of this.open)
+      if (held !== oldest && held.probeCount <= (probe?.probeCount ?? Infinity)) probe = held;
+    if (probe !== undefined) probe.probeCount += 1;
+    return probe?.hint;
+  }
 }
 
 /**
@@ -163,8 +187,12 @@ export class HintedHandoff {
 
   /** How long the oldest hint of a partition has waited to be committed. */
   waitedMs(partition: number): number {
-    const [oldest] = this.#queues.get(partition)?.open ?? [];
-    return this.#ageMs(oldest);
+    return this.#ageMs(this.#queues.get(partition)?.oldest);
+  }
+
+  /** The sequence number of the partition's oldest hint that is not committed yet. */
+  oldestSerialOf(partition: number): number | undefined {
+    return this.#queues.get(partition)?.oldest?.serial;
   }
 
   get isEmpty(): boolean {
@@ -181,7 +209,7 @@ export class HintedHandoff {
    */
   areDelivered(partition: number, serial: number): boolean {
     if (this.#queues.size === 0) return true;
-    const [oldest] = this.#queues.get(partition)?.open ?? [];
+    const oldest = this.#queues.get(partition)?.oldest;
     return oldest === undefined || oldest.serial > serial;
   }
 
@@ -269,39 +297,50 @@ export class HintedHandoff {
 
   /** Sends a partition's pending hints, up to about `roomBytes`, and returns the number of bytes sent. */
   #sendPending(partition: number, queue: HintQueue, roomBytes: number): number {
-    const { node, nowMs, options, outbox, replicas } = this.#context;
+    const { node, nowMs, options, replicas } = this.#context;
     const role = replicas.get(partition)?.role;
     if (role?.kind === 'leaderless' || role?.kind === 'candidate') return 0;
     const to = role?.kind === 'follower' ? role.incoming.from : role === undefined ? undefined : node;
-    if (queue.sentTo !== to || nowMs >= queue.resendAtMs) {
-      if (this.#context.flaws.hintsDroppedAtError && queue.sentTo === to) this.#dropOldest(queue);
-      // If the leader is unchanged, the resend timer has expired without a response from it. In that case, allow only
-      // one unconfirmed hint at a time.
-      queue.window = queue.sentTo === to ? 1 : WINDOW;
+    const hasTimedOut = queue.sentTo === to && nowMs >= queue.resendAtMs;
+    if (queue.sentTo !== to || hasTimedOut) {
+      if (this.#context.flaws.hintsDroppedAtError && hasTimedOut) this.#dropOldest(queue);
+      queue.isProbing = hasTimedOut;
       queue.sentTo = to;
       queue.sentSerial = 0;
     }
-    const receivers = to === undefined ? this.#context.replicasOf(partition) : [to];
-    let [left, bytes] = [queue.window, 0];
-    for (const { hint, serial } of queue.open) {
-      if (left === 0 || bytes >= roomBytes) break;
-      const isLarge = hint.changes.length > LARGE_HINT_BYTES;
-      const transferMs = isLarge && to !== node ? hint.changes.length / LARGE_HINT_BYTES_PER_MS : 0;
+    let leftCount = queue.isProbing ? 1 : Math.max(WINDOW.count / this.#queues.size, WINDOW.minCount);
+    let [leftBytes, bytes] = [WINDOW.bytes / this.#queues.size, 0];
+    for (const held of queue.open) {
+      if (leftCount < 1 || leftBytes <= 0 || bytes >= roomBytes) break;
+      const { hint, serial } = held;
+      leftCount = hint.changes.length > LARGE_HINT_BYTES ? 0 : leftCount - 1;
+      leftBytes -= hint.changes.length;
+      if (serial <= queue.sentSerial) continue;
       // Restart the resend timer only when sending the oldest hint in the queue. If every send restarted the timer, a
       // steady arrival of new hints would postpone the resend forever.
-      if (left === queue.window && serial > queue.sentSerial) queue.resendAtMs = nowMs + options.leaseMs + transferMs;
-      left = isLarge ? 0 : left - 1;
-      if (serial <= queue.sentSerial) continue;
+      if (held === queue.oldest) queue.resendAtMs = nowMs + options.leaseMs;
       queue.sentSerial = serial;
-      bytes += estimateMessageItemBytes(hint);
-      if (to === node) this.#merge(node, hint);
-      else for (const receiver of receivers) outbox.hints(receiver).give.push(hint);
+      bytes += this.#send(queue, hint);
     }
-    return bytes;
+    const probe = hasTimedOut ? queue.takeProbe() : undefined;
+    return probe === undefined ? bytes : bytes + this.#send(queue, probe);
+  }
+
+  /** Returns the number of bytes sent. */
+  #send(queue: HintQueue, hint: Hint): number {
+    const { node, outbox } = this.#context;
+    const { sentTo } = queue;
+    if (sentTo === node) this.#merge(node, hint);
+    else {
+      const receivers = sentTo === undefined ? this.#context.replicasOf(hint.partition) : [sentTo];
+      for (const receiver of receivers) outbox.hints(receiver).give.push(hint);
+      if (hint.changes.length > LARGE_HINT_BYTES) queue.resendAtMs += hint.changes.length / LARGE_HINT_BYTES_PER_MS;
+    }
+    return estimateMessageItemBytes(hint);
   }
 
   /** Discards the oldest undelivered hint. Used only by a deliberate bug, which tests the simulator's checkers. */
-  #dropOldest({ open: [oldest] }: HintQueue): void {
+  #dropOldest({ oldest }: HintQueue): void {
     if (oldest !== undefined) this.#onCommitted({ id: oldest.hint.id, at: ZERO_POSITION });
   }
 
@@ -309,11 +348,10 @@ export class HintedHandoff {
     const held = this.#held.get(requestIdText(id));
     const queue = held && this.#queues.get(held.hint.partition);
     if (held === undefined || queue === undefined || !queue.open.has(held)) return;
-    const [oldest] = queue.open;
-    if (held === oldest) queue.resendAtMs = this.#context.nowMs + this.#context.options.leaseMs;
+    if (held === queue.oldest) queue.resendAtMs = this.#context.nowMs + this.#context.options.leaseMs;
     queue.open.delete(held);
     queue.taken.set(held, at);
-    queue.window = WINDOW;
+    queue.isProbing = false;
     this.#due.add(held.hint.partition);
   }
 
@@ -331,7 +369,7 @@ export class HintedHandoff {
 
   #enqueue(hint: Hint, ageMs: number): void {
     this.#serial += 1;
-    const held = { hint, serial: this.#serial, sinceMs: this.#context.nowMs - ageMs };
+    const held = { hint, serial: this.#serial, sinceMs: this.#context.nowMs - ageMs, probeCount: 0 };
     this.#held.set(requestIdText(hint.id), held);
     this.#queueFor(hint).open.add(held);
   }

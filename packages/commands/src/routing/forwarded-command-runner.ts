@@ -24,7 +24,7 @@ import { loadKeysFromDisk } from '../load-keys.ts';
 import { KEY_IS_IN_DOUBT, MUST_RUN_ACROSS_SLOTS } from '../restart.ts';
 import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
-import { commandKeys, commandKeysUpToLimit } from '../table/keys.ts';
+import { commandKeys, commandKeysUpToLimit, declaredKeysOf } from '../table/keys.ts';
 import { Transaction } from '../transaction.ts';
 import { forwardedReplyExcess } from './forwarded-reply.ts';
 import {
@@ -83,6 +83,11 @@ export class ForwardedCommandRunner implements CommandRunner {
   hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined {
     const command = this.#decode(body);
     return command?.isHintable(this.#args) === true ? commandKeys(command, this.#call) : undefined;
+  }
+
+  declaredKeys(body: Uint8Array): ReturnType<CommandRunner['declaredKeys']> {
+    const command = this.#decode(body);
+    return command && declaredKeysOf(command, this.#call);
   }
 
   isHintable(body: Uint8Array): boolean {

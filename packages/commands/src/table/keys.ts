@@ -1,6 +1,7 @@
 /** Finds the keys of a call by the key specifications of its command. */
 import { hash32 } from '@torc/base/hash';
 import type { KeyHashes } from '@torc/node/key-hashes';
+import type { DeclaredKeys } from '@torc/node/request';
 import { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, parseInt64Arg } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -71,6 +72,18 @@ export function commandKeysUpToLimit(
   return keyArguments(command, args)
     .slice(0, limit)
     .map((arg) => copyKeyArg(args, db, arg));
+}
+
+/** See `CommandRunner.declaredKeys`. */
+export function declaredKeysOf(outer: Command, outerCall: Call): DeclaredKeys | undefined {
+  const keys = commandKeysUpToLimit(outer, outerCall);
+  if (keys.length === 0 || keys.length >= MAX_KEYS_EXTRACTED_PER_COMMAND) return undefined;
+  const calls = outer.runsQueue === true ? queuedTransactionCalls(outerCall) : [{ command: outer, call: outerCall }];
+  if (calls.some(({ command }) => command.coversDatabase)) return undefined;
+  const areAll = calls.every(
+    ({ command, call }) => command.script === undefined && !command.comesAfterAll?.(call.args),
+  );
+  return { keys, areAll };
 }
 
 function firstQueuedKeys(outer: Call, limit: number): EngineKey[] {

@@ -79,8 +79,6 @@ interface Waiter extends Omit<LargeWork, 'hasWaited'> {
 }
 
 export class WorkMemory {
-  /** The last time at which a large forwarded command failed after holding its memory for a second or more. */
-  slowFailureMs: number = Number.NEGATIVE_INFINITY;
   readonly largeBytes: number;
   readonly queued: StageMemory;
   readonly receiving: StageMemory;

@@ -4,7 +4,7 @@
  * is then stored as a *hint*, which is delivered to the leader later.
  *
  * 1. A partition's commands are sent in arrival order. A command is sent only after the hints that this node held when
- *    the command arrived.
+ *    the command arrived. If those are stuck, this order holds only for their keys (`hints/hint-barrier.ts`).
  * 2. If a leader may have run a command, its retries keep the request id and the timestamp of the first attempt. This
  *    ensures that no leader runs the command a second time.
  * 3. A write is stored as a hint only when no leader can start an earlier attempt of it any more. An attempt that
@@ -13,8 +13,11 @@
  *    outcome, and any other command is rejected.
  * 5. A leader that has sent a stall warning is not silent, so its commands are not sent elsewhere meanwhile.
  * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
- *    the first of its chain, and is renewed when the command before it succeeds.
+ *    the first of its chain.
  * 7. The steps of transactions are exempt from rule 1, because hints and commands may be waiting for them.
+ * 8. A command's timeout and its wait for a leader both start anew when it *makes progress*: its leader answers an
+ *    older request, commits an older hint, or reports that the command is running or was queued for too long. Older
+ *    work is finite, so a command that is stuck times out however many others succeed.
  */
 // oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
 import { assert } from '@torc/base/assert';
@@ -23,19 +26,18 @@ import {
   estimateEventLoopStallMs,
   MAX_STALL_WARNING_DURATION_MS,
 } from '@torc/cluster/failure/stall-warning-tracker';
-import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
+import type { HintBarrier } from '../hints/hint-barrier.ts';
 import type { LeaderlessCommand } from '../hints/leaderless-command.ts';
+import type { StageMemory } from '../memory/stage-memory.ts';
 import {
   isReplicaCountQuery,
-  OVERDUE_DEADLINE_MS,
   type RoutedRequest,
   type RequestOutcome,
   unknownOutcome,
   type LeaderlessRequestProgress,
   isClientCommand,
-  type SlotRanges,
 } from '../request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { rejectedOutcome } from '../outcome.ts';
@@ -52,14 +54,15 @@ import {
 } from './request-chain.ts';
 import { LEADER_WAIT_MS, type PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
+import { LeaderOutages } from './leader-outages.ts';
 import {
+  ABANDONED,
   BEHIND_HINTS,
   KEY_IN_DOUBT,
   lostInFailover,
   MEMBER_TOO_OLD,
   NO_LEADER,
   NO_MAJORITY,
-  OVERDUE,
   PARTITIONS_SPLIT_ERROR_MESSAGE,
   TIMED_OUT,
   TOO_LARGE,
@@ -84,7 +87,7 @@ const EXTENSION_MS = 3000;
 /** A long turn that ended this recently may still delay commands, because its writes have yet to be committed. */
 const RECENTLY_BUSY_MS = 1000;
 
-export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | 'deadlines'> {
+export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | 'deadlines' | 'probe'> {
   readonly counts: RequestCounts;
   readonly routes: Pick<
     PartitionRoutingTable,
@@ -95,9 +98,9 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
   readonly bootId: number;
   /** Returns a hybrid logical clock timestamp above all those known to this node. */
   stamp(): number;
-  hints(): Pick<HintedHandoff, 'serial' | 'areDelivered'>;
-  /** Returns the slots of the hints up to this serial number that have not been delivered. */
-  hintedSlots(serial: number): SlotRanges;
+  readonly hints: Pick<HintBarrier, keyof HintBarrier>;
+  /** The memory that large requests hold until they end. */
+  readonly memory: Pick<StageMemory, 'isLarge' | 'waiterCount'>;
   transactions(): Pick<TransactionHandler, 'finish'>;
   /** The time that would be recorded as a command's send time if the command were forwarded to `node` now. */
   sendTimeMs(node: number): number;
@@ -158,11 +161,18 @@ export class CommandCoordinator {
   readonly #behindOtherHints: RoutedRequest[] = [];
   /** The requests that have become the first of their chains in this event-loop turn, and have yet to start. */
   readonly #due: RoutedRequest[] = [];
+  /** For each node, the sequence number of the oldest request that it has answered since the last tick. */
+  readonly #oldestAnswered = new Map<number, number>();
+  readonly #outages = new LeaderOutages();
+  readonly #hasRoute = (partition: number): boolean => this.#deps.routes.to(partition) !== undefined;
+  /** A planted bug: requests are not limited, and a slow leader counts as a failed one. */
+  readonly #ignoresLoad: boolean;
   #count = 0;
   #stalledCount = 0;
 
   constructor(deps: CommandCoordinatorDeps) {
     this.#deps = deps;
+    this.#ignoresLoad = deps.probe.planted('routed-requests-unlimited');
     this.#expiry = new EarliestDeadline(deps.deadlines, () => this.#expire());
   }
 
@@ -172,6 +182,7 @@ export class CommandCoordinator {
 
   /** See `RouterApi.isSaturatedFor`. */
   isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
+    if (this.#ignoresLoad) return false;
     return this.#window.isFilledBy(this.#open.size - (oldest?.isStalled === true ? 0 : this.#stalledCount));
   }
 
@@ -197,12 +208,12 @@ export class CommandCoordinator {
   }
 
   #waitReasonOf(request: RoutedRequest): keyof WaitingCommandCounts {
-    const { afterHint, at, earlyOutcome, leaderless, partition } = request;
+    const { at, earlyOutcome, leaderless, partition } = request;
     if (leaderless !== undefined || (at !== undefined && earlyOutcome === undefined)) return 'reply';
     if (request.previous !== undefined) return 'predecessor';
-    if (this.#deps.routes.to(partition) === undefined) return 'leader';
+    if (!this.#hasRoute(partition)) return 'leader';
     const awaitsOtherSlots = (request.hintedSlots?.length ?? 0) > 0;
-    return awaitsOtherSlots || !this.#deps.hints().areDelivered(partition, afterHint) ? 'hints' : 'leader';
+    return awaitsOtherSlots || this.#deps.hints.blocks(request) ? 'hints' : 'leader';
   }
 
   /** Returns the id of the connection that sent the open request with this sequence number, or 0. */
@@ -217,7 +228,6 @@ export class CommandCoordinator {
 
   run(request: RoutedRequest, partition: number): void {
     if (request.body.length > REPLICATION_LIMITS.changesBytes) return this.#report(request, TOO_LARGE);
-    if (request.deadlineMs === OVERDUE_DEADLINE_MS) return this.#report(request, unavailable(request, OVERDUE));
     const demand = this.#deps.routes.demandOf(partition, request.level);
     if ('impossible' in demand) return this.#report(request, rejectedOutcome('level-impossible', demand.impossible));
     this.#count += 1;
@@ -225,9 +235,10 @@ export class CommandCoordinator {
     request.partition = partition;
     request.demand = demand;
     request.mayRunLeaderless = demand.leaderless !== undefined && request.body.length > 0 && request.role === 'command';
-    request.afterHint = this.#deps.hints().serial;
-    request.receivedMs = this.#leaderTimeout.awakeMs;
-    request.sentMs = request.receivedMs;
+    request.afterHint = this.#deps.hints.serial;
+    request.timeoutMs ||= request.deadlineMs - this.#deps.clock.monotonicMs();
+    request.progressMs = this.#leaderTimeout.awakeMs;
+    request.sentMs = request.progressMs;
     this.#open.add(request.count, request);
     this.#window.onStarted(request.count, this.#open.size);
     this.#expiry.expireBy(request.deadlineMs);
@@ -268,6 +279,7 @@ export class CommandCoordinator {
     switch (kind) {
       case 'answered':
         if (!isReplicaCountQuery(request)) this.#leaderTimeout.answered(request.sentMs);
+        if (count < (this.#oldestAnswered.get(node) ?? Infinity)) this.#oldestAnswered.set(node, count);
         return this.#endInOrder(request, { outcome: 'answered', reply, disks: demand.disks });
       case 'done':
         return this.#endInOrder(request, { outcome: 'done', disks: demand.disks });
@@ -289,6 +301,7 @@ export class CommandCoordinator {
       case 'short':
         return this.#onTooFewReplicas(request);
       case 'elsewhere':
+        if (leader === node && this.#deps.clock.monotonicMs() >= request.beginByMs) this.#onLate(request);
         this.#deps.routes.heard(partition, leader, node);
         this.#hold(request);
         if (leader !== 0 && attempt <= MAX_HOPS) this.retryHeld(partition);
@@ -336,26 +349,32 @@ export class CommandCoordinator {
   }
 
   tick(nowMs: number): void {
-    const { busy, node, routes } = this.#deps;
+    const { busy, hints, node, routes } = this.#deps;
     this.#leaderTimeout.tick(nowMs);
+    // Commands must bypass stuck hints before they stop waiting for the leader.
+    hints.tick(this.#leaderTimeout.awakeMs, LEADER_WAIT_MS / 2, this.#hasRoute);
     this.#window.tick(nowMs);
     for (const request of this.#behindOtherHints.splice(0)) if (!request.isFinished) this.#start(request);
-    if (this.#open.size === 0 && this.held.size === 0) return;
+    if (this.#open.size === 0 && this.held.size === 0) return this.#oldestAnswered.clear();
     const silent = new Set<number>();
     this.#open.forEach((request) => {
       const { at, partition, sentMs, leaderless } = request;
       if (request.previous?.isStalled === true) this.#setStalled(request, true);
       if (leaderless !== undefined || (at === undefined && request.previous !== undefined)) return;
+      if (at === undefined && request.isAbandoned && !request.writes) return this.#end(request, ABANDONED);
+      const leader = at ?? routes.to(partition);
+      this.#renewIfAdvanced(request, leader, nowMs);
       if (at !== undefined && at !== node && busy.isBusy(at, nowMs)) this.#leaderTimeout.onMessage(at);
       // A `WAIT` request may be delayed by a slow follower, so its delay does not show that the leader is unresponsive.
       const awaitsFollower = at !== undefined && isReplicaCountQuery(request);
-      const isSilent = !awaitsFollower && this.#leaderTimeout.isSilent(at, sentMs);
+      const isSilent = !awaitsFollower && this.#leaderTimeout.isSilent(this.#ignoresLoad ? at : leader, sentMs);
       if (isSilent) silent.add(partition);
       if (at === node && !routes.hasMajority(partition)) this.#abandonAttempt(request);
       if (at === undefined || at === node) return;
       const isReplaced = isSilent && (routes.leaderOf(partition) ?? at) !== at;
       if (isReplaced || !routes.isReachable(at)) this.#abandonAttempt(request);
     });
+    this.#oldestAnswered.clear();
     // Iterate over a copy, because commands that cannot proceed are added to `held` again.
     const partitions = [...this.held.keys()];
     for (const partition of partitions) {
@@ -383,13 +402,15 @@ export class CommandCoordinator {
 
   /**
    * Calls `tryRelease` for each command that is waiting for the partition's leader, in order, and removes the command
-   * from the queue if the result is true. `isFirst` is true if no earlier command remains in the queue.
+   * from the queue if the result is true. `isFirst` is true if no earlier command remains in the queue, except behind
+   * stuck hints.
    */
   #filterHeld(partition: number, tryRelease: (request: RoutedRequest, isFirst: boolean) => boolean): void {
     const held = this.held.get(partition) ?? [];
     this.held.delete(partition);
+    const isStuck = this.#deps.hints.isStuck(partition);
     for (const request of held)
-      if (!request.isFinished && !tryRelease(request, this.#isFirstInQueue(request))) this.#hold(request);
+      if (!request.isFinished && !tryRelease(request, isStuck || this.#isFirstInQueue(request))) this.#hold(request);
   }
 
   #isFirstInQueue({ partition, role }: RoutedRequest): boolean {
@@ -398,7 +419,8 @@ export class CommandCoordinator {
 
   /** Starts a request that follows no other. */
   #start(request: RoutedRequest): void {
-    if (request.demand.leaderless?.isFallback === false && this.#runLeaderless(request)) return;
+    const prefersReplicas = request.demand.leaderless?.isFallback === false;
+    if (prefersReplicas && this.#mayStopWaiting(request) && this.#runLeaderless(request)) return;
     if (this.#isFirstInQueue(request) && this.#sendToLeader(request)) return;
     if (!this.#handleWithoutLeader(request)) this.#hold(request);
   }
@@ -463,7 +485,7 @@ export class CommandCoordinator {
     if (request.mayRunLeaderless && request.demand.leaderless?.isSloppy === false) return undefined;
     const to = this.#deps.routes.to(partition);
     if (to === undefined || request.role === 'transaction-step') return to;
-    if (this.#deps.hints().areDelivered(partition, request.afterHint)) return to;
+    if (!this.#deps.hints.blocks(request)) return to;
     this.#behindHints.add(partition);
     return undefined;
   }
@@ -471,13 +493,16 @@ export class CommandCoordinator {
   #send(request: RoutedRequest, to: number, gap: number): void {
     const { counts, node } = this.#deps;
     const { body, writes } = request;
+    assert(!request.isFinished && request.leaderless === undefined, 'rule 3: a hint or an ended request is not sent');
+    assert(!writes || !request.isRetry || request.firstSentStamp > 0, 'rule 2: a retry has its first timestamp');
+    assert(request.previous?.at === (gap === 0 ? undefined : to), 'rule 6: a leader has a prefix of a chain');
     const nowMs = this.#deps.sendTimeMs(to);
     const maxMs =
       writes && request.mayRunLeaderless
-        ? LEADER_WAIT_MS + estimateEventLoopStallMs(body.length)
+        ? LEADER_WAIT_MS * 2 ** request.lateCount + estimateEventLoopStallMs(body.length)
         : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, maxMs)));
-    if (request.role === 'cross-slot') request.hintedSlots = this.#deps.hintedSlots(request.afterHint);
+    if (request.role === 'cross-slot') request.hintedSlots = this.#deps.hints.blockedSlots(request.afterHint);
     if (request.attempt === 0 && isClientCommand(request))
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
     if (writes && !request.isRetry) request.firstSentStamp = this.#deps.stamp();
@@ -495,15 +520,30 @@ export class CommandCoordinator {
   /** Serves or rejects a command for which no leader is available. Returns false if it should keep waiting. */
   #handleWithoutLeader(request: RoutedRequest): boolean {
     if (this.#mayStopWaiting(request) && this.#runLeaderless(request)) return true;
-    if (!this.#isCutOff(request.partition) || request.mayRunLeaderless || request.mayHaveWritten) return false;
-    this.#end(request, unavailable(request, NO_MAJORITY));
+    if (request.mayRunLeaderless || request.mayHaveWritten) return false;
+    const isCutOff = this.#isCutOff(request.partition);
+    if (!isCutOff && !this.#mustYieldMemory(request)) return false;
+    this.#end(request, unavailable(request, isCutOff ? NO_MAJORITY : NO_LEADER));
     return true;
   }
 
-  #mayStopWaiting({ demand, partition, receivedMs, inFlightUntilMs }: RoutedRequest): boolean {
-    const hasWaited = this.#leaderTimeout.awakeMs - receivedMs >= LEADER_WAIT_MS;
+  #mayStopWaiting(request: RoutedRequest): boolean {
+    const { demand, partition, progressMs, inFlightUntilMs } = request;
+    const hasWaited = this.#leaderTimeout.awakeMs - progressMs >= LEADER_WAIT_MS || this.#mustYieldMemory(request);
     const isTime = hasWaited || demand.leaderless?.isFallback === false || this.#isCutOff(partition);
     return isTime && this.#deps.clock.monotonicMs() >= inFlightUntilMs;
+  }
+
+  /** Without this rule, each large request that finds no leader would delay all later ones by a whole timeout. */
+  #mustYieldMemory(request: RoutedRequest): boolean {
+    const { clock, memory, routes } = this.#deps;
+    if (memory.waiterCount === 0 || !memory.isLarge(request.body.length) || !isClientCommand(request)) return false;
+    return this.#findsNoLeader(request) && this.#outages.has(routes.replicasOf(request.partition), clock.monotonicMs());
+  }
+
+  /** A node without a replica always has a route, but its request keeps being returned. */
+  #findsNoLeader({ attempt, partition }: RoutedRequest): boolean {
+    return attempt > MAX_HOPS || !this.#hasRoute(partition);
   }
 
   #isCutOff(partition: number): boolean {
@@ -525,6 +565,8 @@ export class CommandCoordinator {
       : 'never';
     if (leaderless === 'never') request.mayRunLeaderless = false;
     if (typeof leaderless === 'string') return false;
+    const mayStillStart = request.at !== undefined || this.#deps.clock.monotonicMs() < request.inFlightUntilMs;
+    assert(!mayStillStart, 'rule 3: no leader can start a write that becomes a hint');
     this.#deps.counts.routed(request.writes ? 'write' : 'read', 'here');
     this.#setStalled(request, false);
     request.leaderless = leaderless;
@@ -543,7 +585,7 @@ export class CommandCoordinator {
     this.retryHeld(request.partition);
   }
 
-  /** Waits for hints in other slots, with a fixed deadline, because each retry may extend `deadlineMs`. */
+  /** Waits for hints in other slots, with a separate deadline, because each retry may renew `deadlineMs`. */
   #awaitOtherHints(request: RoutedRequest): void {
     request.hintDeadlineMs ??= request.deadlineMs;
     if (this.#deps.clock.monotonicMs() < request.hintDeadlineMs) return void this.#behindOtherHints.push(request);
@@ -567,7 +609,29 @@ export class CommandCoordinator {
   #onStillRunning(request: RoutedRequest): void {
     this.#setStalled(request, true);
     request.sentMs = this.#leaderTimeout.awakeMs;
-    request.deadlineMs = Math.max(request.deadlineMs, this.#deps.clock.monotonicMs() + EXTENSION_MS);
+    this.#renew(request, this.#deps.clock.monotonicMs(), EXTENSION_MS);
+  }
+
+  /** The next attempt gets twice the time to start, because it would otherwise be late in the same queue. */
+  #onLate(request: RoutedRequest): void {
+    if (request.lateCount >= MAX_HOPS || !isClientCommand(request) || this.#ignoresLoad) return;
+    request.lateCount += 1;
+    this.#renew(request, this.#deps.clock.monotonicMs());
+  }
+
+  /** Renews a command if older work for its leader has finished since the last tick. */
+  #renewIfAdvanced(request: RoutedRequest, leader: number | undefined, nowMs: number): void {
+    if (leader === undefined || !isClientCommand(request) || this.#ignoresLoad) return;
+    const haveHintsAdvanced = this.#deps.hints.hasAdvancedFor(request);
+    if (haveHintsAdvanced || (this.#oldestAnswered.get(leader) ?? Infinity) < request.count)
+      this.#renew(request, nowMs);
+    if (haveHintsAdvanced) request.hintDeadlineMs &&= request.deadlineMs;
+  }
+
+  /** Applies rule 8. */
+  #renew(request: RoutedRequest, nowMs: number, timeoutMs: number = request.timeoutMs): void {
+    request.progressMs = this.#leaderTimeout.awakeMs;
+    request.deadlineMs = Math.max(request.deadlineMs, nowMs + timeoutMs);
   }
 
   /**
@@ -595,6 +659,7 @@ export class CommandCoordinator {
     this.held.set(partition, held);
     let at = held.length;
     while (at > 0 && (held[at - 1] as RoutedRequest).count > request.count) at -= 1;
+    assert(at === 0 || held[at - 1] !== request, 'rule 1: a request has one place in its queue');
     held.splice(at, 0, request);
   }
 
@@ -636,6 +701,7 @@ export class CommandCoordinator {
 
   /** Returns the request that has become the first of its chain, if any. */
   #endOne(request: RoutedRequest, outcome: RequestOutcome): RoutedRequest | undefined {
+    assert(!request.isFinished, 'rule 4: a request ends once');
     request.isFinished = true;
     this.#setStalled(request, false);
     this.#open.take(request.count);
@@ -656,13 +722,13 @@ export class CommandCoordinator {
 
   /** Updates the successor of a request that has ended, as if it had only now arrived. */
   #updateSuccessor(ended: RoutedRequest, next: RoutedRequest, { outcome }: RequestOutcome): void {
-    const afterHint = ended.leaderless === undefined ? ended.afterHint : this.#deps.hints().serial;
+    const afterHint = ended.leaderless === undefined ? ended.afterHint : this.#deps.hints.serial;
     next.afterHint = Math.max(next.afterHint, afterHint);
     const hasSucceeded = outcome === 'answered' || outcome === 'done';
     // After a failure, the successor gets more time only if it may still be served without a leader.
     if (next.earlyOutcome !== undefined || !(hasSucceeded || next.mayRunLeaderless)) return;
     next.deadlineMs = Math.max(next.deadlineMs, this.#deps.clock.monotonicMs() + next.timeoutMs);
-    if (hasSucceeded && ended.leaderless === undefined) next.receivedMs = this.#leaderTimeout.awakeMs;
+    if (hasSucceeded && ended.leaderless === undefined) next.progressMs = this.#leaderTimeout.awakeMs;
   }
 
   #report(request: RoutedRequest, outcome: RequestOutcome): void {
@@ -672,7 +738,8 @@ export class CommandCoordinator {
 
   readonly #deliver = (request: RoutedRequest, outcome: RequestOutcome): void => {
     const { writes } = request;
-    if (isClientCommand(request)) this.#deps.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
+    if (isClientCommand(request) && outcome !== ABANDONED)
+      this.#deps.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
     request.onEnd(outcome);
   };
 
@@ -681,8 +748,11 @@ export class CommandCoordinator {
     this.#open.forEach((request) => {
       if (request.previous !== undefined) return;
       if (request.deadlineMs <= nowMs) this.#extendIfBusy(request, nowMs);
-      if (request.deadlineMs > nowMs) this.#expiry.expireBy(request.deadlineMs);
-      else this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
+      if (request.deadlineMs > nowMs) return this.#expiry.expireBy(request.deadlineMs);
+      const hasWaited = this.#leaderTimeout.awakeMs - request.progressMs >= LEADER_WAIT_MS;
+      if (hasWaited && this.#findsNoLeader(request))
+        this.#outages.add(this.#deps.routes.replicasOf(request.partition), nowMs);
+      this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
     });
   }
 

@@ -3,6 +3,7 @@
  * message at the end of the event-loop turn. The message has a single send time for all its commands: that of the first
  * command.
  */
+import { assert } from '@torc/base/assert';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
 import { largeBuffers } from '@torc/base/large-buffers';
@@ -59,6 +60,7 @@ class MessageBatch {
   toMessage(head: ByteWriter, stamp: number): PeerMessage {
     const { bytes, end } = this.writer;
     const start = MAX_COMMAND_MESSAGE_HEADER_BYTES - head.end;
+    assert(start >= 0, 'the header fits in front of the batch');
     copyBytes(head.bytes, 0, head.end, bytes, start);
     return { kind: 'run', stamp, body: bytes.subarray(start, end) };
   }
@@ -104,6 +106,7 @@ export class ForwardingQueues {
   send(to: number, command: ForwardedCommand): number {
     const lane = this.#queue(to);
     const run = this.#openRun(lane);
+    assert(command.gap <= run.counts.length, 'a command is in the same message as the one that it follows');
     run.writer.borrowRoom(command.body.length);
     writeCommand(run.writer, command);
     run.counts.push(command.count);

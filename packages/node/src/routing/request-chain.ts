@@ -8,6 +8,7 @@
  *    result is discarded, because that request may now run later.
  * 3. Without a leader, only the requests on one key keep their order.
  */
+import { assert } from '@torc/base/assert';
 import { type KeyHashes, keyHashesOverlap } from '../key-hashes.ts';
 import type { RoutedRequest } from '../request.ts';
 
@@ -48,6 +49,7 @@ export class RequestBatch {
 
 /** Inserts a request into the chain of its predecessor. */
 export function insertIntoRequestChain(request: RoutedRequest, previous: RoutedRequest): void {
+  assert(request.next === undefined && request.at === undefined, 'a request joins a chain once, before it is sent');
   request.next = previous.next;
   if (request.next !== undefined) request.next.previous = request;
   previous.next = request;
@@ -55,6 +57,10 @@ export function insertIntoRequestChain(request: RoutedRequest, previous: RoutedR
 
 export function removeFromRequestChain(request: RoutedRequest): void {
   const { previous, next } = request;
+  assert(
+    (previous?.next ?? request) === request && (next?.previous ?? request) === request,
+    'a chain is linked both ways',
+  );
   if (previous !== undefined) previous.next = next;
   if (next !== undefined) next.previous = previous;
   request.previous = undefined;

@@ -8,13 +8,13 @@ export const TOO_LARGE: RequestOutcome = rejectedOutcome(
   `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes); nothing was written`,
 );
 export const TIMED_OUT: RequestOutcome = unknownOutcome('no answer came before the deadline');
+export const ABANDONED: RequestOutcome = rejectedOutcome('unavailable', 'the client has disconnected');
 export const NO_MAJORITY = "no majority of the key's replicas can be reached";
 export const PARTITIONS_SPLIT_ERROR_MESSAGE = 'partitions were split while the command was waiting';
 const LEADER_CHANGED = 'the leader changed while the command was in progress';
 export const NO_LEADER = "no leader of the key's partition could be reached before the deadline";
 export const MEMBER_TOO_OLD = 'a member runs an older release, which cannot run commands across slots: upgrade it';
 export const BEHIND_HINTS = "this node's earlier writes to a slot of the command have not reached that slot's leader";
-export const OVERDUE = 'the command waited for memory until its deadline, behind large commands that have failed';
 export const KEY_IN_DOUBT = 'the key is locked by a command across slots whose outcome is in doubt';
 
 export function unavailable({ writes }: RoutedRequest, why: string): RequestOutcome {

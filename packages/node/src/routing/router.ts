@@ -18,7 +18,7 @@ import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
 import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
 import { HintRecordBuilder } from '../hints/hint-record-builder.ts';
-import { hintedSlotsOf } from '../hints/hinted-slots.ts';
+import { HintBarrier } from '../hints/hint-barrier.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
 import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
@@ -153,8 +153,9 @@ export class Router implements RouterApi, ReplicationObserver {
       counts: this.counts,
       busy: peers.busy,
       stamp: () => stamps.advance(),
-      hints: () => deps.leadership()?.hints ?? { serial: Infinity, areDelivered: () => deps.store.hinted.count === 0 },
-      hintedSlots: (serial) => hintedSlotsOf(leaders, serial),
+      hints: new HintBarrier(deps),
+      probe: ports.probe,
+      memory: deps.node.workMemory.forwarding,
       sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
       send: (to, request, sentMs) => {
         if (to !== node) request.place = this.#forwarding.send(to, request);
@@ -204,9 +205,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
-    return (
-      this.#coordinator.isSaturatedFor(oldest) && !this.#deps.node.ports.probe.planted('routed-requests-unlimited')
-    );
+    return this.#coordinator.isSaturatedFor(oldest);
   }
 
   countWaiting(): WaitingCommandCounts {

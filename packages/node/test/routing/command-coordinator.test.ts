@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteRange } from '@torc/base/byte-range';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
@@ -14,8 +15,16 @@ import { Scheduler } from '@torc/sim/scheduler';
 
 const REPLICAS = [1, 2, 3].map((node) => ({ node, dc: 'a' }));
 const REPLY = ByteRange.of(Uint8Array.of(1));
+const NO_HINTS = {
+  serial: 0,
+  tick() {},
+  isStuck: () => false,
+  hasAdvancedFor: () => false,
+  blocks: () => false,
+  blockedSlots: () => [],
+};
 
-type SentCommand = Pick<RoutedRequest, 'body' | 'count' | 'isRetry'>;
+type SentCommand = Pick<RoutedRequest, 'body' | 'count' | 'isRetry' | 'withinMs'>;
 
 /** The router of node 1 in a simulated ring. `leader` determines where commands are sent. */
 interface World {
@@ -67,11 +76,13 @@ function world(): World {
         replicasOf: () => [1, 2, 3],
         demandOf: (_, level) => quorumRequirementsOf(level, REPLICAS, 'a'),
       },
-      hints: () => ({ serial: 0, areDelivered: () => true }),
-      hintedSlots: () => [],
+      hints: NO_HINTS,
+      memory: { isLarge: () => false, waiterCount: 0 },
+      probe: NO_OP_PROBE,
       transactions: () => assert.fail('no command crosses slots'),
       sendTimeMs: () => clock.monotonicMs(),
-      send: (to, { body, count, isRetry }) => void (to === 1 ? here : sent).push({ body, count, isRetry }),
+      send: (to, { body, count, isRetry, withinMs }) =>
+        void (to === 1 ? here : sent).push({ body, count, isRetry, withinMs }),
       gapAfter: () => 0,
       keepsOrder: () => true,
       allRunTransactions: () => true,
@@ -237,4 +248,32 @@ test("a replica that keeps sending stall warnings extends a command's deadline o
   await ring.scheduler.runUntil(() => ring.ends.length > 0, 60_000);
   assert.deepEqual(ring.ends, ['a unknown']);
   assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_STALL_WARNING_DURATION_MS);
+});
+
+async function tickFor({ clock, commands, scheduler }: World, durationMs: number): Promise<void> {
+  for (let passedMs = 0; passedMs < durationMs; passedMs += 10) {
+    await scheduler.runFor(10);
+    commands.tick(clock.monotonicMs());
+  }
+}
+
+test('replies to older commands renew a deadline, and replies to newer ones do not', async () => {
+  const ring = world();
+  ring.leader = 2;
+  for (const name of ['stuck', 'a', 'b', 'c']) ring.ask(name);
+  for (const count of [2, 3, 4]) {
+    await tickFor(ring, 700);
+    ring.commands.onResult(2, { count, attempt: 1, kind: 'answered', reply: REPLY, leader: 0 });
+  }
+  assert.deepEqual(ring.ends, ['a answered', 'stuck unknown', 'b answered', 'c answered']);
+});
+
+test('a write that was late at its leader is sent again, with twice the time to start', async () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a', true, 3000);
+  await tickFor(ring, 2500);
+  ring.commands.onResult(2, { count: 1, attempt: 1, kind: 'elsewhere', reply: REPLY, leader: 2 });
+  await tickFor(ring, 1500);
+  assert.deepEqual([ring.ends, ring.sent.map(({ withinMs }) => Math.round(withinMs / 1000))], [[], [1, 2]]);
 });

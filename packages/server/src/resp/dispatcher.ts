@@ -51,8 +51,8 @@ export class Dispatcher {
   readonly #ring: CrossNodeCommandPipeline;
   readonly #listener: CommandWaitAndRetryListener;
   #local: RouterApi['local'] | undefined;
-  /** The time at which the next command began to wait for the memory to forward it. */
-  #queuedMs: number | undefined;
+  /** Whether the next command has waited for the memory to forward it. */
+  #hasQueued = false;
   readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
     return keysOfBufferedCommands(this.#decoder, this.#call.db);
@@ -129,7 +129,7 @@ export class Dispatcher {
       const isAnswered = hasRun && endLocal(this.#call, local);
       broker.endDeferral(isAnswered);
       if (isAnswered) {
-        this.#queuedMs = undefined;
+        this.#hasQueued = false;
         return true;
       }
       if (hasRun) this.#forward(command, sizeBytes);
@@ -143,9 +143,9 @@ export class Dispatcher {
   #waitsForMemory(command: Command, sizeBytes: number): boolean {
     const { workMemory } = this.#call.node;
     const { prepared } = this;
-    const work = { stage: workMemory.forwarding, mayWrite: !command.isRead, hasWaited: this.#queuedMs !== undefined };
+    const work = { stage: workMemory.forwarding, mayWrite: !command.isRead, hasWaited: this.#hasQueued };
     if (!mustRunOnPartitionLeaders(this.#call, command) || workMemory.admits(work)) return false;
-    this.#queuedMs ??= this.#server.clock.monotonicMs();
+    this.#hasQueued = true;
     const room = workMemory.waitForRoom(work, sizeBytes);
     this.#waitFor(
       room.then(() => (prepared === MUST_FORWARD_TO_LEADER ? prepared : undefined)),
@@ -191,18 +191,17 @@ export class Dispatcher {
   forgetWait(): void {
     this.prepared = undefined;
     this.begun = undefined;
-    this.#queuedMs = undefined;
+    this.#hasQueued = false;
   }
 
   #forward(command: Command, sizeBytes: number): void {
     this.#server.monitors.abandon(this.#call.session);
     if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(command, sizeBytes)) return;
-    const queuedMs = this.#queuedMs;
     this.forgetWait();
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#waitFor(layoutPause, false);
     this.#feedMonitors(command);
-    this.#ring.start(command, sizeBytes, queuedMs);
+    this.#ring.start(command, sizeBytes);
   }
 
   /**

@@ -1,7 +1,6 @@
 /** A client of a simulated ring. It sends one request or one pipeline at a time, each to a node of its choice. */
 import type { Level } from '@torc/base/consistency-level';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
-import { SCARCE_WORK_MEMORY } from '@torc/node/memory/work-memory';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB, formatDbAndKey, CUSTOM_REPLICA_COUNT_DB, SIBLING_VALUES_DB } from './buckets.ts';
 import { describeCall, wasServedByLeader, type CompletedCall, type CallLog, type ClientRequest } from './call-log.ts';
@@ -156,10 +155,6 @@ export class ClusterClient {
   #hadToSucceed(at: SimMember, call: CompletedCall): boolean {
     const { level, kind, db, isPlain, answer } = call;
     if (this.#run.plan.shape.isCruel === true) return false;
-    // A large command may be rejected if it waits for memory while earlier ones time out (`docs/reference/limits.md`).
-    // This client's small commands count as large only under the simulator's scarce memory budget.
-    if (answer.isOverdue === true && at.member?.node.workMemory.largeBytes === SCARCE_WORK_MEMORY.largeBytes)
-      return false;
     const reached = this.#run.faults.reachable(at, call.invoked.atMs);
     if (reached === undefined || ![undefined, 'UNKNOWN', 'UNAVAILABLE', 'TIMEOUT'].includes(answer.code)) return false;
     const replicas = this.#run.world.replicasOf(call);

@@ -5,7 +5,6 @@
  * `docs/reference/errors.md` promises: `UNKNOWN` may have been applied, and every other error wrote nothing.
  */
 import { assert } from '@torc/base/assert';
-import { OVERDUE } from '@torc/node/routing/request-failures';
 import { decodeHex, encodeHex } from '@torc/base/hex';
 import { levelText, type Level } from '@torc/base/consistency-level';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
@@ -53,8 +52,6 @@ export interface RequestResult {
   readonly code?: string;
   /** Whether the request was served without a leader, from replicas and hints. Undefined if the reply does not say. */
   readonly isLeaderless?: boolean | undefined;
-  /** Set if the request was rejected after waiting for memory behind large commands that failed. */
-  readonly isOverdue?: true;
 }
 
 export const WRITE_CONDITION_FAILED_CODE = 'condition-failed';
@@ -134,7 +131,6 @@ export function interpretReply(
   if (!(reply instanceof ErrorReply) || takesErrors === true) return parse(reply);
   if (!EXPECTED_ERROR.test(causeOfError(reply).text)) return undefined;
   const code = reply.text.includes('stopped leading') ? ABANDONED : reply.code;
-  if (reply.text.includes(OVERDUE)) return { ...rejected(code), isOverdue: true };
   return { outcome: reply.code === 'UNKNOWN' ? 'unknown' : 'rejected', values: [], code };
 }
 

@@ -2,6 +2,7 @@
  * Stores hints on disk. A hint is a write that was accepted while its partition had no available leader. Hints are also
  * indexed by key in memory, so that reads served without a leader can see them.
  */
+import { slotOf } from '@torc/base/position';
 import { decodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
@@ -34,6 +35,7 @@ export class HintRecords {
    */
   readonly #byKey = new Map<string, { readonly record: TorcRecord; readonly liveBytes: number; hints: number }>();
   readonly #liveBytesByDb = new Map<number, number>();
+  readonly #countBySlot = new Map<number, number>();
   #memoryBytes = 0;
 
   constructor(records: ReplicationStateRecords, partitions: () => Partitions, found: readonly LoadedStateRecord[]) {
@@ -67,6 +69,11 @@ export class HintRecords {
     return this.#byKey.get(engineKeyToString(key))?.record;
   }
 
+  /** Whether a key of this slot has a hint, in any database. */
+  hasSlot(slot: number): boolean {
+    return this.#countBySlot.has(slot);
+  }
+
   /** Stores a hint. A duplicate is written again, so that it is durable once the current log batch is synced. */
   keep(hint: Hint): void {
     const { place } = this.#byId.get(requestIdText(hint.id)) ?? this.#add(hint, this.#records.place('hint'));
@@ -77,6 +84,7 @@ export class HintRecords {
     const kept = this.#byId.get(requestIdText(id));
     if (kept === undefined) return;
     this.#byId.delete(requestIdText(id));
+    this.#countInSlot(kept.key, -1);
     this.#memoryBytes -= OVERHEAD_BYTES + kept.hint.changes.length;
     const ofKey = this.#byKey.get(engineKeyToString(kept.key));
     if (ofKey !== undefined && ofKey.hints > 1) ofKey.hints -= 1;
@@ -99,8 +107,16 @@ export class HintRecords {
     this.#addLiveBytes(kept.key, liveBytes - before.liveBytes);
     this.#byKey.set(text, { record: mergeRecords(before.record, record), liveBytes, hints: before.hints + 1 });
     this.#byId.set(requestIdText(hint.id), kept);
+    this.#countInSlot(kept.key, 1);
     this.#memoryBytes += OVERHEAD_BYTES + changes.length;
     return kept;
+  }
+
+  #countInSlot({ position }: EngineKey, change: 1 | -1): void {
+    const slot = slotOf(position);
+    const count = (this.#countBySlot.get(slot) ?? 0) + change;
+    if (count === 0) this.#countBySlot.delete(slot);
+    else this.#countBySlot.set(slot, count);
   }
 
   #addLiveBytes({ bucket }: EngineKey, bytes: number): void {

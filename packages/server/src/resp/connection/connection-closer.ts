@@ -135,6 +135,7 @@ export class ConnectionCloser {
     host.info.access.end(call.session);
     this.#discardInput();
     blocked.end();
+    this.#parts.ring.withdrawReads();
     output.drop();
     output.closeInbox();
     host.onClosed(connection);

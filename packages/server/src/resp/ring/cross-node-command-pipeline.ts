@@ -20,7 +20,7 @@ import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
-import { OVERDUE_DEADLINE_MS, type RoutedRequest } from '@torc/node/request';
+import type { RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-heat-sampler';
@@ -29,9 +29,6 @@ import type { ServerCommandCall } from '../../admin/server-info.ts';
 import { NodeDrainClientRedirector } from './drain-redirector.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
-
-/** A large command that takes this long to fail is a *slow failure*, usually because there was no leader. */
-const SLOW_FAILURE_MS = 1000;
 
 /** Maximum size of the arguments of a command that counts as small. */
 const SMALL_BYTES: number = 64 * 1024;
@@ -61,8 +58,6 @@ class PendingSlot extends ReplySlot implements ReplySink {
   request: RoutedRequest | undefined = undefined;
   /** The memory of a large request. */
   requestMemory: MemoryHolding | undefined = undefined;
-  /** The time at which a large request got its memory. */
-  admittedMs = 0;
   readonly #pipeline: CrossNodeCommandPipeline;
 
   constructor(line: CrossNodeCommandPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
@@ -209,11 +204,8 @@ export class CrossNodeCommandPipeline {
     return mustRunOnPartitionLeaders(this.#call, command) && !mayHaveSeveralKeys(command, this.#call.args);
   }
 
-  /**
-   * Starts a command that involves other nodes, and reserves its place in the reply order. `queuedMs` is the time at
-   * which it began to wait for memory, if it did.
-   */
-  start(command: Command, sizeBytes: number, queuedMs: number | undefined): void {
+  /** Starts a command that involves other nodes, and reserves its place in the reply order. */
+  start(command: Command, sizeBytes: number): void {
     const call = this.#call;
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
@@ -235,42 +227,23 @@ export class CrossNodeCommandPipeline {
     if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
     slot.endSample = server.stats.countRouted(command, call);
-    if (sizeBytes > call.node.workMemory.largeBytes) this.#forwardLarge(slot, host, sizeBytes, queuedMs);
-    else forward(call, host, command, slot, this.redirect);
+    const { forwarding } = call.node.workMemory;
+    if (forwarding.isLarge(sizeBytes)) slot.requestMemory = forwarding.hold(sizeBytes);
+    forward(call, host, command, slot, this.redirect);
   }
 
-  /**
-   * The wait for memory does not count towards a command's timeout, unless an earlier command has failed slowly in the
-   * meantime. Otherwise, without a leader, each waiting command would delay all later ones by a whole timeout.
-   */
-  #forwardLarge(slot: PendingSlot, host: ServerRingAccess, sizeBytes: number, queuedMs: number | undefined): void {
-    const { node, origin, server } = this.#call;
-    const { forwarding, slowFailureMs } = node.workMemory;
-    const { deadlineMs } = origin;
-    slot.requestMemory = forwarding.hold(sizeBytes);
-    slot.admittedMs = server.clock.monotonicMs();
-    if (queuedMs !== undefined && slowFailureMs > queuedMs && slot.admittedMs - queuedMs >= this.timeoutMs)
-      origin.deadlineMs = OVERDUE_DEADLINE_MS;
-    try {
-      forward(this.#call, host, slot.command, slot, this.redirect);
-    } finally {
-      origin.deadlineMs = deadlineMs;
-    }
+  /** Call when the connection has closed. Its writes still run, because a client need not wait for their replies. */
+  withdrawReads(): void {
+    for (const slot of this.#replies.slots)
+      if (slot instanceof PendingSlot && slot.isRead && slot.request !== undefined) slot.request.isAbandoned = true;
   }
 
   /** @internal The reply of a forwarded command has arrived. */
   onForwarded(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
-    if (slot.requestMemory !== undefined) this.#onLargeEnded(slot, typeof reply === 'function' && reply.hasFailed);
+    slot.requestMemory?.release();
     if (typeof reply === 'function' || slot.replies === 0) return this.#settleLater(slot, reply, tookUs, caller);
     this.#count(slot, tookUs, caller, reply.bytes, reply.start, reply.end);
     this.#settle(slot, reply);
-  }
-
-  #onLargeEnded({ admittedMs, requestMemory }: PendingSlot, hasFailed: boolean | undefined): void {
-    const { node, server } = this.#call;
-    const nowMs = server.clock.monotonicMs();
-    if (hasFailed === true && nowMs - admittedMs >= SLOW_FAILURE_MS) node.workMemory.slowFailureMs = nowMs;
-    requestMemory?.release();
   }
 
   /**

@@ -1,0 +1,115 @@
+/**
+ * Decides which commands wait for this node's undelivered hints.
+ *
+ * 1. A command waits for the hints that its partition had when the command arrived.
+ * 2. A partition's hints are *stuck* if its leader is reachable but does not confirm the oldest, as when that hint's
+ *    key is in doubt. A command then waits only if it may use a key that has a hint.
+ */
+import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import type { ReplicationHost } from '../replication/replication-host.ts';
+import { type CommandRunner, isUnsharded, type RoutedRequest, type SlotRanges } from '../request.ts';
+
+const ALL_SLOTS: SlotRanges = [[0, 2 ** 32 - 1]];
+
+export interface HintBarrierDeps {
+  readonly leaders: Pick<ReplicationHost, 'hintCount' | 'leadership' | 'partitions' | 'store'>;
+  runner(): Pick<CommandRunner, 'declaredKeys'>;
+}
+
+interface Delivery {
+  readonly oldestSerial: number;
+  /** The time since which that hint has been the oldest, and the leader reachable. */
+  sinceMs: number;
+  isStuck: boolean;
+}
+
+export class HintBarrier {
+  readonly #deps: HintBarrierDeps;
+  /** The partitions that had undelivered hints at the last tick. */
+  readonly #deliveries = new Map<number, Delivery>();
+  /** For each partition whose oldest hint was delivered between the last two ticks, that hint's serial number. */
+  readonly #delivered = new Map<number, number>();
+
+  constructor(deps: HintBarrierDeps) {
+    this.#deps = deps;
+  }
+
+  /** The serial number of the newest hint, or `Infinity` while the hints cannot be examined. */
+  get serial(): number {
+    return this.#deps.leaders.leadership?.hints.serial ?? Infinity;
+  }
+
+  tick(nowMs: number, stuckAfterMs: number, hasLeader: (partition: number) => boolean): void {
+    const hints = this.#deps.leaders.leadership?.hints;
+    if (this.#delivered.size > 0) this.#delivered.clear();
+    if (hints === undefined) return this.#deliveries.clear();
+    for (const [partition, delivery] of this.#deliveries) {
+      if (!hasLeader(partition)) delivery.sinceMs = nowMs;
+      delivery.isStuck = nowMs - delivery.sinceMs >= stuckAfterMs;
+      if (hints.oldestSerialOf(partition) === delivery.oldestSerial) continue;
+      this.#delivered.set(partition, delivery.oldestSerial);
+      this.#deliveries.delete(partition);
+    }
+    for (const partition of hints.partitions) {
+      const oldestSerial = hints.oldestSerialOf(partition);
+      if (oldestSerial !== undefined && !this.#deliveries.has(partition))
+        this.#deliveries.set(partition, { oldestSerial, sinceMs: nowMs, isStuck: false });
+    }
+  }
+
+  isStuck(partition: number): boolean {
+    return this.#deliveries.get(partition)?.isStuck === true;
+  }
+
+  /** Whether a hint for which the request may be waiting was delivered between the last two ticks. */
+  hasAdvancedFor({ afterHint, hintDeadlineMs, partition }: RoutedRequest): boolean {
+    if (hintDeadlineMs !== undefined) return [...this.#delivered.values()].some((one) => one <= afterHint);
+    const serial = this.#delivered.get(partition);
+    return serial !== undefined && serial <= afterHint;
+  }
+
+  blocks(request: RoutedRequest): boolean {
+    const { leaders } = this.#deps;
+    const { afterHint, partition } = request;
+    if (leaders.leadership === undefined) return leaders.hintCount > 0;
+    if (leaders.leadership.hints.areDelivered(partition, afterHint)) return false;
+    return !this.isStuck(partition) || this.#mayUseHintedKey(request);
+  }
+
+  /** The slots that a command across slots must not use yet, because of the hints up to this serial number. */
+  blockedSlots(serial: number): SlotRanges {
+    const { leadership, partitions, hintCount } = this.#deps.leaders;
+    if (leadership === undefined) return hintCount === 0 ? [] : ALL_SLOTS;
+    const { hints } = leadership;
+    const waiting = [...hints.partitions].filter((one) => !hints.areDelivered(one, serial)).sort((a, b) => a - b);
+    const ranges: [number, number][] = [];
+    for (const db of waiting.length === 0 ? [] : partitions.databases) {
+      for (const partition of waiting.filter((one) => partitions.spans(one, db))) {
+        const [first, last] = this.#blockedRangeOf(partition).map((slot) => db * SLOT_COUNT + slot) as [number, number];
+        const previous = ranges.at(-1);
+        if (previous?.[1] === first - 1) previous[1] = last;
+        else ranges.push([first, last]);
+      }
+    }
+    return ranges;
+  }
+
+  /** One range for each partition keeps the list short, which is sent with every command across slots. */
+  #blockedRangeOf(partition: number): [number, number] {
+    const { partitions, store } = this.#deps.leaders;
+    let [first, last] = partitions.slotsOf(partition);
+    if (!this.isStuck(partition) || isUnsharded(partition)) return [first, last];
+    while (first < last && !store.hinted.hasSlot(first)) first += 1;
+    while (first < last && !store.hinted.hasSlot(last)) last -= 1;
+    return [first, last];
+  }
+
+  #mayUseHintedKey({ body, partition }: RoutedRequest): boolean {
+    const { hinted } = this.#deps.leaders.store;
+    const declared = body.length === 0 ? undefined : this.#deps.runner().declaredKeys(body);
+    if (declared === undefined) return true;
+    if (declared.areAll) return declared.keys.some((key) => hinted.recordOf(key) !== undefined);
+    // A command that leaves its slot is returned, and is sent again with `blockedSlots`.
+    return isUnsharded(partition) || declared.keys.some(({ position }) => hinted.hasSlot(slotOf(position)));
+  }
+}
