@@ -21,6 +21,7 @@
  */
 // oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
 import { assert } from '@torc/base/assert';
+import { SLOT_COUNT, slotOf } from '@torc/base/position';
 import {
   type StallWarningTracker,
   estimateEventLoopStallMs,
@@ -32,6 +33,7 @@ import type { HintBarrier } from '../hints/hint-barrier.ts';
 import type { LeaderlessCommand } from '../hints/leaderless-command.ts';
 import type { StageMemory } from '../memory/stage-memory.ts';
 import {
+  type CommandRunner,
   isReplicaCountQuery,
   type RoutedRequest,
   type RequestOutcome,
@@ -54,7 +56,7 @@ import {
 } from './request-chain.ts';
 import { LEADER_WAIT_MS, type PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
-import { LeaderOutages } from './leader-outages.ts';
+import { RecentTimeouts } from './recent-timeouts.ts';
 import {
   ABANDONED,
   BEHIND_HINTS,
@@ -64,6 +66,7 @@ import {
   NO_LEADER,
   NO_MAJORITY,
   PARTITIONS_SPLIT_ERROR_MESSAGE,
+  STUCK_SLOTS,
   TIMED_OUT,
   TOO_LARGE,
   unavailable,
@@ -101,6 +104,7 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
   readonly hints: Pick<HintBarrier, keyof HintBarrier>;
   /** The memory that large requests hold until they end. */
   readonly memory: Pick<StageMemory, 'isLarge' | 'waiterCount'>;
+  runner(): Pick<CommandRunner, 'declaredKeys'>;
   transactions(): Pick<TransactionHandler, 'finish'>;
   /** The time that would be recorded as a command's send time if the command were forwarded to `node` now. */
   sendTimeMs(node: number): number;
@@ -163,7 +167,10 @@ export class CommandCoordinator {
   readonly #due: RoutedRequest[] = [];
   /** For each node, the sequence number of the oldest request that it has answered since the last tick. */
   readonly #oldestAnswered = new Map<number, number>();
-  readonly #outages = new LeaderOutages();
+  /** Replica sets that had no leader. Partitions with the same replicas usually lose their leaders together. */
+  readonly #outages = new RecentTimeouts();
+  /** The slot sets of large commands across slots that have timed out. */
+  readonly #stuckSlots = new RecentTimeouts();
   readonly #hasRoute = (partition: number): boolean => this.#deps.routes.to(partition) !== undefined;
   /** A planted bug: requests are not limited, and a slow leader counts as a failed one. */
   readonly #ignoresLoad: boolean;
@@ -228,6 +235,7 @@ export class CommandCoordinator {
 
   run(request: RoutedRequest, partition: number): void {
     if (request.body.length > REPLICATION_LIMITS.changesBytes) return this.#report(request, TOO_LARGE);
+    if (request.role === 'cross-slot' && this.#needsStuckSlots(request)) return this.#report(request, unavailable(request, STUCK_SLOTS));
     const demand = this.#deps.routes.demandOf(partition, request.level);
     if ('impossible' in demand) return this.#report(request, rejectedOutcome('level-impossible', demand.impossible));
     this.#count += 1;
@@ -536,9 +544,34 @@ export class CommandCoordinator {
 
   /** Without this rule, each large request that finds no leader would delay all later ones by a whole timeout. */
   #mustYieldMemory(request: RoutedRequest): boolean {
+    const { clock, routes } = this.#deps;
+    if (!this.#isLarge(request) || !this.#findsNoLeader(request)) return false;
+    return this.#outages.has(routes.replicasOf(request.partition), clock.monotonicMs());
+  }
+
+  /** The same rule for a command across slots, which can also time out at the leaders of its other keys. */
+  #needsStuckSlots(request: RoutedRequest): boolean {
+    return this.#isLarge(request) && this.#stuckSlots.has(this.#slotsOf(request), this.#deps.clock.monotonicMs());
+  }
+
+  #isLarge(request: RoutedRequest): boolean {
+    return this.#deps.memory.isLarge(request.body.length) && isClientCommand(request);
+  }
+
+  #slotsOf({ body }: RoutedRequest): number[] {
+    const keys = this.#deps.runner().declaredKeys(body)?.keys ?? [];
+    return keys.map(({ bucket, position }) => bucket * SLOT_COUNT + slotOf(position));
+  }
+
+  /** Remembers a failure that took long, if large commands are waiting for memory meanwhile. */
+  #noteFailure(request: RoutedRequest): void {
     const { clock, memory, routes } = this.#deps;
-    if (memory.waiterCount === 0 || !memory.isLarge(request.body.length) || !isClientCommand(request)) return false;
-    return this.#findsNoLeader(request) && this.#outages.has(routes.replicasOf(request.partition), clock.monotonicMs());
+    if (memory.waiterCount === 0 || request.count === 0 || !this.#isLarge(request)) return;
+    const nowMs = clock.monotonicMs();
+    const attemptMs = request.at === undefined ? 0 : nowMs - (request.beginByMs - request.withinMs);
+    const hasWaited = this.#leaderTimeout.awakeMs - request.progressMs >= LEADER_WAIT_MS;
+    if (hasWaited && this.#findsNoLeader(request)) this.#outages.add(routes.replicasOf(request.partition), nowMs);
+    if (request.role === 'cross-slot' && attemptMs >= LEADER_WAIT_MS) this.#stuckSlots.add(this.#slotsOf(request), nowMs);
   }
 
   /** A node without a replica always has a route, but its request keeps being returned. */
@@ -740,6 +773,7 @@ export class CommandCoordinator {
     const { writes } = request;
     if (isClientCommand(request) && outcome !== ABANDONED)
       this.#deps.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
+    if (outcome.outcome === 'unknown' || (outcome.outcome === 'rejected' && outcome.code === 'unavailable')) this.#noteFailure(request);
     request.onEnd(outcome);
   };
 
@@ -748,11 +782,8 @@ export class CommandCoordinator {
     this.#open.forEach((request) => {
       if (request.previous !== undefined) return;
       if (request.deadlineMs <= nowMs) this.#extendIfBusy(request, nowMs);
-      if (request.deadlineMs > nowMs) return this.#expiry.expireBy(request.deadlineMs);
-      const hasWaited = this.#leaderTimeout.awakeMs - request.progressMs >= LEADER_WAIT_MS;
-      if (hasWaited && this.#findsNoLeader(request))
-        this.#outages.add(this.#deps.routes.replicasOf(request.partition), nowMs);
-      this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
+      if (request.deadlineMs > nowMs) this.#expiry.expireBy(request.deadlineMs);
+      else this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
     });
   }
 

@@ -79,6 +79,7 @@ function world(): World {
       hints: NO_HINTS,
       memory: { isLarge: () => false, waiterCount: 0 },
       probe: NO_OP_PROBE,
+      runner: () => assert.fail('no command is decoded'),
       transactions: () => assert.fail('no command crosses slots'),
       sendTimeMs: () => clock.monotonicMs(),
       send: (to, { body, count, isRetry, withinMs }) =>

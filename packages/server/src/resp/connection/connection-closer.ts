@@ -49,10 +49,15 @@ export class ConnectionCloser {
 
   /** Begins the shutdown. The connection is closed after replying to the commands in progress. */
   finish(): void {
-    const { blocked, call, dispatcher } = this.#parts;
+    const { blocked, call, connection, dispatcher } = this.#parts;
     if (call.session.closing) return;
-    call.session.closing = true;
     this.isFinishing = true;
+    // A command that only waits for its turn still runs, so that a client without a pipeline gets no error.
+    if (this.#flow.state === 'awaiting-turn') connection.resume();
+    // That command may have been QUIT, or malformed.
+    this.isFinishing = !call.session.closing;
+    if (!this.isFinishing) return;
+    call.session.closing = true;
     if (blocked.isActive) blocked.stop();
     else if (!dispatcher.isUnderWay) this.refuseRest();
   }
