@@ -24,7 +24,9 @@ test('a stopping member runs a command that was only waiting for its turn, and r
   t.mock.method(resp.node.turnBudget, 'mayGoOn', () => false);
   const outputs = ['', '', ''];
   for (const [at, input] of ['SET key v', 'GET other\r\nPING', 'BLPOP list 0'].entries())
-    ring.openSocket(follower, (bytes) => (outputs[at] += String(Buffer.from(bytes)))).emit('data', Buffer.from(`${input}\r\n`));
+    ring
+      .openSocket(follower, (bytes) => (outputs[at] += String(Buffer.from(bytes))))
+      .emit('data', Buffer.from(`${input}\r\n`));
   resp.finish();
   await ring.world.pass(100);
   const replies = outputs.map((output) => output.split(' ')[0]);

@@ -235,7 +235,8 @@ export class CommandCoordinator {
 
   run(request: RoutedRequest, partition: number): void {
     if (request.body.length > REPLICATION_LIMITS.changesBytes) return this.#report(request, TOO_LARGE);
-    if (request.role === 'cross-slot' && this.#needsStuckSlots(request)) return this.#report(request, unavailable(request, STUCK_SLOTS));
+    if (request.role === 'cross-slot' && this.#needsStuckSlots(request))
+      return this.#report(request, unavailable(request, STUCK_SLOTS));
     const demand = this.#deps.routes.demandOf(partition, request.level);
     if ('impossible' in demand) return this.#report(request, rejectedOutcome('level-impossible', demand.impossible));
     this.#count += 1;
@@ -571,7 +572,8 @@ export class CommandCoordinator {
     const attemptMs = request.at === undefined ? 0 : nowMs - (request.beginByMs - request.withinMs);
     const hasWaited = this.#leaderTimeout.awakeMs - request.progressMs >= LEADER_WAIT_MS;
     if (hasWaited && this.#findsNoLeader(request)) this.#outages.add(routes.replicasOf(request.partition), nowMs);
-    if (request.role === 'cross-slot' && attemptMs >= LEADER_WAIT_MS) this.#stuckSlots.add(this.#slotsOf(request), nowMs);
+    if (request.role === 'cross-slot' && attemptMs >= LEADER_WAIT_MS)
+      this.#stuckSlots.add(this.#slotsOf(request), nowMs);
   }
 
   /** A node without a replica always has a route, but its request keeps being returned. */
@@ -773,7 +775,8 @@ export class CommandCoordinator {
     const { writes } = request;
     if (isClientCommand(request) && outcome !== ABANDONED)
       this.#deps.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
-    if (outcome.outcome === 'unknown' || (outcome.outcome === 'rejected' && outcome.code === 'unavailable')) this.#noteFailure(request);
+    if (outcome.outcome === 'unknown' || (outcome.outcome === 'rejected' && outcome.code === 'unavailable'))
+      this.#noteFailure(request);
     request.onEnd(outcome);
   };
 
