@@ -94,7 +94,7 @@ class CallOrigin {
 
 /** How a command whose work is a generator runs (`slicing/sliced.ts`). */
 interface SlicingMode {
-  /** Whether the command may be abandoned with a `CommandRestartSignal`, along with its transaction or script. */
+  /** Whether the command may be abandoned with a `Restart`, along with its transaction or script. */
   mayRunLong: boolean;
   /** Present while a command is started in slices. It receives the command's generator. */
   deferSteps: ((steps: Generator<void, void, void>) => void) | undefined;

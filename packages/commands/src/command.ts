@@ -127,23 +127,32 @@ export interface CommandInfo {
   readonly syntax: string;
 }
 
-/**
- * The result of the asynchronous work that a command needed before it could run. The caller passes it to its next call
- * of `execute`.
- */
-export interface CommandPreparationResult {
-  /** `result` is the value of the command's asynchronous `begin` step. If that step threw, `failure` is the error. */
+/** The point at which a command continues after a wait. */
+export type CommandStep =
+  | { readonly kind: 'start' }
+  /** Like `start`, after a wait that ends for many commands at once. The scheduler spreads them over several turns. */
+  | { readonly kind: 'requeue' }
+  | RunStep
+  /** Starts a long run. With `hasMemory`, the run has waited for memory, and is not checked again. */
+  | { readonly kind: 'long-run'; readonly hasMemory: boolean }
+  /** Applies the result of a long run. `apply` returns false, and changes nothing, if the command must start again. */
+  | { readonly kind: 'apply'; readonly apply: (call: Call) => boolean }
+  /** The awaited work has thrown a `Restart`, or an exception that has an error reply. */
+  | { readonly kind: 'failed'; readonly error: Error }
+  /** The command has changed nothing, and cannot finish on the fast path. Its connection must forward it. */
+  | { readonly kind: 'forward' }
+  /** A forwarded command has changed nothing, and must be returned to its sender with this result. */
+  | { readonly kind: 'return'; readonly result: 'cross-slot' | 'in-doubt' };
+
+/** Calls the command's `run`, and skips its `begin`. */
+export interface RunStep {
+  readonly kind: 'run';
+  /** The result of `begin`. */
   readonly result?: unknown;
-  readonly failure?: Error;
-  /** How often a page of a collection has been loaded for this command. */
+  /** The number of pages that have been loaded for this command. If absent, further disk reads block. */
   readonly pageLoads?: number | undefined;
   /** Present if the command has waited for memory. */
   readonly reservation?: Reservation | undefined;
-  /**
-   * The result of a long run, which is called instead of `run`. It returns false, and changes nothing, if the command
-   * must be executed from the start.
-   */
-  readonly finish?: (call: Call) => boolean;
 }
 
 /** The work of a command in a long run. It must have copied whatever it needs from the abandoned call. */
@@ -244,7 +253,7 @@ export interface CommandHandlers<Server extends ServicesForCommands> {
   readonly begin?: ((call: Call<Server>) => Promise<unknown> | undefined) | undefined;
   readonly mayQueue?: ((call: Call<Server>) => boolean) | undefined;
   /**
-   * Returns what to do after `run` has thrown `RESTART_AS_LONG_RUNNING_SIGNAL`. Default: call `run` again, and run its
+   * Returns what to do after `run` has asked to restart as a long run. Default: call `run` again, and run its
    * steps in slices.
    */
   readonly longWork?: ((call: Call<Server>) => LongRunningCommandWork) | undefined;

@@ -15,68 +15,68 @@
  * 6. A command that meets the lock or intent of a command across slots is abandoned too, and runs again after that.
  * 7. So is a command that turns out to be large while the node has no memory for it (`@torc/node/memory/work-memory`).
  */
-import { NEEDS_MEMORY_ERROR } from '@torc/node/memory/run-size-meter';
+import { Restart } from '@torc/node/scheduling/restart';
+import { waitIn } from '@torc/node/scheduling/waiting-command';
 import { keysOfPageRange } from '@torc/node/store/collections/page-key';
-import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
-import type { Command, CommandPreparationResult } from './command.ts';
-import { CommandAborted, errorReplyOfException } from './errors.ts';
+import {
+  type CommandWait,
+  continueWith,
+  failureStep,
+  waitForLock,
+  waitForTurn,
+  type WaitingCall,
+} from './command-waits.ts';
+import type { Command, CommandStep, RunStep } from './command.ts';
+import { errorReplyOfException } from './errors.ts';
 import { conflictingKeyLock, SCRIPT_BUSY_ERROR } from './locked-keys.ts';
 import { loadKeysFromDisk, mayReadStringPages } from './load-keys.ts';
-import {
-  RESTART_ON_LOCKED_KEY_SIGNAL,
-  MUST_FORWARD_TO_LEADER,
-  RETRY_COMMAND_AFTER_WAIT,
-  RETRY_AS_LONG_RUNNING,
-  START_AS_LONG_RUNNING,
-  RESTART_AS_LONG_RUNNING_SIGNAL,
-  RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL,
-  KEY_IS_IN_DOUBT,
-  resumeAfter,
-  MUST_RUN_ACROSS_SLOTS,
-  RESTART_ACROSS_SLOTS_SIGNAL,
-  RESTART_AFTER_FORMAT_UPGRADE_SIGNAL,
-} from './restart.ts';
 import { replyWithDiscarded, runCommand } from './run-command.ts';
 import { startLongRunningCommand } from './slicing/start-long-running-command.ts';
 import { commandKeys, commandKeysUpToLimit } from './table/keys.ts';
 
 const MAX_PAGE_LOADS = 8;
 
+const START: CommandStep = { kind: 'start' };
+
 /**
- * Runs a command, and returns `undefined` once the reply is written. If the command first needs asynchronous work such
- * as a disk read, returns a promise instead. The caller must then call `execute` again, passing the promise's value as
- * `prepared`; that call may return another promise. `keysAhead` lists further keys to load from disk along with the
- * command's own. A caller that keeps `call` must call `forgetLargeValues` before it waits or becomes idle.
+ * Makes one attempt, and returns `undefined` once the reply is written. Otherwise the command waits
+ * (`docs/internals/waiting.md`), and the caller owns the result: when it resumes, the caller passes it to `execute` as
+ * `waiting`. `keysAhead` lists further keys to load from disk along with the command's own. A caller that keeps `call`
+ * must call `forgetLargeValues` before it waits or becomes idle.
  */
 export function execute(
   call: Call,
   command: Command,
-  prepared?: CommandPreparationResult,
+  waiting?: WaitingCall,
   keysAhead?: () => readonly EngineKey[],
-): Promise<CommandPreparationResult> | undefined {
+): WaitingCall | undefined {
   const { runSize } = call.node;
   const { stats } = call.server;
   const { keyspaceHits, keyspaceMisses } = stats;
   runSize.begin(
     !command.isRead,
     call.origin.isForwarded ? 2 * requestBytesOf(call, command) : 0,
-    prepared?.reservation,
+    waiting?.step?.kind === 'run' ? waiting.step.reservation : undefined,
   );
   if (call.origin.isEmbedded || !command.mayWaitForMemory) runSize.exempt();
-  let waiting: Promise<CommandPreparationResult> | undefined;
+  let wait: CommandWait | undefined;
   try {
-    waiting = attempt(call, command, prepared, keysAhead);
+    wait =
+      waiting === undefined ? start(call, command, undefined, keysAhead) : resume(call, command, waiting, keysAhead);
+  } catch (error) {
+    if (!(error instanceof Restart)) throw error;
+    wait = waitAfter(error, call, command, waiting);
   } finally {
-    runSize.end(waiting === undefined);
+    runSize.end(wait === undefined);
   }
-  if (waiting === undefined) return undefined;
+  if (wait === undefined) return undefined;
   // The next attempt counts its lookups again.
   stats.keyspaceHits = keyspaceHits;
   stats.keyspaceMisses = keyspaceMisses;
-  return waiting;
+  return (waiting ?? call.node.scheduler.newCommand<CommandStep>()).wait(wait);
 }
 
 /**
@@ -88,47 +88,109 @@ export function requestBytesOf({ args, session }: Call, { runsQueue }: Command):
   return (args.ends[args.count - 1] as number) - (args.starts[0] as number);
 }
 
-function attempt(
+function start(
   call: Call,
   command: Command,
-  prepared?: CommandPreparationResult,
+  arrival: number | undefined,
   keysAhead?: () => readonly EngineKey[],
-): Promise<CommandPreparationResult> | undefined {
-  if (prepared !== undefined && prepared !== RETRY_COMMAND_AFTER_WAIT) return runPrepared(call, command, prepared);
+): CommandWait | undefined {
   if (call.node.keyLocks.any) {
-    const wait = waitForKeyLocks(call, command, RETRY_COMMAND_AFTER_WAIT);
+    const wait = waitForKeyLocks(call, command, START);
     if (wait !== undefined) return wait;
   }
   if (call.node.collectionGate.keeper !== undefined) {
     const wait = waitForCollections(call, command);
     if (wait !== undefined) return wait;
   }
-  if (
-    mayOpenBarrier(command) &&
-    prepared === undefined &&
-    !call.origin.isEmbedded &&
-    call.node.keyLocks.areWaitersResuming
-  )
-    return call.node.keyLocks.yieldToShortCommands().then(() => RETRY_COMMAND_AFTER_WAIT);
-  const work = command.begin?.(call);
-  if (work !== undefined) return work.then(begun, beginFailed);
+  if (command.begin !== undefined) {
+    const wait = prepare(call, command, arrival);
+    if (wait !== undefined) return wait;
+  }
   try {
     runCommand(call, command);
-    if (call.session.outbox.size > 0) sendEvents(call);
-    return undefined;
   } catch (error) {
-    if (error instanceof NeedsDisk) return loadFor(call, command, 0, keysAhead);
-    return restart(call, command, error);
+    if (error instanceof NeedsDisk) return waitForDisk(call, command, 0, keysAhead);
+    throw error;
+  }
+  if (call.session.outbox.size > 0) sendEvents(call);
+  return undefined;
+}
+
+function resume(
+  call: Call,
+  command: Command,
+  waiting: WaitingCall,
+  keysAhead?: () => readonly EngineKey[],
+): CommandWait | undefined {
+  const { arrival, step = START } = waiting;
+  switch (step.kind) {
+    case 'start':
+    case 'forward':
+    case 'return':
+      return start(call, command, arrival, keysAhead);
+    case 'requeue':
+      return waitForTurn(call, START);
+    case 'run':
+      return runPrepared(call, command, step);
+    case 'long-run':
+      return (
+        waitForKeyLocks(call, command, { kind: 'long-run', hasMemory: false }) ??
+        startLongRunningCommand(call, command, waiting)
+      );
+    case 'apply': {
+      // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
+      const barrier = call.node.keyLocks.barrierIn(call.origin.partition);
+      return barrier === undefined ? applyLongRun(call, command, step.apply) : waitForLock(call, barrier, step, false);
+    }
+    case 'failed':
+      if (step.error instanceof Restart) throw step.error;
+      return replyWithDiscarded(call, command, step.error);
   }
 }
 
+/** Returns the wait that follows an abandoned attempt. */
+function waitAfter(restart: Restart, call: Call, command: Command, waiting: WaitingCall | undefined): CommandWait {
+  const { node, origin } = call;
+  const { need } = restart;
+  switch (need.kind) {
+    case 'long-run':
+      return startLongRunningCommand(call, command, waiting);
+    case 'turn':
+      return waitIn(node.scheduler.nextTurn, START);
+    case 'memory':
+      node.probe.reached('command: waits for memory');
+      return {
+        reason: 'memory',
+        until: node.runSize.reserve().then((reservation) => ({ kind: 'run', reservation, pageLoads: 0 })),
+      };
+    case 'key-lock':
+      return waitForLock(call, need.lock, START, false);
+    case 'format-upgrade':
+      return { reason: 'format-upgrade', until: need.until.then(() => ({ kind: 'requeue' })) };
+    case 'cross-slot':
+      return continueWith(origin.isForwarded ? { kind: 'return', result: 'cross-slot' } : { kind: 'forward' });
+    case 'transaction':
+      // Only a routed command has an age and a deadline, and can be returned to its sender.
+      if (!origin.isForwarded) return continueWith({ kind: 'forward' });
+      return { reason: 'transaction', until: need.wait().then(stepAfterConflict) };
+    case 'records':
+      // Commands across slots make their attempts in `cross-slot/cross-slot-call.ts`.
+      throw restart;
+  }
+}
+
+function stepAfterConflict(outcome: 'changed' | 'in-doubt' | 'busy'): CommandStep {
+  if (outcome === 'busy') return failureStep(SCRIPT_BUSY_ERROR);
+  return outcome === 'in-doubt' ? { kind: 'return', result: 'in-doubt' } : START;
+}
+
 /** Loads the keys of a command that has needed a disk read, and the pages that it was looking for, if any. */
-function loadFor(
+function waitForDisk(
   call: Call,
   command: Command,
   pageLoads: number,
   keysAhead?: () => readonly EngineKey[],
-): Promise<CommandPreparationResult> {
+): CommandWait {
   const pages = keysOfPageRange(call.node.takeMissedStringPages());
   const page = call.node.takeMissedPage();
   if (page !== undefined) pages.push(page);
@@ -138,20 +200,15 @@ function loadFor(
   const mayLoadAgain =
     (command.opensCollections === true || mayReadStringPages(call, command)) && pageLoads < MAX_PAGE_LOADS;
   const { reservation } = call.node.runSize;
-  if (!mayLoadAgain && reservation === undefined) return loading;
-  const next = { pageLoads: mayLoadAgain ? pageLoads + 1 : undefined, reservation };
-  return (reservation?.keepDuring(loading) ?? loading).then(() => next);
+  const next: RunStep = { kind: 'run', pageLoads: mayLoadAgain ? pageLoads + 1 : undefined, reservation };
+  return { reason: 'disk', until: (reservation?.keepDuring(loading) ?? loading).then(() => next) };
 }
 
-/** Returns a promise if a long run has locked the command's keys. After the wait, it resolves to `next`. */
-function waitForKeyLocks(
-  call: Call,
-  command: Command,
-  next: CommandPreparationResult,
-): Promise<CommandPreparationResult> | undefined {
+/** Returns a wait if a long run has locked the command's keys. */
+function waitForKeyLocks(call: Call, command: Command, next: CommandStep): CommandWait | undefined {
   const lock = call.node.keyLocks.any ? conflictingKeyLock(call, command) : undefined;
-  if (lock?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(SCRIPT_BUSY_ERROR) });
-  return lock && resumeAfter(call, lock.waited, next, next === RETRY_AS_LONG_RUNNING || mayOpenBarrier(command));
+  if (lock?.isBusy === true) return continueWith(failureStep(SCRIPT_BUSY_ERROR));
+  return lock && waitForLock(call, lock, next, next.kind === 'long-run' || mayOpenBarrier(command));
 }
 
 /** Whether the command may lock a whole database in its `begin` step, as FLUSHDB does. */
@@ -159,92 +216,39 @@ function mayOpenBarrier({ begin, writes }: Command): boolean {
   return begin !== undefined && writes;
 }
 
-/** Returns a promise if the command may create a collection, and the ring is about to allow that. */
-function waitForCollections({ node, session }: Call, command: Command): Promise<CommandPreparationResult> | undefined {
+/** Returns a wait if the command may create a collection, and the ring is about to allow that. */
+function waitForCollections({ node, session }: Call, command: Command): CommandWait | undefined {
   const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
   const mayCreate = (row: Command): boolean =>
     row.script !== undefined || (row.writes && row.opensCollections === true);
-  return (queued ?? [command]).some(mayCreate)
-    ? node.collectionGate.keeper?.wait()?.then(() => RETRY_COMMAND_AFTER_WAIT)
-    : undefined;
+  const upgrade = (queued ?? [command]).some(mayCreate) ? node.collectionGate.keeper?.wait() : undefined;
+  return upgrade && { reason: 'format-upgrade', until: upgrade.then(() => START) };
 }
 
-/** Continues a command that has been abandoned because it must wait. Other exceptions are rethrown. */
-function restart(call: Call, command: Command, error: unknown): Promise<CommandPreparationResult> {
-  const { keyLocks, runSize, workBudget } = call.node;
-  if (error === NEEDS_MEMORY_ERROR) {
-    call.node.probe.reached('command: waits for memory');
-    return runSize.reserve().then((reservation) => ({ reservation, pageLoads: 0 }));
-  }
-  if (error instanceof KeyConflict || error === RESTART_ACROSS_SLOTS_SIGNAL) {
-    // Only a routed command has an age and a deadline, and can be returned to its sender.
-    if (!call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
-    if (!(error instanceof KeyConflict)) return Promise.resolve(MUST_RUN_ACROSS_SLOTS);
-    return error.wait().then((outcome) => {
-      if (outcome === 'busy') return { failure: new CommandAborted(SCRIPT_BUSY_ERROR) };
-      return outcome === 'in-doubt' ? KEY_IS_IN_DOUBT : RETRY_COMMAND_AFTER_WAIT;
-    });
-  }
-  if (error === RESTART_ON_LOCKED_KEY_SIGNAL) {
-    const waits = keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited);
-    return resumeAfter(call, Promise.race(waits), RETRY_COMMAND_AFTER_WAIT);
-  }
-  if (error === RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL) return workBudget.nextTurn().then(() => RETRY_COMMAND_AFTER_WAIT);
-  if (error === RESTART_AFTER_FORMAT_UPGRADE_SIGNAL)
-    return resumeAfter(call, call.node.formatGate.shortWait, RETRY_COMMAND_AFTER_WAIT);
-  if (error !== RESTART_AS_LONG_RUNNING_SIGNAL) throw error;
-  return runLong(call, command, undefined);
+/** Calls the command's `begin`, unless that must wait. Returns `undefined` if there is nothing to prepare. */
+function prepare(call: Call, command: Command, arrival: number | undefined): CommandWait | undefined {
+  const mayQueue = mayOpenBarrier(command) && !call.origin.isEmbedded;
+  const queue = mayQueue ? call.node.keyLocks.queueFor('barrier', arrival) : undefined;
+  if (queue !== undefined) return waitIn(queue, START);
+  const work = command.begin?.(call);
+  return work && { reason: 'preparation', until: work.then((result) => ({ kind: 'run', result }), preparationFailed) };
 }
 
-/** `prepared` is the result of the command's last wait, or `undefined` if it has only just turned out to be long. */
-function runLong(
-  call: Call,
-  command: Command,
-  prepared: CommandPreparationResult | undefined,
-): Promise<CommandPreparationResult> {
-  // The abandoned attempt may have used up this turn, so the command is forwarded in a later one.
-  if (call.ringHost !== undefined && !call.origin.isForwarded)
-    return resumeAfter(call, Promise.resolve(), MUST_FORWARD_TO_LEADER);
-  const { workMemory } = call.node;
-  const hasWaited = prepared !== undefined;
-  const work = { stage: workMemory.execution, mayWrite: !command.isRead, hasWaited };
-  // A run that has already waited for memory is not checked again, or others that were woken with it could starve it.
-  if (prepared !== START_AS_LONG_RUNNING && !workMemory.admits(work))
-    return workMemory.waitForRoom(work, 0).then(() => START_AS_LONG_RUNNING);
-  const run = startLongRunningCommand(call, command, hasWaited);
-  return call.ringHost === undefined ? run : run.catch((error: unknown) => restart(call, command, error));
+function preparationFailed(error: unknown): CommandStep {
+  if (errorReplyOfException(error) === undefined) throw error;
+  return { kind: 'failed', error: error as Error };
 }
 
-function sendEvents({ node, session, waitBatch }: Call): void {
-  node.lazyExpiry.deleteAll();
-  session.outbox.sendEvents(node.broker, waitBatch);
-}
-
-function runPrepared(
-  call: Call,
-  command: Command,
-  prepared: CommandPreparationResult,
-): Promise<CommandPreparationResult> | undefined {
-  const { result, failure, finish, pageLoads } = prepared;
-  if (failure !== undefined) return replyWithDiscarded(call, command, failure);
-  if (finish !== undefined) {
-    // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
-    return (
-      call.node.keyLocks.barrierIn(call.origin.partition)?.waited.then(() => prepared) ??
-      finishLong(call, command, finish)
-    );
-  }
-  if (prepared === RETRY_AS_LONG_RUNNING || prepared === START_AS_LONG_RUNNING)
-    return waitForKeyLocks(call, command, RETRY_AS_LONG_RUNNING) ?? runLong(call, command, prepared);
-  const wait = command.begin === undefined ? waitForKeyLocks(call, command, RETRY_COMMAND_AFTER_WAIT) : undefined;
+function runPrepared(call: Call, command: Command, { result, pageLoads }: RunStep): CommandWait | undefined {
+  const wait = command.begin === undefined ? waitForKeyLocks(call, command, START) : undefined;
   if (wait !== undefined) return wait;
   call.result = result;
   try {
     if (pageLoads === undefined) call.node.withLoaded(() => runCommand(call, command));
     else runCommand(call, command);
   } catch (error) {
-    if (error instanceof NeedsDisk && pageLoads !== undefined) return loadFor(call, command, pageLoads);
-    return restart(call, command, error);
+    if (error instanceof NeedsDisk && pageLoads !== undefined) return waitForDisk(call, command, pageLoads);
+    throw error;
   } finally {
     call.result = undefined;
   }
@@ -252,29 +256,19 @@ function runPrepared(
   return undefined;
 }
 
-function finishLong(
-  call: Call,
-  command: Command,
-  finish: (call: Call) => boolean,
-): Promise<CommandPreparationResult> | undefined {
-  let isFinished: boolean;
+function applyLongRun(call: Call, command: Command, apply: (call: Call) => boolean): CommandWait | undefined {
   call.node.runSize.exempt();
   try {
-    isFinished = finish(call);
+    if (!apply(call)) return continueWith(START);
   } catch (error) {
     if (errorReplyOfException(error) === undefined) throw error;
     return replyWithDiscarded(call, command, error);
   }
-  if (!isFinished) return Promise.resolve(RETRY_COMMAND_AFTER_WAIT);
   sendEvents(call);
   return undefined;
 }
 
-function begun(result: unknown): CommandPreparationResult {
-  return { result };
-}
-
-function beginFailed(error: unknown): CommandPreparationResult {
-  if (errorReplyOfException(error) === undefined) throw error;
-  return { failure: error as Error };
+function sendEvents({ node, session, waitBatch }: Call): void {
+  node.lazyExpiry.deleteAll();
+  session.outbox.sendEvents(node.broker, waitBatch);
 }

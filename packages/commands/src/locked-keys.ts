@@ -25,9 +25,7 @@ export function keyLockBlockingCommandWrites(call: Call, command: Command): KeyL
 
 /** Returns the barrier of a flush of the call's database. A script may have selected that database after its start. */
 export function conflictingFlushLock({ db, keyspace, node }: Call): KeyLock | undefined {
-  const barrier = keyspace === node.keyspace ? node.keyLocks.barrierOf(db) : undefined;
-  if (barrier !== undefined) barrier.isAwaited = true;
-  return barrier;
+  return keyspace === node.keyspace ? node.keyLocks.barrierOf(db) : undefined;
 }
 
 /** Returns the locks of the long commands and transactions that have accessed one of this command's keys. */

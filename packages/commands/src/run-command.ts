@@ -16,7 +16,7 @@ const MIN_PREFETCH_KEYS = 4;
 
 /**
  * If the command fails, its writes are discarded and it gets an error reply. Throws `NeedsDisk` or a
- * `CommandRestartSignal`.
+ * `Restart`.
  */
 export function runCommand(call: Call, command: Command): void {
   const savepoint = call.session.outbox.size;

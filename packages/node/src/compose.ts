@@ -51,7 +51,8 @@ import { sleep } from './time/sleep.ts';
 import { RecordStore, type RecordStoreDeps } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
 import { HybridTimestampSource, type TimestampUpperBoundStore } from './time/hybrid-timestamp-source.ts';
-import { CommandWorkBudget } from './time/command-work-budget.ts';
+import { CommandScheduler } from './scheduling/command-scheduler.ts';
+import { TurnBudget } from './scheduling/turn-budget.ts';
 import { KeyChanges } from './tracking/key-changes.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import type { RingMember, JoinRingOptions } from './member.ts';
@@ -198,13 +199,14 @@ export async function composeNodeParts(
   const recordStore = newRecordStore({ ports, engine, stamps, clock, workMemory }, options, actor);
   const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, recordStore });
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker, keyChanges }));
-  const workBudget = new CommandWorkBudget(ports.clock);
-  const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore, workBudget });
+  const turnBudget = new TurnBudget(ports.clock, ports.probe, (sinceMs) => pacer.served(sinceMs));
+  const scheduler = new CommandScheduler(ports.clock, turnBudget);
+  const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore, scheduler });
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks, ports.probe);
   const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
   const base = { ports, clock, engine, pacer, recordStore, expirer, backgroundWriter, broker, stamps, keyLocks };
   const [sweep, collector] = [new ExpirySweep(base), new PageGarbageCollector({ ...base, buckets })];
-  const parts = { ...base, sweep, collector, workBudget, workMemory, advice };
+  const parts = { ...base, sweep, collector, turnBudget, scheduler, workMemory, advice };
   const evictor = new Evictor({ ...parts, buckets, actor, random: ports.random.fork('eviction') }, settings);
   // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
   recordStart(engine, { actor, boot });

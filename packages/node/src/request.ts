@@ -5,6 +5,7 @@ import type { QuorumRequirements } from '@torc/cluster/quorum/requirements';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { EngineKey } from '@torc/storage/key';
 import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
+import type { WaitingCommand } from './scheduling/waiting-command.ts';
 import type { WaitCondition } from './blocking/waiters.ts';
 import type { KeyHashes } from './key-hashes.ts';
 import type { RequestBatch } from './routing/request-chain.ts';
@@ -256,8 +257,8 @@ export interface DeclaredKeys {
 /** Executes commands on this node's records. Implemented by the server. */
 export interface CommandRunner {
   /**
-   * Runs a whole command synchronously. If the result is a promise, nothing was done. Call this method again once the
-   * promise has settled and the keys are loaded, or a long script has ended.
+   * Runs a whole command synchronously. If the result is a `WaitingCommand`, nothing was done. When that resumes, call
+   * this method again, and pass it as `waiting`.
    *
    * `partition` is the partition that the command was routed to. `nowMs` is a recent reading of the monotonic clock,
    * used as the command's start time. `keyspace` is given for a command that runs without the leader, and is used
@@ -268,7 +269,8 @@ export interface CommandRunner {
     partition: number,
     nowMs: number,
     keyspace?: Keyspace,
-  ): CommandResult | Promise<void> | 'cross-slot' | 'in-doubt';
+    waiting?: WaitingCommand,
+  ): CommandResult | WaitingCommand | 'cross-slot' | 'in-doubt';
   /** Decodes a command across slots. Returns `undefined` if `run` can answer it, because it is invalid or misrouted. */
   crossSlotCommand(body: Uint8Array, partition: number, id: RequestId): CrossSlotCommand | undefined;
   /** Starts to load the keys of a command that will be sent again soon. */

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { argsFromValues, type CommandArgValues } from '@torc/commands/args';
 import { Call } from '@torc/commands/call';
-import type { Command, CommandPreparationResult } from '@torc/commands/command';
+import type { Command } from '@torc/commands/command';
 import { dispatch, subcommandOf } from '@torc/commands/dispatch';
 import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
 import { type EmbeddedHost, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
@@ -127,11 +127,15 @@ export class ReplayNode {
     }
   }
 
-  #execute(command: Command, prepared?: CommandPreparationResult): Reply | Promise<Reply> {
+  #execute(command: Command): Reply | Promise<Reply> {
+    const waiting = execute(this.#call, command);
+    if (waiting === undefined) return this.#takeReply();
+    return waiting.repeat(() => (execute(this.#call, command, waiting) === undefined ? this.#takeReply() : undefined));
+  }
+
+  #takeReply(): Reply {
     const call = this.#call;
-    const waiting = execute(call, command, prepared);
     call.forgetLargeValues();
-    if (waiting !== undefined) return waiting.then((outcome) => this.#execute(command, outcome));
     this.#batch = Math.max(this.#batch, call.waitBatch);
     // Discard published messages, because this node has no subscribers.
     if (call.session.outbox.size > 0) call.session.outbox.take();

@@ -36,7 +36,7 @@ async function restoreInto(world: RespWorld, payload: Uint8Array): Promise<reado
 
 test('RESTORE of a list with many empty nodes counts them as work, so that it can yield', async (context) => {
   const world = await RespWorld.open({ hasLedger: false });
-  const spend = context.mock.method(world.node.workBudget, 'spend');
+  const spend = context.mock.method(world.node.runTime, 'spend');
   assert.deepEqual(await restoreInto(world, sparseList(20_000)), ['OK', '7']);
   assert.ok(spend.mock.callCount() >= 10, `it was charged ${spend.mock.callCount()} times`);
 });

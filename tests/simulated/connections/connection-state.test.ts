@@ -1,7 +1,7 @@
 /** Takes a connection through its states on a standalone node. The ring's tests pass through `awaiting-ring`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EVENT_LOOP_TURN_BUDGET_MS } from '@torc/node/time/event-loop-turn-time-budget';
+import { EVENT_LOOP_TURN_BUDGET_MS } from '@torc/node/scheduling/turn-budget';
 import { Connection } from '@torc/server/resp/connection';
 import { type ConnectionState, checkedStateTransition } from '@torc/server/resp/connection/connection-state';
 import { REPLY_FLUSH_THRESHOLD_BYTES } from '@torc/server/resp/connection/reply-output';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EVENT_LOOP_TURN_BUDGET_MS } from '@torc/node/time/event-loop-turn-time-budget';
+import { EVENT_LOOP_TURN_BUDGET_MS } from '@torc/node/scheduling/turn-budget';
 import { RespWorld } from '../../support/simulated-server/resp-world.ts';
 import { PlainClient, encodeCommands } from '../../support/simulated-server/plain-client.ts';
 

@@ -9,7 +9,7 @@ import { ValueVersionToWrite } from '@torc/node/store/views';
 import { RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '@torc/commands/command';
+import type { Command, CommandStep } from '@torc/commands/command';
 import { Call } from '@torc/commands/call';
 import { execute } from '@torc/commands/execute';
 import { COMMANDS } from '@torc/server/admin/server-commands';
@@ -177,7 +177,9 @@ function ask(world: RespWorld, words: CommandWords): string {
 function run({ server }: RespWorld, row: Command, args: RespDecoder): { line: string; waitBatch: number } {
   const reply = new ReplyBuffer();
   const call = new Call(server.info, new Session(reply), args);
-  assert.equal(execute(call, row, {}), undefined);
+  const loaded = call.node.scheduler.newCommand<CommandStep>();
+  loaded.step = { kind: 'run' };
+  assert.equal(execute(call, row, loaded), undefined);
   const line = Buffer.from(reply.bytes.subarray(0, reply.bytes.indexOf(0x0d))).toString('latin1');
   return { line, waitBatch: call.waitBatch };
 }

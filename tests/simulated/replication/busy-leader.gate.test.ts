@@ -243,9 +243,9 @@ for (const [kind, commands] of [
     const ring = await startRing();
     const { cluster, leader, followers } = ring;
     await addMembers(ring, '{k}a');
-    const { engine, keyLocks, workBudget } = cluster.node(leader).node;
+    const { engine, keyLocks, runTime } = cluster.node(leader).node;
     const opened = t.mock.method(keyLocks, 'open');
-    t.mock.method(workBudget, 'spend', () => 'long');
+    t.mock.method(runTime, 'spend', () => 'long-run');
     t.mock.method(engine, 'pause', () => cluster.world.sleep(keyLocks.any ? 10_000 : 0));
     const beganMs = cluster.world.scheduler.nowMs();
     const reply = await ring.ask(followers[0], commands);

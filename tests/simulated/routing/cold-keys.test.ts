@@ -11,6 +11,7 @@ import {
   encodeTransaction,
 } from '@torc/commands/routing/wire-format';
 import type { CommandResult } from '@torc/node/request';
+import { WaitingCommand } from '@torc/node/scheduling/waiting-command';
 import { coldValueOf } from '../../support/simulated-server/cold-keys.ts';
 import { PlainClient } from '../../support/simulated-server/plain-client.ts';
 import { RespWorld } from '../../support/simulated-server/resp-world.ts';
@@ -38,11 +39,13 @@ function words(text: string): ReturnType<typeof argsFromValues> {
 
 /** Runs a forwarded command. Returns its reply, and the number of times that it had to wait for a disk load. */
 async function carry(world: RespWorld, body: Uint8Array): Promise<{ readonly reply: string; readonly loads: number }> {
+  let waiting: WaitingCommand | undefined;
   for (let loads = 0; ; loads += 1) {
-    const result = world.server.runner.run(body, 0, 0) as CommandResult | Promise<void>;
-    if (!(result instanceof Promise))
+    const result = world.server.runner.run(body, 0, 0, undefined, waiting) as CommandResult | WaitingCommand;
+    if (!(result instanceof WaitingCommand))
       return { reply: Buffer.from(replyBytesOfLeaderResult(result.reply).view()).toString(), loads };
-    await world.scheduler.settle(result);
+    waiting = result;
+    await world.scheduler.settle(result.repeat(() => true));
   }
 }
 

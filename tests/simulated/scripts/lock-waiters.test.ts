@@ -44,13 +44,28 @@ for (const roundTripMs of [2, 200]) {
 test('long scripts continue if the sender of a returned write never retries it', async (t) => {
   const { ring, leader, replies, sendFromClients } = await ringWithSlowScripts(t);
   const follower = ring.replicas('key').find((id) => id !== leader.id) as string;
-  const yieldToRetry = t.mock.method(leader.running.node.keyLocks, 'yieldToRetry');
+  const { counts } = leader.running.node.scheduler;
   await sendFromClients(2, SCRIPT);
   ring.openSocket(follower, () => {}).receive(Buffer.from('SET small 1\r\n'));
   await ring.world.pass(100);
   ring.world.network.isolate([follower]);
-  await ring.world.pass(4 * LEADER_WAIT_MS);
-  assert.deepEqual([yieldToRetry.mock.callCount(), replies], [1, [':1', ':1']]);
+  await ring.world.pass(1.5 * LEADER_WAIT_MS);
+  assert.deepEqual([counts.sender, counts['new-lock'], replies], [1, 1, [':1']]);
+  await ring.world.pass(2.5 * LEADER_WAIT_MS);
+  assert.deepEqual([counts.sender, replies], [0, [':1', ':1']]);
+});
+
+test('the waiting scripts of a sender that is cut off are withdrawn', async (t) => {
+  const { ring, leader } = await ringWithSlowScripts(t);
+  const follower = ring.replicas('key').find((id) => id !== leader.id) as string;
+  for (let n = 0; n < 50; n += 1) ring.openSocket(follower, () => {}).receive(Buffer.from(`${SCRIPT}\r\n`));
+  await ring.world.pass(100);
+  const { keyLocks, scheduler } = leader.running.node;
+  assert.ok(keyLocks.any);
+  ring.world.network.isolate([follower]);
+  await ring.world.pass(10_000);
+  assert.ok(!keyLocks.any);
+  assert.equal(Math.max(...Object.values(scheduler.counts)), 0);
 });
 
 test('the commands that waited for a lock are spread over turns, and all run before the next long script', async (t) => {

@@ -1,8 +1,8 @@
 /** Runs one attempt of a blocking command: on this node if it is standalone, and otherwise at the keys' leader. */
 import { RoutedRequestWithCallback, type RequestOutcome, type RequestRole } from '@torc/node/request';
-import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
-import type { Command, CommandPreparationResult } from '../command.ts';
+import type { WaitingCall } from '../command-waits.ts';
+import type { Command } from '../command.ts';
 import { execute } from '../execute.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeBlockingCommandAttempt, leaderExecutionTimeUsOf } from '../routing/wire-format.ts';
@@ -28,17 +28,17 @@ export function tryBlockingCommandLocally(
   call: Call,
   command: Command,
   onResult: BlockingAttemptCallback,
-  prepared?: CommandPreparationResult,
+  resumed?: WaitingCall,
 ): void {
   const { reply, server } = call;
   const beganMs = server.clock.monotonicMs();
   reply.end = 0;
   call.begin();
-  const waiting = execute(call, command, prepared);
+  const waiting = execute(call, command, resumed);
   call.forgetLargeValues();
   if (waiting !== undefined) {
-    const resumed = waiting.then((outcome) => resumeLocally(call, command, onResult, outcome));
-    return void runInBackground(server.clock, resumed);
+    waiting.onResume = () => resumeLocally(call, command, onResult, waiting);
+    return;
   }
   appendBlockingRetryArgs(call, command);
   const tookUs = (server.clock.monotonicMs() - beganMs) * 1000;
@@ -46,14 +46,11 @@ export function tryBlockingCommandLocally(
 }
 
 /** Resumes a delayed attempt, or abandons it if its call has ended or the node has become a ring meanwhile. */
-function resumeLocally(
-  call: Call,
-  command: Command,
-  onResult: BlockingAttemptCallback,
-  prepared: CommandPreparationResult,
-): void {
-  if (call.session.closing || call.ringHost !== undefined) onResult(undefined);
-  else tryBlockingCommandLocally(call, command, onResult, prepared);
+function resumeLocally(call: Call, command: Command, onResult: BlockingAttemptCallback, waiting: WaitingCall): void {
+  if (call.session.closing || call.ringHost !== undefined) {
+    waiting.cancel();
+    onResult(undefined);
+  } else tryBlockingCommandLocally(call, command, onResult, waiting);
 }
 
 export interface BlockingCommandRoute {

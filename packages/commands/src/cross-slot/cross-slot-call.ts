@@ -3,8 +3,10 @@
  * (`docs/internals/transactions.md`). The command's code is unchanged. A missing record abandons the run, which is
  * repeated once that has been fetched.
  */
+import { isRestartFor } from '@torc/node/scheduling/restart';
+import { type Wait, waitIn, type WaitingCommand } from '@torc/node/scheduling/waiting-command';
 import type { KeyLock } from '@torc/node/store/key-lock';
-import { type AcquiredRecords, RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
+import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
 import { CommandEffects } from '@torc/node/transactions/command-effects';
 import {
   type CrossSlotCommand,
@@ -13,7 +15,7 @@ import {
 } from '@torc/node/transactions/cross-slot-command';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
-import type { Command, LongRunningCommandContext } from '../command.ts';
+import type { Command, LongRunningCommandContext, LongRunningCommandWork } from '../command.ts';
 import {
   CommandAborted,
   CROSS_DATABASE_ERROR,
@@ -22,7 +24,6 @@ import {
   VERSIONS_ACROSS_SLOTS,
 } from '../errors.ts';
 import { SCRIPT_BUSY_ERROR } from '../locked-keys.ts';
-import { RESTART_AS_LONG_RUNNING_SIGNAL, RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL } from '../restart.ts';
 import { supportsCrossSlotCommands, worksOnAcquiredRecords } from './support.ts';
 import { replyWithDiscarded, runCommand } from '../run-command.ts';
 import { LongRunningCommand } from '../slicing/long-running-command.ts';
@@ -35,6 +36,9 @@ import { deleteExpiredFields } from './expired-fields.ts';
 /** After this many restarts, the command becomes a long run, which repeats only the nested command that has missed. */
 const MAX_INLINE_RESTARTS = 16;
 
+/** The point at which the command continues after a wait, or the result of its long run. */
+type Step = 'fetch' | 'run' | 'abort' | CommandEffects;
+
 export class CrossSlotCall implements CrossSlotCommand {
   readonly db: number;
   readonly position: number;
@@ -46,8 +50,10 @@ export class CrossSlotCall implements CrossSlotCommand {
   readonly #transaction: Transaction<Command> | undefined;
   readonly #encodeResult: () => Uint8Array;
   readonly #scriptCalls = new ScriptCallCounter();
+  readonly #waiting: WaitingCommand<Step>;
   #longRun: KeyLock | undefined;
-  #hasWaitedForVacancy = false;
+  /** The number of abandoned runs in the current transaction. */
+  #restarts = 0;
   #isInterrupted = false;
 
   /** `call` must have its own session and arguments. `encodeResult` encodes its reply and its published messages. */
@@ -55,6 +61,7 @@ export class CrossSlotCall implements CrossSlotCommand {
     const { scriptContext } = call.origin;
     this.#call = call;
     this.#command = command;
+    this.#waiting = call.node.scheduler.newCommand();
     this.#encodeResult = encodeResult;
     this.#transaction = call.session.transaction;
     this.keys = commandKeys(command, call);
@@ -77,7 +84,8 @@ export class CrossSlotCall implements CrossSlotCommand {
     try {
       this.#requireSupported(commands);
       for (const key of this.keys) records.request(key);
-      effects = await this.#runUntilComplete(records);
+      this.#restarts = 0;
+      effects = await this.#waiting.wait(waitForRecords(records)).repeat(() => this.#resume(records));
     } catch (error) {
       const isBlocked = error === TRANSACTION_ABORTED && records.transaction.hasMetBusyScript;
       if (!isBlocked && errorReplyOfException(error) === undefined) throw error;
@@ -97,24 +105,39 @@ export class CrossSlotCall implements CrossSlotCommand {
     }
   }
 
-  async #runUntilComplete(records: AcquiredRecords): Promise<CommandEffects> {
+  /** Returns `undefined` if the command waits again. */
+  #resume(records: AcquiredRecords): CommandEffects | undefined {
+    const { step } = this.#waiting;
+    if (step instanceof CommandEffects) return step;
+    if (step === 'abort') throw TRANSACTION_ABORTED;
+    const outcome = step === 'run' ? this.#attempt(records) : waitForRecords(records);
+    if (outcome instanceof CommandEffects) return outcome;
+    this.#waiting.wait(outcome);
+    return undefined;
+  }
+
+  #attempt(records: AcquiredRecords): CommandEffects | Wait<Step> {
     const { node, reply, server, session } = this.#call;
-    for (let restarts = 0; ; restarts += 1) {
-      await records.fetch();
-      reply.end = 0;
-      this.#call.failure = undefined;
-      session.outbox.truncate(0);
-      session.transaction = this.#transaction;
-      this.#scriptCalls.restart();
-      this.isLong ||= restarts > MAX_INLINE_RESTARTS && (!this.hasScripts || server.scripts.workers !== undefined);
-      try {
-        return this.isLong ? await this.#runLong(records) : this.#runInline(records);
-      } catch (error) {
-        if (error === RESTART_AS_LONG_RUNNING_SIGNAL) this.isLong = true;
-        else if (error === RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL) await node.workBudget.nextTurn();
-        else if (error !== RECORDS_MISSING) throw error;
-      }
+    reply.end = 0;
+    this.#call.failure = undefined;
+    session.outbox.truncate(0);
+    session.transaction = this.#transaction;
+    this.#scriptCalls.restart();
+    this.isLong ||= this.#restarts > MAX_INLINE_RESTARTS && (!this.hasScripts || server.scripts.workers !== undefined);
+    try {
+      return this.isLong ? this.#startLongRun(records) : this.#runInline(records);
+    } catch (error) {
+      const next = this.#stepAfterRestart(error);
+      return isRestartFor(error, 'turn') ? waitIn(node.scheduler.nextTurn, next) : waitForRecords(records);
     }
+  }
+
+  /** Rethrows any other exception. */
+  #stepAfterRestart(error: unknown): Step {
+    if (isRestartFor(error, 'long-run')) this.isLong = true;
+    else if (!isRestartFor(error, 'records') && !isRestartFor(error, 'turn')) throw error;
+    this.#restarts += 1;
+    return 'fetch';
   }
 
   #runInline(records: AcquiredRecords): CommandEffects {
@@ -134,34 +157,39 @@ export class CrossSlotCall implements CrossSlotCommand {
     return new CommandEffects(records, lock, call.session.outbox.events);
   }
 
-  async #runLong(records: AcquiredRecords): Promise<CommandEffects> {
+  #startLongRun(records: AcquiredRecords): Wait<Step> {
+    const { keyLocks, probe } = this.#call.node;
+    const work = longWorkOf(this.#call, this.#command);
+    const queue = keyLocks.queueFor(work.scope === undefined ? 'shared' : 'exclusive', this.#waiting.arrival, true);
+    if (queue === undefined) {
+      const until = this.#runLong(records, work).catch((error: unknown) => this.#stepAfterRestart(error));
+      return { reason: 'long-run', until };
+    }
+    // A transaction must not queue with its locks, because the runs ahead of it may be waiting for them.
+    if (!probe.planted('queues-with-locks')) records.transaction.abort();
+    return waitIn(queue, 'abort');
+  }
+
+  async #runLong(records: AcquiredRecords, work: LongRunningCommandWork): Promise<CommandEffects> {
     const call = this.#call;
-    const work = longWorkOf(call, this.#command);
-    await this.#requireVacancy(records, work.scope !== undefined);
     const runWork = async (context: LongRunningCommandContext): Promise<void> => {
       await work.run(context);
       await context.steps(deleteExpiredFields(context.call, context.lock));
     };
     const run = new LongRunningCommand(call, { ...work, run: runWork });
     this.#longRun = run.lock;
-    const { failure, finish } = await run.complete();
+    const step = await run.complete();
     run.lock.close('released');
-    this.#isInterrupted = failure !== undefined && run.lock.end !== 'released';
-    if (finish === undefined) throw failure ?? TRANSACTION_ABORTED;
+    this.#isInterrupted = step.kind === 'failed' && run.lock.end !== 'released';
+    if (step.kind !== 'apply') throw step.kind === 'failed' ? step.error : TRANSACTION_ABORTED;
     call.reply.raw(run.call.reply.bytes.subarray(0, run.call.reply.end));
     run.call.session.outbox.copyTo(call.session.outbox, true);
     return new CommandEffects(records, run.lock, call.session.outbox.events);
   }
+}
 
-  /** A transaction must not queue with its locks, because the runs ahead of it may be waiting for them. */
-  async #requireVacancy({ transaction }: AcquiredRecords, isExclusive: boolean): Promise<void> {
-    const vacancy = this.#call.node.keyLocks.waitForVacancy(isExclusive, this.#hasWaitedForVacancy, true);
-    if (vacancy === undefined) return;
-    this.#hasWaitedForVacancy = true;
-    if (!this.#call.node.probe.planted('queues-with-locks')) transaction.abort();
-    await vacancy;
-    throw TRANSACTION_ABORTED;
-  }
+function waitForRecords(records: AcquiredRecords): Wait<Step> {
+  return { reason: 'transaction', until: records.fetch().then(() => 'run') };
 }
 
 /** A script that runs again repeats its first calls, which MONITOR and the statistics must show only once. */

@@ -11,7 +11,8 @@ import type { Reply } from '@torc/wire/resp/reply';
 import { argsFromValues, type CommandArgValues } from '../args.ts';
 import { type BlockingCommand, isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
 import { Call } from '../call.ts';
-import type { Command, CommandPreparationResult } from '../command.ts';
+import type { WaitingCall } from '../command-waits.ts';
+import type { Command } from '../command.ts';
 import { dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
@@ -99,18 +100,25 @@ export class EmbeddedCommands {
     command: Command,
     caller: EmbeddedCaller,
     again: () => Reply | Promise<Reply>,
-    prepared?: CommandPreparationResult,
   ): Reply | Promise<Reply> {
-    call.failure = undefined;
-    const waiting = execute(call, command, prepared);
-    call.forgetLargeValues();
-    if (waiting !== undefined) {
-      this.#reusableCall = undefined;
-      return waiting.then((outcome) => {
-        caller.check();
-        return this.#run(call, command, caller, again, outcome);
-      });
-    }
+    const waiting = attempt(call, command);
+    if (waiting === undefined) return this.#takeReply(call, command, caller, again);
+    this.#reusableCall = undefined;
+    const reply = waiting.repeat(() => {
+      caller.check();
+      return attempt(call, command, waiting) === undefined ? this.#takeReply(call, command, caller, again) : undefined;
+    });
+    // `check` then throws, which cancels the command.
+    caller.whenInterrupted(() => waiting.isCancellable && waiting.resume());
+    return reply;
+  }
+
+  #takeReply(
+    call: Call,
+    command: Command,
+    caller: EmbeddedCaller,
+    again: () => Reply | Promise<Reply>,
+  ): Reply | Promise<Reply> {
     const reply = this.#reply.take();
     const messages = takeMessages(call);
     const { failure } = call;
@@ -178,6 +186,13 @@ export class EmbeddedCommands {
     for (const message of messages) this.#server.node.broker.publish(message);
     return reply;
   }
+}
+
+function attempt(call: Call, command: Command, resumed?: WaitingCall): WaitingCall | undefined {
+  call.failure = undefined;
+  const waiting = execute(call, command, resumed);
+  call.forgetLargeValues();
+  return waiting;
 }
 
 function takeMessages({ session: { outbox } }: Call): readonly Message[] {

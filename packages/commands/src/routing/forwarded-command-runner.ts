@@ -16,12 +16,12 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { copyArgs } from '../args.ts';
 import { waitConditionOf, isBlockingCommand } from '../blocking-specs/wait-condition.ts';
 import { Call, type ServicesForCommands } from '../call.ts';
-import type { Command, CommandPreparationResult } from '../command.ts';
+import type { WaitingCall } from '../command-waits.ts';
+import type { Command } from '../command.ts';
 import { CrossSlotCall } from '../cross-slot/cross-slot-call.ts';
 import { arityFits, dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { loadKeysFromDisk } from '../load-keys.ts';
-import { KEY_IS_IN_DOUBT, MUST_RUN_ACROSS_SLOTS } from '../restart.ts';
 import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
 import { commandKeys, commandKeysUpToLimit, declaredKeysOf } from '../table/keys.ts';
@@ -47,11 +47,6 @@ export class ForwardedCommandRunner implements CommandRunner {
   readonly #server: ServicesForCommands;
   readonly #table: CommandTable;
   readonly #args = new DecodedArgs();
-  /**
-   * The results of finished disk loads, keyed by the encoded command that needed them. A command that must load keys
-   * from disk is run a second time when the load finishes, and finds the result here.
-   */
-  readonly #prepared = new WeakMap<Uint8Array, CommandPreparationResult>();
   readonly #skipsLayoutCheck: boolean;
   readonly #dropsLongReplies: boolean;
   /** The session in which the conditions of waiters are evaluated. It never gets a reply. */
@@ -76,7 +71,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     const keys = commandKeysUpToLimit(command, this.#call, MAX_PRELOADED_KEYS);
     void runInBackground(
       this.#server.clock,
-      loadKeysFromDisk(this.#call, [], () => keys).then(() => {}),
+      loadKeysFromDisk(this.#call, [], () => keys),
     );
   }
 
@@ -133,6 +128,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     partition: number,
     beganMs: number,
     keyspace: Keyspace = this.#server.node.keyspace,
+    waiting?: WaitingCall,
   ): ReturnType<CommandRunner['run']> {
     const { clock, node } = this.#server;
     const call = this.#call;
@@ -143,16 +139,11 @@ export class ForwardedCommandRunner implements CommandRunner {
     call.origin.partition = partition;
     const command = this.#decode(body);
     const isAdmitted = command !== undefined && this.#admits(partition, command);
-    if (typeof isAdmitted !== 'boolean') return isAdmitted;
-    // What this node has prepared as the leader is not valid for a run on copies of the records.
-    const prepared = keyspace === node.keyspace ? this.#prepared.get(body) : undefined;
-    // A result is used once. A retry may have the same body, and the first attempt's writes may have been rolled back.
-    if (prepared !== undefined) this.#prepared.delete(body);
-    if (prepared === MUST_RUN_ACROSS_SLOTS) return 'cross-slot';
-    if (prepared === KEY_IS_IN_DOUBT) return 'in-doubt';
-    const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
+    if (typeof isAdmitted !== 'boolean') return this.#waitForPause(isAdmitted, waiting);
+    if (waiting?.step?.kind === 'return') return waiting.step.result;
+    const stillWaiting = isAdmitted ? execute(call, command, waiting) : undefined;
     call.forgetLargeValues();
-    if (waiting !== undefined) return this.#remember(body, waiting);
+    if (stillWaiting !== undefined) return stillWaiting;
     if (isAdmitted && this.#kind === REQUEST_KIND_BLOCKING_FIRST_TRY) appendBlockingRetryArgs(call, command);
     const { outbox } = call.session;
     const ranScript = call.origin.scriptContext !== undefined;
@@ -190,8 +181,9 @@ export class ForwardedCommandRunner implements CommandRunner {
     return pause ?? false;
   }
 
-  async #remember(body: Uint8Array, waiting: Promise<CommandPreparationResult>): Promise<void> {
-    this.#prepared.set(body, await waiting);
+  #waitForPause(pause: Promise<void>, waiting: WaitingCall = this.#server.node.scheduler.newCommand()): WaitingCall {
+    const { step } = waiting;
+    return waiting.wait({ reason: 'pause', next: step, until: pause.then(() => step) });
   }
 
   /** Decodes and dispatches a forwarded command. Returns `undefined` if an error reply was written instead. */

@@ -3,10 +3,10 @@
  * script's writes, and drops them if this code throws: for a limit, for a cold block, or to become a long run.
  */
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
+import { Restart } from '@torc/node/scheduling/restart';
 import type { Call } from '../call.ts';
-import { RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { runNestedCommand } from '../run-command.ts';
-import { spendWorkBudgetOrRestartCommand, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
+import { countWorkOrRestart, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { scriptInvocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { ScriptCommandRequest, ScriptHost } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
@@ -26,7 +26,7 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
   const { interpreter } = call.server.scripts;
   const allowance = new Allowance(call);
   const workBefore = interpreter.work;
-  call.node.workBudget.begin();
+  call.node.runTime.begin();
   try {
     allowance.checkSteps(0);
     runResolved(call, resolveScript(call, command), allowance);
@@ -34,17 +34,17 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
     if (!(error instanceof ResourceLimitError)) throw error;
     // A worker has a far larger stack, and can tell live memory from garbage.
     throw (error.limit === 'depth' || error.limit === 'memory') && allowance.mayMove
-      ? RESTART_AS_LONG_RUNNING_SIGNAL
+      ? new Restart({ kind: 'long-run' })
       : scriptLimitExceededError(error.message);
   } finally {
-    call.node.workBudget.end();
+    call.node.runTime.end();
     if (call.transaction !== undefined) call.transaction.scriptSteps += interpreter.work - workBefore;
   }
 }
 
 function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): void {
   const { node, reply, server } = call;
-  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw new Restart({ kind: 'long-run' });
   const commands = new ScriptCommandRunner(call, script);
   commands.call.slicing.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance, script);
@@ -73,11 +73,11 @@ class Allowance {
   checkSteps(steps: number): void {
     const total = steps + (this.#call.transaction?.scriptSteps ?? 0);
     if (total > MAX_INLINE_STEPS)
-      throw this.mayMove ? RESTART_AS_LONG_RUNNING_SIGNAL : scriptLimitExceededError(CANNOT_MOVE);
+      throw this.mayMove ? new Restart({ kind: 'long-run' }) : scriptLimitExceededError(CANNOT_MOVE);
   }
 
   spend(units: number): void {
-    if (this.mayMove) spendWorkBudgetOrRestartCommand(this.#call, units);
+    if (this.mayMove) countWorkOrRestart(this.#call, units);
   }
 }
 

@@ -6,11 +6,11 @@ import { ringPositionOf, slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/node/request';
 import type { LockedKeySet } from '@torc/node/store/key-lock';
 import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
+import { Restart } from '@torc/node/scheduling/restart';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CROSS_DATABASE_ERROR, TorcLimitError } from '../errors.ts';
-import { RESTART_ACROSS_SLOTS_SIGNAL } from '../restart.ts';
 import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
 import { withCrossSlotAdvice, unroutableError } from '../routing/shared-hash-range.ts';
@@ -81,7 +81,7 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
       throw new TorcLimitError(unroutableError(leaders, bucket));
     }
     if (!isOtherDatabase && this.#isGuess) throw new ScriptResendNeededError(position);
-    if (supportsCrossSlotCommands(call, bucket)) throw RESTART_ACROSS_SLOTS_SIGNAL;
+    if (supportsCrossSlotCommands(call, bucket)) throw new Restart({ kind: 'cross-slot' });
     throw new TorcLimitError(withCrossSlotAdvice(call, isOtherDatabase ? CROSS_DATABASE_ERROR : OTHER_SLOT, bucket));
   }
 }

@@ -6,6 +6,7 @@
  * its writes are dropped (`failsOnlyItsCommand`).
  */
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { Restart } from '@torc/node/scheduling/restart';
 import { checkAndLogDenial } from '../acl/access-check.ts';
 import { CommandPermissions } from '../acl/command-permissions.ts';
 import type { AclUserWithRights, PermissionDenial } from '../acl/rights.ts';
@@ -15,11 +16,6 @@ import { arityFits, subcommandOf } from '../dispatch.ts';
 import { memberNeedsUpgradeError, TorcLimitError, isUnsupportedRedisCommand } from '../errors.ts';
 import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-keys.ts';
 import { requireWithinPublishLimit } from '../pubsub/publish.ts';
-import {
-  RESTART_ON_LOCKED_KEY_SIGNAL,
-  RESTART_ACROSS_SLOTS_SIGNAL,
-  RESTART_AS_LONG_RUNNING_SIGNAL,
-} from '../restart.ts';
 import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
@@ -95,7 +91,7 @@ export class ScriptCommandRunner {
 
   /**
    * Returns the command of a request. The caller must run it on `call`, and then call `end`. Returns `undefined` if the
-   * reply is in `reply` already. Throws a `TorcLimitError` or a `CommandRestartSignal`.
+   * reply is in `reply` already. Throws a `TorcLimitError` or a `Restart`.
    */
   begin({ kind, words, protocol }: ScriptCommandRequest): Command | undefined {
     const { call } = this;
@@ -205,8 +201,8 @@ export class ScriptCommandRunner {
     this.#scope?.require(call, command);
     this.#use?.add(call, command);
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
-    if (mayWait && (conflictingFlushLock(call) ?? keyLockBlockingCommandWrites(call, command)) !== undefined)
-      throw RESTART_ON_LOCKED_KEY_SIGNAL;
+    const lock = mayWait ? (conflictingFlushLock(call) ?? keyLockBlockingCommandWrites(call, command)) : undefined;
+    if (lock !== undefined) throw new Restart({ kind: 'key-lock', lock });
   }
 
   /** A scan of the ring takes many turns, so only a long script can wait for it. */
@@ -218,8 +214,8 @@ export class ScriptCommandRunner {
         `a script cannot run '${name}' here, because that command covers all keys or all nodes: run it in the client`,
       );
     }
-    if (call.origin.crossSlot === undefined) throw RESTART_ACROSS_SLOTS_SIGNAL;
-    if (!this.isLongRun) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+    if (call.origin.crossSlot === undefined) throw new Restart({ kind: 'cross-slot' });
+    if (!this.isLongRun) throw new Restart({ kind: 'long-run' });
   }
 }
 

@@ -14,7 +14,7 @@ import { type ResolvedScript, scriptInvocationOf } from './invocation.ts';
 import type { PausingScriptHost, ScriptCommandRequest } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
 
-/** A pause is due after this time, or this much work. One small command is one unit, as in `CommandWorkBudget`. */
+/** A pause is due after this time, or this much work. One small command is one unit, as in `RunTimeMeter`. */
 const PAUSE_MS = 0.5;
 const PAUSE_UNITS = 64;
 

@@ -6,22 +6,17 @@
  * loaded, and that execution applies the writes and writes the reply. Only this last entry carries the command's
  * request id, so a run that a failover interrupts starts anew, and a script can always be killed.
  */
+import { isRestartFor } from '@torc/node/scheduling/restart';
 import { KEY_LOCK_NO_LONGER_HELD_ERROR, KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
 import type { KeyLock, KeyLockEndReason } from '@torc/node/store/key-lock';
-import { type AcquiredRecords, RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
+import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
 import { limitExceeded, MAX_FETCHES_PER_COMMAND } from '@torc/node/transactions/limits';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from '../call.ts';
-import type {
-  Command,
-  LongRunningCommandContext,
-  LongRunningCommandWork,
-  CommandPreparationResult,
-} from '../command.ts';
+import type { Command, LongRunningCommandContext, LongRunningCommandWork, CommandStep } from '../command.ts';
 import { CommandAborted, errorReplyOfException, failsOnlyItsCommand } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
 import { loadKeysFromDisk, mayReadStringPages } from '../load-keys.ts';
-import { RETRY_COMMAND_AFTER_WAIT } from '../restart.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { replyWithFailure, runCommandOrThrow } from '../run-command.ts';
 import { commandKeysUpToLimit } from '../table/keys.ts';
@@ -30,7 +25,7 @@ import type { TimeSlicedSteps } from './sliced.ts';
 /** Published in `docs/reference/limits.md`. */
 const MAX_SCRIPT_MS = 60_000;
 
-/** How long the keys stay locked after the run has ended, if its client has gone or cannot take the reply yet. */
+/** How long the keys stay locked after the run has ended, if its client cannot take the reply yet. */
 const COLLECT_MS = { exclusive: 100, shared: 1000 };
 
 const END_REPLIES: Readonly<Partial<Record<KeyLockEndReason, string>>> = {
@@ -65,7 +60,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     node.probe.reached(this.lock.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
   }
 
-  async complete(): Promise<CommandPreparationResult> {
+  async complete(): Promise<CommandStep> {
     const { lock } = this;
     const { clock } = this.call.server;
     // Let the abandoned execution end first.
@@ -77,12 +72,12 @@ export class LongRunningCommand implements LongRunningCommandContext {
       this.requireLock();
       const timer = clock.setTimer(COLLECT_MS[lock.isExclusive ? 'exclusive' : 'shared'], () => lock.close('released'));
       lock.onEnd = () => timer.cancel();
-      return { finish: (call) => this.#apply(call) };
+      return { kind: 'apply', apply: (call) => this.#apply(call) };
     } catch (error) {
       const { isValid } = lock;
       lock.close('released');
       if (error !== KEY_LOCK_NO_LONGER_HELD_ERROR && errorReplyOfException(error) === undefined) throw error;
-      return isValid ? { failure: error as Error } : this.#interrupted();
+      return isValid ? { kind: 'failed', error: error as Error } : this.#interrupted();
     } finally {
       limit?.cancel();
     }
@@ -136,7 +131,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
         await this.#attempt(call, command);
         return records.requireRequested();
       } catch (error) {
-        if (error !== RECORDS_MISSING) throw error;
+        if (!isRestartFor(error, 'records')) throw error;
       } finally {
         call.result = undefined;
       }
@@ -179,14 +174,14 @@ export class LongRunningCommand implements LongRunningCommandContext {
     if (rest !== undefined) await this.steps(rest);
   }
 
-  #interrupted(): CommandPreparationResult {
+  #interrupted(): CommandStep {
     const text = END_REPLIES[this.lock.end ?? 'outdated'];
-    if (text === undefined) return RETRY_COMMAND_AFTER_WAIT;
-    if (!this.#keepsKilledWrites) return { failure: new CommandAborted(text) };
+    if (text === undefined) return { kind: 'start' };
+    if (!this.#keepsKilledWrites) return { kind: 'failed', error: new CommandAborted(text) };
     this.lock.end = undefined;
     this.call.reply.end = 0;
     this.call.reply.error(text);
-    return { finish: (call) => this.#apply(call) };
+    return { kind: 'apply', apply: (call) => this.#apply(call) };
   }
 
   /** Returns false if the command must run again from the start. */

@@ -7,8 +7,8 @@
  * a `yield` it may keep collections, and cursors and spans of collections that it does not change. It must not keep
  * `call.view` or shared buffers.
  */
+import { Restart } from '@torc/node/scheduling/restart';
 import type { Call } from '../call.ts';
-import { RESTART_AS_LONG_RUNNING_SIGNAL, RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL } from '../restart.ts';
 import { MAX_KEYS_EXTRACTED_PER_COMMAND } from '../table/keys.ts';
 import type { CommandTableRow } from '../table/row.ts';
 
@@ -22,7 +22,7 @@ export const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
 /** A command or transaction with more arguments runs long: it may have too many keys to load from disk in advance. */
 export const MAX_ARGS_BEFORE_TIME_SLICING: number = MAX_KEYS_EXTRACTED_PER_COMMAND;
 
-/** The cost of the work between two yields, in the units of `CommandWorkBudget`. */
+/** The cost of the work between two yields, in the units of `RunTimeMeter`. */
 export const WORK_UNITS_PER_YIELD = 4;
 
 /** The same cost as a size, for `warnOfStall`. */
@@ -42,41 +42,40 @@ export function runTimeSlicedSteps(call: Call, steps: TimeSlicedSteps): void {
   while (steps.next().done !== true) node.warnOfStall(YIELD_BYTES);
 }
 
-/** Whether the command may throw a `CommandRestartSignal` now. It may not in a long run, or across slots. */
+/** Whether the command may throw a `Restart` now. It may not in a long run, or across slots. */
 export function mayRestartCommand({ keyspace, node, slicing }: Call): boolean {
   return slicing.mayRunLong && keyspace === node.keyspace;
 }
 
-/** Counts work of the current run. Throws a `CommandRestartSignal` if the run must not go on in this turn. */
-export function spendWorkBudgetOrRestartCommand({ node }: Call, units: number): void {
-  const verdict = node.workBudget.spend(units);
-  if (verdict !== 'within')
-    throw verdict === 'long' ? RESTART_AS_LONG_RUNNING_SIGNAL : RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL;
+/** Counts work of the current run. Throws a `Restart` if the run must not go on in this turn. */
+export function countWorkOrRestart({ node }: Call, units: number): void {
+  const kind = node.runTime.spend(units);
+  if (kind !== undefined) throw new Restart({ kind });
 }
 
 function runWithinBudget(call: Call, steps: TimeSlicedSteps): void {
   const { keyspace, node } = call;
-  if (call.args.count > MAX_ARGS_BEFORE_TIME_SLICING) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+  if (call.args.count > MAX_ARGS_BEFORE_TIME_SLICING) throw new Restart({ kind: 'long-run' });
   const pagesBefore = node.pageLookups;
   const bytesBefore = keyspace.pendingBytes;
   if (steps.next().done === true) return;
-  if (node.probe.cruel('command-runs-long')) throw RESTART_AS_LONG_RUNNING_SIGNAL;
-  node.workBudget.begin();
+  if (node.probe.cruel('command-runs-long')) throw new Restart({ kind: 'long-run' });
+  node.runTime.begin();
   try {
     let countedPages = pagesBefore;
     let yields = 0;
     do {
       const { pageLookups } = node;
-      spendWorkBudgetOrRestartCommand(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
+      countWorkOrRestart(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
       countedPages = pageLookups;
       yields += 1;
       const isLong =
         yields > MAX_INLINE_YIELDS ||
         pageLookups - pagesBefore > MAX_INLINE_PAGES ||
         keyspace.pendingBytes - bytesBefore > MAX_INLINE_BYTES;
-      if (isLong) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+      if (isLong) throw new Restart({ kind: 'long-run' });
     } while (steps.next().done !== true);
   } finally {
-    node.workBudget.end();
+    node.runTime.end();
   }
 }

@@ -6,13 +6,13 @@ import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import { HASH, STRING } from '@torc/base/record/value-type';
 import { ByteSpan } from '@torc/collections/pages/span';
+import { Restart } from '@torc/node/scheduling/restart';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes, openCollectionOfAnyType } from '../collection-access.ts';
 import { TorcLimitError } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
-import { RESTART_ACROSS_SLOTS_SIGNAL } from '../restart.ts';
 import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase, withCrossSlotAdvice } from '../routing/shared-hash-range.ts';
@@ -44,7 +44,7 @@ export class KeyPattern {
     this.#field = hasField ? ByteSpan.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
     if (call.origin.crossSlot === undefined && !staysInSlot(call, this.#prefix)) {
       if (isUnshardedDatabase(call, call.db)) recordCrossSlotSortPattern(call, pattern);
-      else if (supportsCrossSlotCommands(call, call.db)) throw RESTART_ACROSS_SLOTS_SIGNAL;
+      else if (supportsCrossSlotCommands(call, call.db)) throw new Restart({ kind: 'cross-slot' });
       else throw new TorcLimitError(withCrossSlotAdvice(call, OTHER_SLOT));
     }
     this.#lookup = call.nested(call.args, call.db);

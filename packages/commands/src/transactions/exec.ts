@@ -5,16 +5,15 @@
  * (`failsOnlyItsCommand`). EXEC takes one event-loop turn, unless it runs long (`long-exec.ts`). On a ring, it runs on
  * the leader of the keys (`forward-exec.ts`).
  */
-import { NEEDS_MEMORY_ERROR } from '@torc/node/memory/run-size-meter';
 import type { EngineKey } from '@torc/storage/key';
+import { Restart } from '@torc/node/scheduling/restart';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { EXEC_ABORT, errorReplyOfException } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
-import { CommandRestartSignal, RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { runNestedCommand } from '../run-command.ts';
 import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
-import { MAX_ARGS_BEFORE_TIME_SLICING, spendWorkBudgetOrRestartCommand } from '../slicing/sliced.ts';
+import { MAX_ARGS_BEFORE_TIME_SLICING, countWorkOrRestart } from '../slicing/sliced.ts';
 import { commandKeys, queuedTransactionCalls } from '../table/keys.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
@@ -72,7 +71,7 @@ const exec: CommandTableRow = {
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
     if (transaction.mustAbort) return abort(call, transaction);
     if (transaction.size > MAX_ARGS_BEFORE_TIME_SLICING && mayRunLong(call, transaction)) {
-      throw RESTART_AS_LONG_RUNNING_SIGNAL;
+      throw new Restart({ kind: 'long-run' });
     }
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
     // That must happen before any queued command runs, because commands such as CONFIG SET cannot be undone.
@@ -118,13 +117,13 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
   const { queue } = transaction;
   const { outbox } = call.session;
   const savepoint = outbox.size;
-  call.node.workBudget.begin();
+  call.node.runTime.begin();
   try {
     admitTransaction(call, queue);
     if (call.keyspace.atomically(() => runQueue(call, transaction))) holdReplyUntilWriteCommits(call);
   } catch (error) {
     call.session.db = call.db;
-    if (error instanceof CommandRestartSignal || error === NEEDS_MEMORY_ERROR) call.session.transaction = transaction;
+    if (error instanceof Restart) call.session.transaction = transaction;
     const text = errorReplyOfException(error);
     if (text === undefined) throw error;
     outbox.truncate(savepoint);
@@ -132,7 +131,7 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
     call.reply.error(EXEC_ABORT + text);
   } finally {
     outbox.step = 0;
-    call.node.workBudget.end();
+    call.node.runTime.end();
   }
 }
 
@@ -146,7 +145,7 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
     beginQueuedCommand(call, queued, step);
-    if (call.slicing.mayRunLong) spendWorkBudgetOrRestartCommand(call, 1);
+    if (call.slicing.mayRunLong) countWorkOrRestart(call, 1);
     call.server.stats.mark();
     runNestedCommand(call, command);
     endQueuedCommand(call, transaction, command, step);

@@ -5,11 +5,11 @@
 import { largeBuffers } from '@torc/base/large-buffers';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { PagedString, pagedStringTemplate } from '@torc/collections/types/paged-string';
+import { Restart } from '@torc/node/scheduling/restart';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
 import { countWrite, holdReplyUntilWriteCommits, requireKeyAndValueSizeLimits } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { RESTART_AFTER_FORMAT_UPGRADE_SIGNAL, RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { MAX_INLINE_BYTES, mayRestartCommand, runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { isPagedString, openPagedString, STRING_STEP_BYTES, stringLengthOf } from './paged-string-reads.ts';
 
@@ -27,7 +27,8 @@ export function shouldEditInPages(call: Call, length: number, changedBytes: numb
   if (length < node.treeSizes.pagedStringBytes || node.keepsSiblings(call.db) || !hasRoomForPages(call)) return false;
   if (node.formatGate.isOpen) return true;
   if (!mayRestartCommand(call)) return node.formatGate.request();
-  if (node.formatGate.shouldWait(length)) throw RESTART_AFTER_FORMAT_UPGRADE_SIGNAL;
+  const until = node.formatGate.shortWait(length);
+  if (until !== undefined) throw new Restart({ kind: 'format-upgrade', until });
   return false;
 }
 
@@ -90,7 +91,7 @@ export function* moveIntoPages(call: Call, length: number, expiresAtMs: number):
   const { node, view } = call;
   admit(call, length);
   // An inline attempt would copy the string, and then be abandoned.
-  if (stringLengthOf(view) > MAX_INLINE_BYTES && mayRestartCommand(call)) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+  if (stringLengthOf(view) > MAX_INLINE_BYTES && mayRestartCommand(call)) throw new Restart({ kind: 'long-run' });
   const old = largeBuffers.take(view.live ? view.valueEnd - view.valueStart : 0);
   if (view.live) old.set(view.bytes.subarray(view.valueStart, view.valueEnd));
   if (!view.live) notifyKeyspaceEvent(call, 'new', 1);

@@ -7,8 +7,8 @@ import { PAGED_STRING, STRING } from '@torc/base/record/value-type';
 import { PagedString, pagedStringLength } from '@torc/collections/types/paged-string';
 import type { KeyReadResultView } from '@torc/node/store/views';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
+import { Restart } from '@torc/node/scheduling/restart';
 import type { Call } from '../call.ts';
-import { RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { MAX_INLINE_BYTES, mayRestartCommand, runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 
 /** The part of a string that is read or written between two yields. */
@@ -36,7 +36,7 @@ function readPagedRange(call: Call, value: PagedString, from: number, to: number
   // A transaction or script would read cold pages without yielding, so a large read makes it start again as a long run.
   const mayBlock = (call.transaction !== undefined || call.session.isScript) && !call.node.engine.isInMemory;
   if (mayBlock && to - from > MAX_INLINE_BYTES) {
-    if (mayRestartCommand(call)) throw RESTART_AS_LONG_RUNNING_SIGNAL;
+    if (mayRestartCommand(call)) throw new Restart({ kind: 'long-run' });
     call.slicing.restartInWorker?.();
   }
   call.node.runSize.expect(to - from);
@@ -46,7 +46,7 @@ function readPagedRange(call: Call, value: PagedString, from: number, to: number
   } catch (error) {
     if (!(error instanceof NeedsDisk) || to - from <= MAX_LOADED_BYTES || !mayRestartCommand(call)) throw error;
     call.node.takeMissedStringPages();
-    throw RESTART_AS_LONG_RUNNING_SIGNAL;
+    throw new Restart({ kind: 'long-run' });
   }
 }
 

@@ -213,7 +213,7 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
     });
     const nowMs = node.ports.clock.monotonicMs();
     const result = this.#host.runner().run(command.body, this.#request.partition(), nowMs, new Keyspace(overlay));
-    assert(typeof result === 'object' && !(result instanceof Promise), 'a command on gathered records must not wait');
+    assert(typeof result === 'object' && 'reply' in result, 'a command on gathered records must not wait');
     // A write that was sent to a leader may already have run, so it cannot be rejected.
     if (isOverBudget && sentStamp === 0) return this.#request.onEnd(rejectedOutcome('memory-full', OVER_BUDGET));
     const hints = this.#host.hints();

@@ -9,6 +9,7 @@ import type { HeadType } from '@torc/base/record/value-type';
 import { copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
+import { waitIn } from '../scheduling/waiting-command.ts';
 import { KEY_LOCK_NO_LONGER_HELD_ERROR, KeyLockTimeSlicer } from '../store/key-lock-time-slicer.ts';
 import type { KeyLock } from '../store/key-lock.ts';
 import type { CollectionPageBuilderHost } from '../store/collection-page-builder.ts';
@@ -17,7 +18,7 @@ import { KeyReadResultView } from '../store/views.ts';
 
 export interface CollectionRelocationDeps {
   readonly node: CollectionPageBuilderHost & { whileOpen<T>(work: Promise<T>): Promise<T> };
-  readonly parts: Pick<NodeParts, 'collector' | 'keyLocks' | 'ports' | 'recordStore'>;
+  readonly parts: Pick<NodeParts, 'collector' | 'keyLocks' | 'ports' | 'recordStore' | 'scheduler'>;
 }
 
 /**
@@ -29,10 +30,11 @@ export async function relocateCollection(
   partition: number,
   key: EngineKey,
 ): Promise<void> {
-  const { keyLocks, ports } = host.parts;
+  const { keyLocks, ports, scheduler } = host.parts;
   await Promise.all(keyLocks.on(key).map(({ waited }) => waited));
-  await keyLocks.waitForVacancy(false, false);
-  const lock = keyLocks.open({ partition });
+  const open = (): KeyLock => keyLocks.open({ partition });
+  const queue = keyLocks.queueFor('shared');
+  const lock = queue === undefined ? open() : await scheduler.newCommand().wait(waitIn(queue, undefined)).repeat(open);
   try {
     const slicer = new KeyLockTimeSlicer(host.node, ports.clock, lock);
     slicer.storePagesEarly();

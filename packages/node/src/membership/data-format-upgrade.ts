@@ -62,7 +62,7 @@ export class DataFormatUpgrade implements FormatGatePolicy {
     return allowsTransactions(this.#deps.ring.topology);
   }
 
-  get hasWaiters(): boolean {
+  get #hasWaiters(): boolean {
     return this.#shortWait !== undefined;
   }
 
@@ -93,7 +93,7 @@ export class DataFormatUpgrade implements FormatGatePolicy {
   attemptWithShortWait(rewriteBytes: number): Promise<void> | undefined {
     const attempt = this.attemptIfPossible();
     if (attempt === undefined) return undefined;
-    this.#waitingBytes = (this.hasWaiters ? this.#waitingBytes : 0) + rewriteBytes;
+    this.#waitingBytes = (this.#hasWaiters ? this.#waitingBytes : 0) + rewriteBytes;
     if (this.#waitLeftMs() > 0) this.#shortWait ??= this.#waitShortly(attempt);
     return this.#shortWait;
   }

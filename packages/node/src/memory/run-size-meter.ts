@@ -1,6 +1,6 @@
 /**
  * Measures the bytes that the current command reads and writes, because its request does not show them. When the
- * command turns out to be large and `WorkMemory` has no room, the command is abandoned with `NEEDS_MEMORY_ERROR`. It
+ * command turns out to be large and `WorkMemory` has no room, the command is abandoned with a `Restart`. It
  * waits for a reservation of the measured size, and then runs again.
  *
  * 1. A command is abandoned only before its first write has been stored.
@@ -12,10 +12,9 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Engine } from '@torc/storage/engine';
+import { Restart } from '../scheduling/restart.ts';
 import type { MemoryHolding } from './stage-memory.ts';
 import type { LargeWork, WorkMemory } from './work-memory.ts';
-
-export const NEEDS_MEMORY_ERROR: Error = new Error('the command must wait for memory');
 
 /** The largest integer that V8 stores without a heap allocation. */
 const UNLIMITED_BYTES: number = 2 ** 30 - 1;
@@ -93,7 +92,7 @@ export class RunSizeMeter {
     this.#limitBytes = UNLIMITED_BYTES;
   }
 
-  /** Counts bytes that are about to be used. Throws `NEEDS_MEMORY_ERROR`. */
+  /** Counts bytes that are about to be used. Throws a `Restart`. */
   add(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes > this.#limitBytes) this.#onLimit();
@@ -134,7 +133,7 @@ export class RunSizeMeter {
     // Background work calls `add` outside any command. Its bytes are dropped here, before the count grows too large.
     if (this.#limitBytes === UNLIMITED_BYTES) this.#bytes = 0;
     else if (this.#hasWritten) this.exempt();
-    else if (!this.#memory.admits(this.#work())) throw NEEDS_MEMORY_ERROR;
+    else if (!this.#memory.admits(this.#work())) throw new Restart({ kind: 'memory' });
     else if (!this.#isOvertaking(0)) this.exempt();
   }
 

@@ -7,6 +7,7 @@ import type { Level } from '@torc/base/consistency-level';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { MemoryHolding } from '../memory/stage-memory.ts';
 import type { CommandResult, RequestRole, SlotRanges } from '../request.ts';
+import type { WaitingCommand } from '../scheduling/waiting-command.ts';
 import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-codec.ts';
 import type { ReadRepliesAwaitingReplication } from './read-replies-awaiting-replication.ts';
 
@@ -44,8 +45,10 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   readonly role: RequestRole;
   readonly hintedSlots: SlotRanges | undefined;
 
-  /** The runner recognizes a command that it has suspended by this array, so a retry adopts the earlier attempt's. */
+  /** A retry adopts the array of an earlier attempt that is still waiting. */
   body: Uint8Array;
+  /** Present once this attempt, or an earlier one that it has taken over, has had to wait. */
+  waiting: WaitingCommand | undefined = undefined;
   withinMs: number;
   /** The timestamp that decides lock conflicts. A read gets one when it first waits, so that it cannot starve. */
   age: number;

@@ -13,27 +13,26 @@
  * 6. A command that follows another in its message runs only if that one has run. Otherwise it is returned, and the
  *    sender keeps the order. A write replicates the replies of the commands before it
  *    (`read-replies-awaiting-replication.ts`).
- * 7. A retry continues the work of an earlier attempt that is still running here, or that has just finished too late.
+ * 7. A retry continues the work of an earlier attempt that is still waiting here (`suspended-requests.ts`).
  * 8. Commands across slots, and the steps of their transactions, are admitted here and run by a `TransactionHandler`.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
-import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { Leadership } from '@torc/cluster/leadership';
 import { readNeedsLeadershipConfirmation, isQuorumMet, type Quorum } from '@torc/cluster/quorum/requirements';
-import { runInBackground } from '@torc/storage/background-errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
 import type { LogBatchToReplicationAppendMap } from '../replication/log-batch-to-replication-append-map.ts';
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
+import { WaitingCommand } from '../scheduling/waiting-command.ts';
 import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { PartitionRoutingTable } from './partition-routing-table.ts';
 import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
-import { LateCommands } from './late-commands.ts';
 import { ReadRepliesAwaitingReplication, requestLogIdOfReadReply } from './read-replies-awaiting-replication.ts';
+import { SuspendedRequests } from './suspended-requests.ts';
 import type { ReplyCondition, TransactionExecutor, TransactionHandler } from './transaction-handler.ts';
 
 export interface LeaderExecutorDeps {
@@ -73,12 +72,6 @@ interface KeptReplies {
 
 const NONE: readonly Quorum[] = [];
 
-/** The interval between reports about a long script. It is below the time after which a silent leader is suspected. */
-const REPORT_MS = 100;
-
-/** After a report, a command that cannot become a hint may still start for this long. */
-const START_WITHIN_MS = 2000;
-
 export class LeaderExecutor implements TransactionExecutor {
   readonly expiredDeletes: ExpiredKeyDeleter;
   /** The request whose command is being executed at this moment. */
@@ -92,20 +85,26 @@ export class LeaderExecutor implements TransactionExecutor {
   #awaitingReplicas: ForwardedRequest[] = [];
   /** The time at which this node became leader, for each partition that it leads. */
   readonly #servedSinceMs = new Map<number, number>();
-  /** Commands that wait for a disk read or a long script, by request id. A later attempt replaces an earlier one. */
-  readonly #loading = new Map<string, ForwardedRequest>();
-  readonly #finishedLate: LateCommands;
+  readonly #suspended: SuspendedRequests;
   readonly #repeatsScripts: boolean;
   readonly #overtakesPaused: boolean;
   readonly #dropsUnlogged: boolean;
-  #isReportDue = false;
   #tokens = 0;
 
   constructor(deps: LeaderExecutorDeps) {
     this.#deps = deps;
     this.expiredDeletes = new ExpiredKeyDeleter(deps.node, (partition, work) => this.#write(partition, work));
-    const { clock, probe } = deps.node.ports;
-    this.#finishedLate = new LateCommands(clock);
+    this.#suspended = new SuspendedRequests({
+      node: deps.node,
+      isReachable: (node) => deps.routes.isReachable(node),
+      isHintable: (body) => deps.runner().isHintable(body),
+      needsRetry: (request, nowMs) => this.#servedSinceMs.has(request.partition) && !this.#mayStart(request, nowMs),
+      start: (request, nowMs) => {
+        this.#start(request, nowMs);
+        deps.wake();
+      },
+    });
+    const { probe } = deps.node.ports;
     this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
     this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
     this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
@@ -140,8 +139,7 @@ export class LeaderExecutor implements TransactionExecutor {
       request.end('behind');
       return nowMs;
     }
-    const mayBeKnown = request.attempt > 1 && (this.#loading.size > 0 || this.#finishedLate.size > 0);
-    return mayBeKnown && this.#joinsEarlierAttempt(request) ? nowMs : this.#start(request, nowMs);
+    return request.attempt > 1 && this.#suspended.takeOver(request) ? nowMs : this.#start(request, nowMs);
   }
 
   /** Prepares a command to run after the one before it in its chain. Returns false if it must not run yet. */
@@ -162,23 +160,17 @@ export class LeaderExecutor implements TransactionExecutor {
     return !unlogged.areTooLarge && this.#mayKeep(unlogged.longestBytes);
   }
 
-  /** Lets a retry take over the work of an earlier attempt. Returns true if that work is still in progress. */
-  #joinsEarlierAttempt(request: ForwardedRequest): boolean {
-    const id = requestIdText(request);
-    const earlier = this.#loading.get(id);
-    const lateBody = this.#finishedLate.take(id);
-    request.body = earlier?.body ?? lateBody ?? request.body;
-    if (earlier !== undefined) this.#suspend(id, request);
-    return earlier !== undefined;
+  #mayStart(request: ForwardedRequest, nowMs: number): boolean {
+    const { partition, sentMs } = request;
+    const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
+    const isInTime = sentMs >= sinceMs && !request.isLate(nowMs);
+    return isInTime && this.#deps.leadership()?.canRun(partition) === true && this.#deps.routes.hasMajority(partition);
   }
 
   #start(request: ForwardedRequest, nowMs: number): number {
-    const { partition, sentMs } = request;
     const leadership = this.#deps.leadership();
-    const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
-    const isInTime = sentMs >= sinceMs && !request.isLate(nowMs);
-    if (leadership?.canRun(partition) !== true || !isInTime || !this.#deps.routes.hasMajority(partition)) {
-      request.end('elsewhere', leadership?.leaderOf(partition));
+    if (leadership === undefined || !this.#mayStart(request, nowMs)) {
+      request.end('elsewhere', leadership?.leaderOf(request.partition));
     } else if (isReplicaCountQuery(request)) this.#countReplicas(leadership, request, nowMs);
     else if (request.role === 'transaction-step') this.#serveStep(leadership, request);
     else if (request.role === 'cross-slot' && this.#handsOver(leadership, request)) return nowMs;
@@ -235,9 +227,8 @@ export class LeaderExecutor implements TransactionExecutor {
    */
   writeAside(partition: number, work: () => void, completes?: RequestId): boolean {
     if (this.#deps.leadership()?.canRun(partition) !== true || !this.#deps.routes.hasMajority(partition)) return false;
-    const suspended = completes && this.#loading.get(requestIdText(completes));
     // Extend the time limit, because a request that is returned as late is sent again as if it had not run.
-    if (suspended !== undefined) this.#report(suspended, this.#deps.node.ports.clock.monotonicMs());
+    if (completes !== undefined) this.#suspended.extend(completes);
     return this.#write(partition, work, completes) !== undefined;
   }
 
@@ -278,31 +269,29 @@ export class LeaderExecutor implements TransactionExecutor {
   }
 
   /**
-   * Call after a split has renumbered the partitions. Commands that are still waiting for their keys to load from disk
-   * are returned to their senders to be routed again, except in the `kept` partitions.
+   * Call after a split has renumbered the partitions. Waiting commands are returned to their senders to be routed
+   * again, except in the `kept` partitions.
    */
   onSplit(kept: ReadonlySet<number>): void {
     const isAffected = (partition: number | undefined): boolean => partition === undefined || !kept.has(partition);
-    const loading = [...this.#loading].filter(([, { partition }]) => isAffected(partition));
-    for (const [id] of loading) this.#loading.delete(id);
     for (const lock of this.#deps.node.keyLocks.all) if (isAffected(lock.partition)) lock.close('outdated');
     this.expiredDeletes.abandon();
-    for (const [, request] of loading) request.end('elsewhere');
+    this.#suspended.returnAll(isAffected);
   }
 
   #run(leadership: Leadership, request: ForwardedRequest, nowMs: number): number {
     const { store, appends, node } = this.#deps;
-    const { body, partition } = request;
+    const { body, partition, waiting } = request;
     node.recordStore.warnOfStall(body.length);
     store.begin(request.firstSentStamp, request.age);
     this.runningRequest = request;
-    const result = body.length === 0 ? undefined : this.#deps.runner().run(body, partition, nowMs);
+    const result = body.length === 0 ? undefined : this.#deps.runner().run(body, partition, nowMs, undefined, waiting);
     this.runningRequest = undefined;
     const { expired } = node.recordStore.running;
     const changes = store.written();
-    if (result instanceof Promise) {
+    if (result instanceof WaitingCommand) {
       if (node.recordStore.slotLocks.any) request.age ||= node.stamps.advance();
-      this.#executeAfter(result, request);
+      this.#suspended.add(request, result);
       return nowMs;
     }
     if (typeof result === 'string') {
@@ -423,58 +412,9 @@ export class LeaderExecutor implements TransactionExecutor {
     return number;
   }
 
-  #executeAfter(loaded: Promise<unknown>, request: ForwardedRequest): void {
-    const { clock } = this.#deps.node.ports;
-    const id = requestIdText(request);
-    this.#suspend(id, request);
-    const execute = (): void => {
-      const latest = this.#loading.get(id);
-      if (latest?.body !== request.body) return;
-      const nowMs = clock.monotonicMs();
-      this.#loading.delete(id);
-      if (latest.isLate(nowMs)) this.#keepForRetry(id, latest);
-      this.#start(latest, nowMs);
-      this.#deps.wake();
-    };
-    void runInBackground(clock, loaded.then(execute));
-    this.#scheduleReport();
-  }
-
-  #suspend(id: string, request: ForwardedRequest): void {
-    this.#loading.set(id, request);
-    request.progress = 'paused';
-  }
-
-  #keepForRetry(id: string, { body, mayBecomeHint, partition }: ForwardedRequest): void {
-    const retry = this.#finishedLate.add(id, body);
-    if (mayBecomeHint === true && this.#servedSinceMs.has(partition)) this.#deps.node.keyLocks.yieldToRetry(retry);
-  }
-
-  #scheduleReport(): void {
-    const { keyLocks, ports, recordStore, workMemory } = this.#deps.node;
-    const mayWaitLong =
-      keyLocks.any ||
-      keyLocks.areWaitersResuming ||
-      recordStore.formatGate.hasWaiters ||
-      workMemory.waiterCount > 0 ||
-      recordStore.slotLocks.any;
-    if (this.#isReportDue || !mayWaitLong || this.#loading.size === 0) return;
-    this.#isReportDue = true;
-    ports.clock.setTimer(REPORT_MS, () => {
-      this.#isReportDue = false;
-      for (const request of this.#loading.values()) this.#report(request, ports.clock.monotonicMs());
-      this.#scheduleReport();
-    });
-  }
-
-  #report(request: ForwardedRequest, nowMs: number): void {
-    request.reportRunning();
-    // A write that its sender may turn into a hint keeps its time limit, because the sender relies on that limit. If
-    // the write is too late, it is returned to the sender, which sends it again, and the retry applies the result.
-    request.mayBecomeHint ??=
-      request.writes && request.role === 'command' && this.#deps.runner().isHintable(request.body);
-    if (request.mayBecomeHint) return;
-    request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
+  #executeAfter(transactionWait: Promise<unknown>, request: ForwardedRequest): void {
+    const command = request.waiting ?? this.#deps.node.scheduler.newCommand();
+    this.#suspended.add(request, command.wait({ reason: 'transaction', until: transactionWait.then(() => undefined) }));
   }
 
   #answer(request: ForwardedRequest): void {

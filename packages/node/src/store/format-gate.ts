@@ -4,8 +4,6 @@
  */
 export interface FormatGatePolicy {
   readonly isDone: boolean;
-  /** Whether commands are waiting for the format upgrade in `attemptWithShortWait`. */
-  readonly hasWaiters: boolean;
   /** Proposes the upgrade if it may succeed now, and returns a promise for the end of that attempt. */
   attemptIfPossible(): Promise<void> | undefined;
   /**
@@ -18,15 +16,9 @@ export interface FormatGatePolicy {
 export class FormatGate {
   /** Undefined on a standalone node, whose gate is always open. */
   policy: FormatGatePolicy | undefined;
-  /** The wait for which `shouldWait` has last returned true. */
-  shortWait: Promise<void> = Promise.resolve();
 
   get isOpen(): boolean {
     return this.policy === undefined || this.policy.isDone;
-  }
-
-  get hasWaiters(): boolean {
-    return this.policy?.hasWaiters === true;
   }
 
   /** Returns whether the gate is open. If not, asks the ring to open it for later commands. */
@@ -42,11 +34,9 @@ export class FormatGate {
 
   /**
    * Like `opening`, for a command that should rewrite `rewriteBytes` in the older form rather than wait for members
-   * that do not answer. If it returns true, the command should run again after `shortWait`.
+   * that do not answer. If it returns a promise, the command should run again after that.
    */
-  shouldWait(rewriteBytes: number): boolean {
-    const wait = this.isOpen ? undefined : this.policy?.attemptWithShortWait(rewriteBytes);
-    if (wait !== undefined) this.shortWait = wait;
-    return wait !== undefined;
+  shortWait(rewriteBytes: number): Promise<void> | undefined {
+    return this.isOpen ? undefined : this.policy?.attemptWithShortWait(rewriteBytes);
   }
 }

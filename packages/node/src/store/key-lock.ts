@@ -14,6 +14,8 @@
  */
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import { type EngineKey, FIRST_RESERVED_BUCKET_NUMBER } from '@torc/storage/key';
+import { CommandQueue } from '../scheduling/command-queue.ts';
+import type { AwaitedLock } from '../scheduling/restart.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { KeyLockWriteSet, type UncommittedCollection } from './key-lock-write-set.ts';
 import { Keyspace } from './keyspace.ts';
@@ -66,7 +68,7 @@ export interface KeyLockDeps {
  */
 const MAX_EXPIRED_KEYS = 4096;
 
-export class KeyLock {
+export class KeyLock implements AwaitedLock {
   readonly partition: number | undefined;
   readonly scope: LockedKeySet | undefined;
   readonly isReadOnly: boolean;
@@ -75,7 +77,8 @@ export class KeyLock {
   readonly wallMs: number;
   /** Reads the node's records, and buffers writes until `apply`. Use it only inside `run`. */
   readonly keyspace: Keyspace;
-  /** Resolves when waiting commands should try again, because the lock has ended or has become busy. */
+  readonly waiters: CommandQueue = new CommandQueue('key-lock', () => this.end !== undefined || this.isBusy);
+  readonly successors: CommandQueue = new CommandQueue('new-lock', this.waiters.isOpen);
   readonly waited: Promise<void>;
   readonly ended: Promise<void>;
   /** Whether the lock is exclusive, and so old that commands no longer wait for it. */

@@ -2,9 +2,9 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
-import type { CommandWorkBudget } from '../time/command-work-budget.ts';
+import { CommandQueue } from '../scheduling/command-queue.ts';
+import type { CommandScheduler } from '../scheduling/command-scheduler.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
-import { RateLimitedWakeQueue } from '../time/rate-limited-wake-queue.ts';
 import { KeyLock, type KeyLockEndReason, type KeyLockOptions } from './key-lock.ts';
 import type { RecordStore } from './record-store.ts';
 
@@ -14,11 +14,13 @@ import type { RecordStore } from './record-store.ts';
  */
 export const MAX_KEY_LOCKS = 4;
 
+export type KeyLockKind = 'exclusive' | 'shared' | 'barrier';
+
 interface KeyLocksDeps {
   readonly clock: Clock;
   readonly expiryClock: ExpiryClock;
   readonly recordStore: RecordStore;
-  readonly workBudget: CommandWorkBudget;
+  readonly scheduler: CommandScheduler;
 }
 
 export class KeyLocks {
@@ -32,15 +34,12 @@ export class KeyLocks {
   /** Called for a collection that has pages, and that its command has stopped building. */
   onAbandoned: (db: number, identity: CollectionIdAndHashSeed) => void = () => {};
   readonly #deps: KeyLocksDeps;
-  readonly #exclusiveQueue: RateLimitedWakeQueue;
-  readonly #sharedQueue: RateLimitedWakeQueue;
+  readonly #queues: Readonly<Record<KeyLockKind, CommandQueue>> = {
+    exclusive: new CommandQueue('new-lock', () => this.#hasVacancy('exclusive') || this.areAllBusy),
+    shared: new CommandQueue('new-lock', () => this.#hasVacancy('shared')),
+    barrier: new CommandQueue('new-lock', () => true),
+  };
   #isStopped = false;
-  /** Whether a lock has ended in this turn. Its waiters then go before the next command of its client's pipeline. */
-  #isWaking = false;
-  /** The number of short commands whose wait has ended, and that have not run yet. */
-  #resumingCount = 0;
-  readonly #pendingRetries = new Set<Promise<void>>();
-  #yieldingCount = 0;
   #keepsOpen = false;
   readonly #onWrite = (key: EngineKey): void => {
     if (this.#keepsOpen) return;
@@ -49,11 +48,6 @@ export class KeyLocks {
 
   constructor(deps: KeyLocksDeps) {
     this.#deps = deps;
-    const defer = (wake: () => void): void => void this.#yieldToLockWaiters().then(wake);
-    this.#exclusiveQueue = new RateLimitedWakeQueue(defer, () =>
-      this.areAllBusy ? MAX_KEY_LOCKS : this.#vacancies(true),
-    );
-    this.#sharedQueue = new RateLimitedWakeQueue(defer, () => this.#vacancies(false));
   }
 
   /** Whether no exclusive lock can be opened, and it is useless to wait for that. */
@@ -61,79 +55,30 @@ export class KeyLocks {
     return this.all.filter(({ isBusy }) => isBusy).length >= MAX_KEY_LOCKS;
   }
 
-  /** Whether waiting commands are about to resume. A lock that opened now could block them again. */
-  get areWaitersResuming(): boolean {
-    return (
-      this.#isWaking || this.#yieldingCount > 0 || this.#deps.workBudget.hasWaiters || this.#pendingRetries.size > 0
-    );
-  }
-
   /**
-   * Returns a promise if a new lock must wait. `hasWaited` keeps the place of a caller that has waited before. With
-   * `isWaitCostly`, the caller need not let resuming commands go first: an embedded call would be overtaken by later
-   * ones, and a command across slots would abort.
+   * Returns the queue in which a command must wait before it opens a lock, if any. `arrival` is absent if the command
+   * has never waited. With `isWaitCostly`, it need not let the waiters of earlier locks go first: an embedded call would
+   * be overtaken by later ones, and a command across slots would abort.
    */
-  waitForVacancy(isExclusive: boolean, hasWaited: boolean, isWaitCostly = false): Promise<void> | undefined {
-    // If another lock has ended during the caller's wait, that lock's waiters go first.
-    if (hasWaited && !isWaitCostly && (this.#isWaking || this.#resumingCount > 0)) return this.yieldToShortCommands();
-    const queue = isExclusive ? this.#exclusiveQueue : this.#sharedQueue;
-    const mayOvertake = queue.length > 0 || (isWaitCostly ? this.#isWaking : this.areWaitersResuming);
-    return this.#vacancies(isExclusive) > 0 && (hasWaited || !mayOvertake) ? undefined : queue.wait(hasWaited);
-  }
-
-  /** Resolves when a command that needs no lock of its own may continue after a wait. */
-  async resumeShortCommand(): Promise<void> {
-    this.#resumingCount += 1;
-    await this.#deps.workBudget.nextTurn();
-    this.#deps.clock.onTurnEnd(() => (this.#resumingCount -= 1));
-  }
-
-  /**
-   * Resolves when the short commands that waited for an earlier lock have had their turn. Consecutive locks would
-   * otherwise starve them.
-   */
-  async yieldToShortCommands(): Promise<void> {
-    this.#yieldingCount += 1;
-    // The short commands join the work budget's queue during this turn.
-    await this.#turnEnd();
-    await this.#deps.workBudget.nextTurn();
-    // Some of them may have been woken together with this call, and have yet to run.
-    await this.#turnEnd();
-    await Promise.all(this.#pendingRetries);
-    this.#yieldingCount -= 1;
-  }
-
-  /** A run that waits for a vacancy is newer than the long runs that wait for a lock, so it yields one turn later. */
-  async #yieldToLockWaiters(): Promise<void> {
-    await this.#turnEnd();
-    await this.yieldToShortCommands();
-  }
-
-  #turnEnd(): Promise<void> {
-    return new Promise((resolve) => this.#deps.clock.onTurnEnd(resolve));
-  }
-
-  /** Delays new locks until `retry` resolves. Call when a write is returned to its sender after waiting too long. */
-  yieldToRetry(retry: Promise<void>): void {
-    this.#pendingRetries.add(retry);
-    void retry.then(() => this.#pendingRetries.delete(retry));
+  queueFor(kind: KeyLockKind, arrival: number = Infinity, isWaitCostly = false): CommandQueue | undefined {
+    const queue = this.#queues[kind];
+    const mustYield = isWaitCostly ? queue.hasOlderThan(arrival) : this.#deps.scheduler.mustDelayLock(arrival);
+    return mustYield || !this.#hasVacancy(kind) ? queue : undefined;
   }
 
   open(place: KeyLockOptions): KeyLock {
     const { building, onAbandoned } = this;
-    const queue = place.scope === undefined ? this.#sharedQueue : this.#exclusiveQueue;
+    const { scheduler } = this.#deps;
     const onBusy = (): void => {
       lock.markBusy();
-      queue.schedule();
+      scheduler.wake();
     };
     const mayBecomeBusy = place.scope !== undefined && place.isBarrier !== true;
     const busyTimer = mayBecomeBusy ? this.#deps.clock.setTimer(this.busyMs, onBusy) : undefined;
     const onClosed = (): void => {
       busyTimer?.cancel();
-      this.#isWaking = true;
-      this.#deps.clock.onTurnEnd(() => (this.#isWaking = false));
       this.#setAll(this.all.filter((other) => other !== lock));
-      queue.schedule();
+      scheduler.wake();
     };
     const lock: KeyLock = new KeyLock({ ...this.#deps, building, onAbandoned, onClosed }, place);
     this.#setAll([...this.all, lock]);
@@ -192,9 +137,10 @@ export class KeyLocks {
     this.closeAll('stopped');
   }
 
-  #vacancies(isExclusive: boolean): number {
-    const open = this.all.filter((lock) => lock.isExclusive === isExclusive && !lock.isBarrier);
-    return Math.max(0, MAX_KEY_LOCKS - open.length);
+  #hasVacancy(kind: KeyLockKind): boolean {
+    if (kind === 'barrier') return true;
+    const open = this.all.filter((lock) => lock.isExclusive === (kind === 'exclusive') && !lock.isBarrier);
+    return open.length < MAX_KEY_LOCKS;
   }
 
   #setAll(all: readonly KeyLock[]): void {

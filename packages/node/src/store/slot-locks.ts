@@ -13,16 +13,14 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { LockTable, type SlotLock, type WaitOutcome, WaitQueue } from '@torc/cluster/transactions/lock-table';
 import { databaseOfSlot, type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
 import type { EngineKey } from '@torc/storage/key';
+import { Restart } from '../scheduling/restart.ts';
 import type { KeyWriteSignal } from './key-write-signal.ts';
 import type { RunningCommand } from './running-command.ts';
 
-/** Abandons a command that has met a lock or an intent, as `NeedsDisk` does for a disk read. */
-export class KeyConflict extends Error {
-  readonly wait: () => Promise<WaitOutcome>;
-
+/** Abandons a command that has met a lock or an intent. Background writers catch it, and skip the key. */
+export class KeyConflict extends Restart {
   constructor(wait: () => Promise<WaitOutcome>) {
-    super('a command across slots has locked the key');
-    this.wait = wait;
+    super({ kind: 'transaction', wait });
   }
 }
 

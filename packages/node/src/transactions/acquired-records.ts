@@ -14,6 +14,7 @@ import {
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
+import { Restart } from '../scheduling/restart.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { MAX_VALUE_BYTES } from '../limits.ts';
 import type { Partitions } from '../replication/partitions.ts';
@@ -25,7 +26,8 @@ import type { WriteSetSource } from '../store/write-set-source.ts';
 import { MAX_UNREQUESTED_BYTES } from './grant.ts';
 import { limitExceeded, MAX_SLOT_BYTES, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_KEYS } from './limits.ts';
 
-export const RECORDS_MISSING: Error = new Error('the command needs records that its transaction has not acquired');
+/** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */
+const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
 
 /**
  * At a collection's 1st, 2nd, 4th … missing page, all its pages are fetched if they take less than this for each miss

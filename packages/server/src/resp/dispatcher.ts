@@ -5,15 +5,14 @@ import {
   blockingTimeoutMsOf,
 } from '@torc/commands/blocking-specs/wait-condition';
 import type { Call } from '@torc/commands/call';
-import type { Command, CommandPreparationResult } from '@torc/commands/command';
+import type { Command, CommandStep } from '@torc/commands/command';
+import type { CommandWait, WaitingCall } from '@torc/commands/command-waits';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute, requestBytesOf } from '@torc/commands/execute';
-import { MUST_FORWARD_TO_LEADER } from '@torc/commands/restart';
 import { readConsistencyLevelFor } from '@torc/commands/routing/levels';
 import { HashRangeOfKeysFinder, mustRunOnPartitionLeaders } from '@torc/commands/routing/shared-hash-range';
 import type { RouterApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
-import { runInBackground } from '@torc/storage/background-errors';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import type { ServerCommandCall, ServerInfo } from '../admin/server-info.ts';
 import { keysOfBufferedCommands } from './connection/pipeline-prefetch.ts';
@@ -38,11 +37,6 @@ export class Dispatcher {
   /** Whether the next command is waiting for its keys to load, for its own asynchronous work, or for a pause to end. */
   isWaiting = false;
   isUnderWay = false;
-  /**
-   * The result of asynchronous work, such as a disk read, that the next command needed. The result is kept here until
-   * the command is retried.
-   */
-  prepared: CommandPreparationResult | undefined;
   /** The command whose preparation step (its `begin` function) has been called, but which has not been executed yet. */
   begun: Command | undefined;
   readonly #call: ServerCommandCall;
@@ -51,6 +45,8 @@ export class Dispatcher {
   readonly #ring: CrossNodeCommandPipeline;
   readonly #listener: CommandWaitAndRetryListener;
   #local: RouterApi['local'] | undefined;
+  /** The next command, from its first wait until it has run or has been forwarded. */
+  #waiting: WaitingCall | undefined;
   /** Whether the next command has waited for the memory to forward it. */
   #hasQueued = false;
   readonly #upcomingKeys = (): EngineKey[] => {
@@ -70,6 +66,11 @@ export class Dispatcher {
     this.#ring = ring;
     this.#listener = listener;
     this.enterRing();
+  }
+
+  /** Whether the next command has made an attempt, and continues from its result. */
+  get isResuming(): boolean {
+    return this.#waiting?.step !== undefined;
   }
 
   /**
@@ -110,6 +111,7 @@ export class Dispatcher {
     if (timeoutMs === undefined) return false;
     if (this.#ring.any && this.#ring.mustWaitForEarlier(command)) this.#decoder.rewind();
     else if (!this.#isPaused(command)) {
+      this.forgetWait();
       this.#feedMonitors(command);
       this.#listener.blocks(command, timeoutMs);
     }
@@ -142,33 +144,30 @@ export class Dispatcher {
   /** Postpones a large command while there is no memory to forward it, and returns whether it did. */
   #waitsForMemory(command: Command, sizeBytes: number): boolean {
     const { workMemory } = this.#call.node;
-    const { prepared } = this;
+    const step = this.#waiting?.step;
     const work = { stage: workMemory.forwarding, mayWrite: !command.isRead, hasWaited: this.#hasQueued };
     if (!mustRunOnPartitionLeaders(this.#call, command) || workMemory.admits(work)) return false;
     this.#hasQueued = true;
     const room = workMemory.waitForRoom(work, sizeBytes);
-    this.#waitFor(
-      room.then(() => (prepared === MUST_FORWARD_TO_LEADER ? prepared : undefined)),
-      false,
-    );
+    this.#postpone({ reason: 'memory', until: room.then(() => (step?.kind === 'forward' ? step : undefined)) });
     return true;
   }
 
   #beginsLocally(command: Command, local: RouterApi['local']): boolean {
     const call = this.#call;
-    if (this.prepared === MUST_FORWARD_TO_LEADER) return false;
+    if (this.#waiting?.step?.kind === 'forward') return false;
     if (command.script !== undefined) return beginLocalScript(call, command, local);
     return (command.isSimple || this.#ring.isSimple(command)) && beginLocal(call, command, local);
   }
 
   #runLocally(command: Command): boolean {
-    const { prepared } = this;
-    if (prepared !== undefined) this.forgetWait();
-    else if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
+    if (this.#server.pauses.isOn && !this.isResuming && this.#isPaused(command)) return false;
+    const resumed = this.#waiting;
+    if (resumed !== undefined) this.#resetWait();
     const waiting =
       this.#call.session.tracking?.options.noLoop === true
-        ? this.#executeAsWriter(command, prepared)
-        : execute(this.#call, command, prepared, this.#upcomingKeys);
+        ? this.#executeAsWriter(command, resumed)
+        : execute(this.#call, command, resumed, this.#upcomingKeys);
     if (waiting === undefined) return true;
     this.#server.monitors.abandon(this.#call.session);
     if (command.begin !== undefined) this.begun = command;
@@ -177,11 +176,11 @@ export class Dispatcher {
   }
 
   /** Runs the command of a NOLOOP client, and marks its writes so that this client gets no invalidations for them. */
-  #executeAsWriter(command: Command, prepared: CommandPreparationResult | undefined): ReturnType<typeof execute> {
+  #executeAsWriter(command: Command, resumed: WaitingCall | undefined): WaitingCall | undefined {
     const { keyChanges } = this.#call.node;
     keyChanges.localWriter = this.#call.session.id;
     try {
-      return execute(this.#call, command, prepared, this.#upcomingKeys);
+      return execute(this.#call, command, resumed, this.#upcomingKeys);
     } finally {
       keyChanges.localWriter = 0;
     }
@@ -189,9 +188,22 @@ export class Dispatcher {
 
   /** Resets the state kept for a waiting command. The connection calls this when it rejects that command itself. */
   forgetWait(): void {
-    this.prepared = undefined;
-    this.begun = undefined;
     this.#hasQueued = false;
+    if (this.#waiting === undefined) return;
+    this.#waiting.cancel();
+    this.#resetWait();
+  }
+
+  /** Withdraws the waiting command of a connection that has closed. */
+  cancel(): void {
+    if (this.isWaiting && this.#waiting?.isCancellable !== true) return;
+    this.forgetWait();
+    if (this.isWaiting) this.#onResume();
+  }
+
+  #resetWait(): void {
+    this.#waiting = undefined;
+    this.begun = undefined;
   }
 
   #forward(command: Command, sizeBytes: number): void {
@@ -199,7 +211,7 @@ export class Dispatcher {
     if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(command, sizeBytes)) return;
     this.forgetWait();
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
-    if (layoutPause !== undefined) return this.#waitFor(layoutPause, false);
+    if (layoutPause !== undefined) return this.#postpone({ reason: 'pause', until: layoutPause });
     this.#feedMonitors(command);
     this.#ring.start(command, sizeBytes);
   }
@@ -215,26 +227,33 @@ export class Dispatcher {
 
   #isPaused(command: Command): boolean {
     const pause = this.#server.pauses.waitFor(command);
-    if (pause !== undefined) this.#waitFor(pause, false);
+    if (pause !== undefined) this.#postpone({ reason: 'pause', until: pause });
     return pause !== undefined;
   }
 
-  /** Rewinds the decoder to the start of the command, and waits for `work`. */
-  #waitFor(work: Promise<CommandPreparationResult | undefined>, isUnderWay: boolean): void {
+  /** Makes a command wait that has not started. */
+  #postpone(wait: CommandWait): void {
+    this.#waitFor((this.#waiting ?? this.#call.node.scheduler.newCommand<CommandStep>()).wait(wait), false);
+  }
+
+  /** Rewinds the decoder to the start of the command, which is decoded again after its wait. */
+  #waitFor(waiting: WaitingCall, isUnderWay: boolean): void {
     this.#decoder.rewind();
+    this.#waiting = waiting;
+    waiting.onResume = this.#onResume;
     this.isWaiting = true;
     this.isUnderWay = isUnderWay;
     this.#call.session.isPaused = !isUnderWay;
     this.#listener.waits(isUnderWay);
-    const resumed = work.then((prepared) => {
-      this.isWaiting = false;
-      this.isUnderWay = false;
-      this.#call.session.isPaused = false;
-      this.prepared = prepared;
-      this.#listener.waited(isUnderWay);
-    });
-    void runInBackground(this.#server.clock, resumed);
   }
+
+  readonly #onResume = (): void => {
+    const { isUnderWay } = this;
+    this.isWaiting = false;
+    this.isUnderWay = false;
+    this.#call.session.isPaused = false;
+    this.#listener.waited(isUnderWay);
+  };
 }
 
 /**

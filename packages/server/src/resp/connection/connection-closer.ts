@@ -133,7 +133,7 @@ export class ConnectionCloser {
   }
 
   socketClosed(): void {
-    const { blocked, call, connection, host, output } = this.#parts;
+    const { blocked, call, connection, dispatcher, host, output } = this.#parts;
     // Setting `closing` also cancels any long-running command of this connection.
     call.session.closing = true;
     this.#flow.socketClosed();
@@ -143,6 +143,7 @@ export class ConnectionCloser {
     this.#parts.ring.withdrawReads();
     output.drop();
     output.closeInbox();
+    dispatcher.cancel();
     host.onClosed(connection);
   }
 

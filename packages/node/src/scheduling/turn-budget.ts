@@ -10,6 +10,9 @@
  *
  * Long pipelines that were suspended continue at the end of a turn. They get a separate budget, so that newly arrived
  * commands do not have to wait for them.
+ *
+ * Forwarded and embedded commands start without that check. Their runs (`run-time-meter.ts`) can make a turn *full*.
+ * Further runs then wait until the end of the next turn, so that network input is read first.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -20,13 +23,21 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
  */
 export const EVENT_LOOP_TURN_BUDGET_MS = 4;
 
+/** Published in `docs/reference/limits.md`. It is far below the time after which a silent leader is suspected. */
+export const FULL_TURN_MS = 20;
+
+/** The same limit as counted work, which the simulator can reproduce. A unit is a nested command or a page lookup. */
+export const FULL_TURN_UNITS = 16_384;
+
 /** Commands between clock checks. Reading the clock costs a noticeable fraction of a small command. */
 const CHECK_EVERY = 8;
 
 /** The time budget is checked after this many bytes of commands, even if fewer than `CHECK_EVERY` commands have run. */
 const CHECK_BYTES = 4096;
 
-export class EventLoopTurnTimeBudget {
+export class TurnBudget {
+  /** Called when `isFull` has become false. */
+  onRenewed: () => void = () => {};
   readonly #clock: Clock;
   readonly #probe: TestInstrumentationProbe;
   readonly #onServed: ((sinceMs: number) => void) | undefined;
@@ -41,6 +52,8 @@ export class EventLoopTurnTimeBudget {
   #beganMs = 0;
   #steps = 0;
   #bytes = 0;
+  /** The fraction of a full turn that runs have used. */
+  #runShare = 0;
 
   /** `onServed` is called at the end of an event-loop turn, with the time at which the turn's first command began. */
   constructor(clock: Clock, probe: TestInstrumentationProbe, onServed?: (sinceMs: number) => void) {
@@ -52,6 +65,17 @@ export class EventLoopTurnTimeBudget {
   /** Whether this event-loop turn's time budget for commands was used up at the last check. */
   get isOver(): boolean {
     return this.#over;
+  }
+
+  get isFull(): boolean {
+    return this.#runShare >= 1;
+  }
+
+  /** Counts a run that was not small. The next call of `mayGoOn` then reads the clock. */
+  chargeRun(elapsedMs: number, units: number): void {
+    if (this.#runShare === 0) this.#clock.onTurnEnd(() => this.#renewRunShare());
+    this.#runShare += Math.max(elapsedMs / FULL_TURN_MS, units / FULL_TURN_UNITS);
+    this.#steps = CHECK_EVERY;
   }
 
   /**
@@ -83,6 +107,16 @@ export class EventLoopTurnTimeBudget {
   /** Keeps this turn from counting as client load, because a command in it only requests background work. */
   markAsBackground(): void {
     this.#isBackground = true;
+  }
+
+  #renewRunShare(): void {
+    if (!this.isFull) this.#runShare = 0;
+    else {
+      this.#clock.onTurnEnd(() => {
+        this.#runShare = 0;
+        this.onRenewed();
+      });
+    }
   }
 
   #checkClock(): void {

@@ -1,0 +1,147 @@
+/**
+ * Owns the waiting commands (`../scheduling`) that were forwarded to this leader, and keeps their senders informed.
+ *
+ * 1. A request id has at most one waiting command. A retry takes it over, with its place in the queues and its results.
+ * 2. A command whose attempt can no longer start after its wait is returned to the sender, and waits for the retry.
+ * 3. A command has one deadline, which is renewed while the sender can be reached. After it, the command is cancelled.
+ */
+import { assert } from '@torc/base/assert';
+import type { RequestId } from '@torc/cluster/replication/messages';
+import { requestIdText } from '@torc/cluster/replication/request-log';
+import type { NodeParts } from '../node-parts.ts';
+import type { WaitingCommand, WaitReason } from '../scheduling/waiting-command.ts';
+import type { ForwardedRequest } from './forwarded-request.ts';
+
+/** The interval between reports. It is below the time after which a silent leader is suspected. */
+const REPORT_MS = 100;
+
+/** After a report, a command that cannot become a hint may still start for this long. */
+const START_WITHIN_MS = 2000;
+
+/** Maximum wait for a retry, which never arrives if its sender has failed or given up. */
+const RETRY_TIMEOUT_MS = 1000;
+
+export interface SuspendedRequestsDeps {
+  readonly node: Pick<NodeParts, 'keyLocks' | 'ports' | 'recordStore'>;
+  isReachable(node: number): boolean;
+  isHintable(body: Uint8Array): boolean;
+  /** Whether this node leads the request's partition, but would return this attempt to its sender. */
+  needsRetry(request: ForwardedRequest, nowMs: number): boolean;
+  start(request: ForwardedRequest, nowMs: number): void;
+}
+
+interface Suspension {
+  /** The latest attempt. */
+  request: ForwardedRequest;
+  readonly command: WaitingCommand;
+  deadlineMs: number;
+}
+
+export class SuspendedRequests {
+  readonly #deps: SuspendedRequestsDeps;
+  readonly #byId = new Map<string, Suspension>();
+  #isTickSet = false;
+
+  constructor(deps: SuspendedRequestsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Starts the request again when the wait of its command ends. */
+  add(request: ForwardedRequest, command: WaitingCommand): void {
+    const id = requestIdText(request);
+    const suspension = { request, command, deadlineMs: this.#nowMs + START_WITHIN_MS };
+    this.#byId.get(id)?.command.cancel();
+    this.#byId.set(id, suspension);
+    request.waiting = command;
+    request.progress = 'paused';
+    command.onResume = () => this.#resume(id, suspension);
+    this.#scheduleTick();
+  }
+
+  /** Lets a retry take over the command of an earlier attempt. Returns false if there is none. */
+  takeOver(retry: ForwardedRequest): boolean {
+    const suspension = this.#byId.size === 0 ? undefined : this.#byId.get(requestIdText(retry));
+    if (suspension?.command.reason === undefined) return false;
+    retry.body = suspension.request.body;
+    retry.waiting = suspension.command;
+    suspension.request = retry;
+    if (suspension.command.reason === 'sender') suspension.command.resume();
+    else retry.progress = 'paused';
+    return true;
+  }
+
+  /** Reports a request now, which extends the time within which it may start. */
+  extend(id: RequestId): void {
+    const suspension = this.#byId.get(requestIdText(id));
+    if (suspension !== undefined) this.#report(suspension.request, this.#nowMs);
+  }
+
+  /** Cancels the commands in the selected partitions, and returns them to their senders. */
+  returnAll(isSelected: (partition: number) => boolean): void {
+    this.#withdraw(({ request }) => isSelected(request.partition), 'elsewhere');
+  }
+
+  get #nowMs(): number {
+    return this.#deps.node.ports.clock.monotonicMs();
+  }
+
+  #resume(id: string, suspension: Suspension): void {
+    assert(this.#byId.get(id) === suspension, 'a cancelled command does not resume');
+    const { request, command } = suspension;
+    const nowMs = this.#nowMs;
+    if (this.#deps.needsRetry(request, nowMs)) {
+      suspension.deadlineMs = nowMs + RETRY_TIMEOUT_MS;
+      command.wait({ reason: 'sender', next: command.step });
+    } else this.#byId.delete(id);
+    this.#deps.start(request, nowMs);
+    // The request may have ended without using the result of its long run.
+    if (command.reason === undefined) command.cancel();
+  }
+
+  #scheduleTick(): void {
+    if (this.#isTickSet || this.#byId.size === 0) return;
+    this.#isTickSet = true;
+    this.#deps.node.ports.clock.setTimer(REPORT_MS, () => {
+      this.#isTickSet = false;
+      this.#tick(this.#nowMs);
+      this.#scheduleTick();
+    });
+  }
+
+  #tick(nowMs: number): void {
+    for (const suspension of this.#byId.values()) {
+      const { request, command } = suspension;
+      // A command has no reason if its awaited work has failed.
+      if (command.reason === undefined || command.reason === 'sender') continue;
+      if (this.#deps.isReachable(request.node)) suspension.deadlineMs = nowMs + START_WITHIN_MS;
+      if (this.#isReported(command.reason)) this.#report(request, nowMs);
+    }
+    this.#withdraw(({ deadlineMs }) => deadlineMs <= nowMs, 'left');
+  }
+
+  /** A wait that a hung disk or an absent member could prolong is not reported, so the sender's timeouts apply. */
+  #isReported(reason: WaitReason): boolean {
+    const { keyLocks, recordStore } = this.#deps.node;
+    if (reason === 'preparation' || reason === 'transaction') return keyLocks.any || recordStore.slotLocks.any;
+    return reason !== 'disk' && reason !== 'pause';
+  }
+
+  #report(request: ForwardedRequest, nowMs: number): void {
+    request.reportRunning();
+    // A write that its sender may turn into a hint keeps its time limit, because the sender relies on that limit.
+    request.mayBecomeHint ??= request.writes && request.role === 'command' && this.#deps.isHintable(request.body);
+    if (!request.mayBecomeHint) request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
+  }
+
+  /** The results are sent last, because this node's own clients retry at once. */
+  #withdraw(isSelected: (suspension: Suspension) => boolean, result: 'elsewhere' | 'left'): void {
+    const unanswered: ForwardedRequest[] = [];
+    for (const [id, suspension] of this.#byId) {
+      if (!isSelected(suspension)) continue;
+      if (suspension.command.reason !== 'sender') unanswered.push(suspension.request);
+      this.#byId.delete(id);
+      suspension.command.cancel();
+    }
+    for (const request of unanswered) request.end(result);
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * The exception that abandons an attempt of a command without side effects, so that the command can run again
+ * (`docs/internals/waiting.md`). Lua code cannot catch it, and a transaction survives it.
+ */
+import type { WaitOutcome } from '@torc/cluster/transactions/lock-table';
+import type { CommandQueue } from './command-queue.ts';
+
+/** The condition for the next attempt. */
+export type RestartNeed =
+  /** The command must continue in slices, over many event-loop turns. */
+  | { readonly kind: 'long-run' }
+  /** Earlier commands have used up this turn. */
+  | { readonly kind: 'turn' }
+  /** The command is large, and the node has no memory for it. */
+  | { readonly kind: 'memory' }
+  /** A script would write a key that a long run has locked. */
+  | { readonly kind: 'key-lock'; readonly lock: AwaitedLock }
+  /** The command has met the lock or intent of a command across slots. */
+  | { readonly kind: 'transaction'; readonly wait: () => Promise<WaitOutcome> }
+  /** The command would write a new stored form, which the ring is about to allow. */
+  | { readonly kind: 'format-upgrade'; readonly until: Promise<void> }
+  /** A script or a pattern uses another slot, so the command must run across slots. */
+  | { readonly kind: 'cross-slot' }
+  /** A command across slots needs records that its transaction has not acquired. */
+  | { readonly kind: 'records' };
+
+/** A key lock, as its waiters see it. The wait is over when the lock has ended or has become busy. */
+export interface AwaitedLock {
+  readonly waiters: CommandQueue;
+  /** The waiters that will open a lock of their own. */
+  readonly successors: CommandQueue;
+  readonly waited: Promise<void>;
+}
+
+export class Restart extends Error {
+  readonly need: RestartNeed;
+
+  constructor(need: RestartNeed) {
+    super(`the command must run again: ${need.kind}`);
+    this.need = need;
+  }
+}
+
+export function isRestartFor(error: unknown, kind: RestartNeed['kind']): boolean {
+  return error instanceof Restart && error.need.kind === kind;
+}
