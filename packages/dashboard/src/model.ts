@@ -48,6 +48,8 @@ export interface ClusterOverview {
   readonly tasks: readonly BackgroundTask[];
   /** Null if no member has run a command across slots since it started. */
   readonly crossSlot: CrossSlotActivity | null;
+  /** The number of waiting commands by reason, the most frequent first. */
+  readonly waiting: Readonly<Record<string, number>>;
   readonly budgets: readonly BudgetUse[];
   /** The most recent first. */
   readonly errors: readonly ErrorSummary[];

@@ -59,6 +59,8 @@ export interface NodeStatus {
   readonly clockAheadMs?: number;
   /** The latest command of this node's clients that got CROSSSLOT, if any. */
   readonly crossSlotError?: { readonly command: string; readonly ageMs: number };
+  /** The number of waiting commands, for each reason that has any. Older releases omit it. */
+  readonly waiting?: Readonly<Record<string, number>>;
   readonly tls?: CertificateDaysLeft;
   /** Member addresses by name. Only in a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { argsFromValues } from '@torc/commands/args';
 import { encodeForwardedCommand } from '@torc/commands/routing/wire-format';
+import { WaitingCommand } from '@torc/node/scheduling/waiting-command';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
 import { PlainClient } from '../../support/simulated-server/plain-client.ts';
@@ -239,10 +240,12 @@ test('a large MSET begun as leader and retried in leaderless mode starts afresh 
   const { info } = world.server;
   const runner = new ForwardedCommandRunner(info, info.table);
   const body = encodeForwardedCommand(argsFromValues(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
-  await world.scheduler.settle(Promise.resolve(runner.run(body, 0, 0)));
+  const waiting = runner.run(body, 0, 0);
+  assert.ok(waiting instanceof WaitingCommand);
+  await world.scheduler.settle(waiting.repeat(() => true));
   assert.ok(world.node.keyLocks.any);
   const copies = world.node.keyLocks.open({});
-  copies.run(() => assert.ok(!(runner.run(body, 0, 0, copies.keyspace) instanceof Promise)));
+  copies.run(() => assert.ok(!(runner.run(body, 0, 0, copies.keyspace) instanceof WaitingCommand)));
   assert.equal(world.node.engine.valueCount(0), 0);
 });
 
@@ -263,6 +266,17 @@ for (const [kind, last] of [
     assert.deepEqual(await ask(world, 'EXISTS first n'), ['0']);
   });
 }
+
+test('a long run stops when its client is killed, and writes nothing', async () => {
+  const world = await worldWithSets();
+  const client = start(world, ...UNION);
+  await world.scheduler.runUntil(() => world.node.keyLocks.any);
+  client.socket.destroy();
+  await world.scheduler.runFor(2);
+  assert.ok(!world.node.keyLocks.any);
+  await world.scheduler.runFor(10_000);
+  assert.deepEqual(await ask(world, 'EXISTS n out'), ['0']);
+});
 
 test('a read is not starved by a pipeline of flushes', async () => {
   const world = await RespWorld.open();

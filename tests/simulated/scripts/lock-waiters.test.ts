@@ -63,7 +63,7 @@ test('the waiting scripts of a sender that is cut off are withdrawn', async (t) 
   const { keyLocks, scheduler } = leader.running.node;
   assert.ok(keyLocks.any);
   ring.world.network.isolate([follower]);
-  await ring.world.pass(10_000);
+  await ring.world.pass(4000);
   assert.ok(!keyLocks.any);
   assert.equal(Math.max(...Object.values(scheduler.counts)), 0);
 });

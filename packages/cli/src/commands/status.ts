@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '@torc/server/health/problems';
 import { crossSlotSummaryOf } from '@torc/server/health/cross-slot-summary';
+import { waitingSummaryOf } from '@torc/server/health/waiting-summary';
 import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { fetchNodeStatus } from '../ask-node.ts';
@@ -50,6 +51,7 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
             changes,
             pending: replicationBacklogOf(view),
             crossSlot: crossSlotSummaryOf(view),
+            waiting: waitingSummaryOf(view.answers.values()),
             limits: unshardedDatabaseWarnings(view),
             warnings: ringWarnings(view),
             problems,

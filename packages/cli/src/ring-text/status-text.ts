@@ -4,6 +4,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { NodeStatus } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
 import { crossSlotSummaryOf, intentText } from '@torc/server/health/cross-slot-summary';
+import { waitingSummaryOf } from '@torc/server/health/waiting-summary';
 import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { durationText, partitionsText } from '@torc/base/quantity-text';
 import {
@@ -47,7 +48,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = ringProblems(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${partitionsText(partitionCountsOf(ring))}, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, ringWarnings(view))}`;
+  return `${head}${renderTable(rows)}\n${waitingLine(waitingSummaryOf(view.answers.values()))}${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, ringWarnings(view))}`;
 }
 
 export function standaloneStatusText(status: NodeStatus): string {
@@ -57,12 +58,17 @@ export function standaloneStatusText(status: NodeStatus): string {
     `${countWithNounText(engine.keys, 'key')}, ${sizeText(diskBytes)} on disk, ${countWithNounText(engine.tables, 'table')}, ${countWithNounText(connections, 'connection')}`,
     ...(status.tls === undefined ? [] : [`certificate validity: ${certificateExpiryText(status)}`]),
   ];
-  return `${facts.join('\n')}\n${verdict(standaloneProblems(status), standaloneWarnings(status))}`;
+  return `${facts.join('\n')}\n${waitingLine(waitingSummaryOf([status]))}${verdict(standaloneProblems(status), standaloneWarnings(status))}`;
 }
 
 function lagText(node: string, view: ClusterView): string | undefined {
   const { replicas, writes } = replicationLagOf(node, view);
   return replicas === 0 ? undefined : `${countWithNounText(replicas, 'replica')}, ${writes}+ writes`;
+}
+
+function waitingLine(counts: Readonly<Record<string, number>>): string {
+  const parts = Object.entries(counts).map(([reason, count]) => `${reason} ${count}`);
+  return parts.length === 0 ? '' : `waiting commands, by reason: ${parts.join(', ')}\n`;
 }
 
 function crossSlotLines(view: ClusterView): string {

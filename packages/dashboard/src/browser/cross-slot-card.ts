@@ -1,6 +1,6 @@
 /** The rates of commands across slots, and the locks that they hold. */
 import type { CrossSlotActivity } from '../model.ts';
-import { card, htmlElement, type View } from './elements.ts';
+import { card, figureList, htmlElement, type View } from './elements.ts';
 import { rateText } from './formatting.ts';
 
 export function crossSlotCard(activity: CrossSlotActivity): View {
@@ -18,14 +18,11 @@ export function crossSlotCard(activity: CrossSlotActivity): View {
     ['Keys in doubt', activity.keysInDoubt],
     ...(partitionsInDoubt > 0 ? [['Partitions in doubt', partitionsInDoubt] as const] : []),
   ];
-  const items = figures.map(([label, value]) =>
-    htmlElement('div', '', htmlElement('dt', 'muted', label), htmlElement('dd', '', rateText(value))),
-  );
   return card(
     'cross-slot',
     'Commands across slots',
     'All nodes',
-    htmlElement('dl', '', items),
+    figureList(figures.map(([label, value]) => [label, rateText(value)])),
     htmlElement('p', 'footnote muted', oldestIntent ?? 'No intent is waiting for its outcome.'),
   );
 }

@@ -25,6 +25,13 @@ export function card(id: string, title: string, note: string, ...children: View[
   );
 }
 
+export function figureList(figures: readonly (readonly [label: string, value: string])[]): View {
+  const items = figures.map(([label, value]) =>
+    htmlElement('div', '', htmlElement('dt', 'muted', label), htmlElement('dd', '', value)),
+  );
+  return htmlElement('dl', 'figure-list', items);
+}
+
 /** Shows users' text. The element keeps right-to-left text from reordering what surrounds it. */
 export function bidiIsolatedText(text: string): View {
   return htmlElement('bdi', 'user-text', text);

@@ -13,6 +13,7 @@ import type { NodeClient } from './node-client.ts';
 import { RingCard } from './ring-card.ts';
 import { storageCards } from './storage-cards.ts';
 import { type DashboardFeedState, useLiveDashboardFeed } from './use-feed.ts';
+import { waitingCard } from './waiting-card.ts';
 
 export interface LiveDashboardPageProps {
   readonly client: NodeClient;
@@ -47,6 +48,7 @@ export function LiveDashboardPage({ client, action, onDenied }: LiveDashboardPag
         snapshot && h(RingCard, { client, snapshot, databases, lookup, onLookup: setLookup }),
         snapshot && historyChartsCard(samples, snapshot.marks),
         snapshot && storageCards(snapshot),
+        snapshot && waitingCard(snapshot),
         snapshot?.crossSlot && crossSlotCard(snapshot.crossSlot),
         snapshot && errorCard(snapshot),
         snapshot && clusterActivityCards(snapshot, locate),

@@ -49,6 +49,8 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   body: Uint8Array;
   /** Present once this attempt, or an earlier one that it has taken over, has had to wait. */
   waiting: WaitingCommand | undefined = undefined;
+  /** The time at which `waiting` is cancelled, or 0 before the first wait. */
+  deadlineMs = 0;
   withinMs: number;
   /** The timestamp that decides lock conflicts. A read gets one when it first waits, so that it cannot starve. */
   age: number;

@@ -34,7 +34,6 @@ interface Suspension {
   /** The latest attempt. */
   request: ForwardedRequest;
   readonly command: WaitingCommand;
-  deadlineMs: number;
 }
 
 export class SuspendedRequests {
@@ -49,11 +48,12 @@ export class SuspendedRequests {
   /** Starts the request again when the wait of its command ends. */
   add(request: ForwardedRequest, command: WaitingCommand): void {
     const id = requestIdText(request);
-    const suspension = { request, command, deadlineMs: this.#nowMs + START_WITHIN_MS };
+    const suspension = { request, command };
     this.#byId.get(id)?.command.cancel();
     this.#byId.set(id, suspension);
     request.waiting = command;
     request.progress = 'paused';
+    request.deadlineMs ||= this.#nowMs + START_WITHIN_MS;
     command.onResume = () => this.#resume(id, suspension);
     this.#scheduleTick();
   }
@@ -64,6 +64,7 @@ export class SuspendedRequests {
     if (suspension?.command.reason === undefined) return false;
     retry.body = suspension.request.body;
     retry.waiting = suspension.command;
+    retry.deadlineMs = this.#nowMs + START_WITHIN_MS;
     suspension.request = retry;
     if (suspension.command.reason === 'sender') suspension.command.resume();
     else retry.progress = 'paused';
@@ -78,7 +79,7 @@ export class SuspendedRequests {
 
   /** Cancels the commands in the selected partitions, and returns them to their senders. */
   returnAll(isSelected: (partition: number) => boolean): void {
-    this.#withdraw(({ request }) => isSelected(request.partition), 'elsewhere');
+    this.#withdraw(({ partition }) => isSelected(partition), 'elsewhere');
   }
 
   get #nowMs(): number {
@@ -90,7 +91,7 @@ export class SuspendedRequests {
     const { request, command } = suspension;
     const nowMs = this.#nowMs;
     if (this.#deps.needsRetry(request, nowMs)) {
-      suspension.deadlineMs = nowMs + RETRY_TIMEOUT_MS;
+      request.deadlineMs = nowMs + RETRY_TIMEOUT_MS;
       command.wait({ reason: 'sender', next: command.step });
     } else this.#byId.delete(id);
     this.#deps.start(request, nowMs);
@@ -109,11 +110,10 @@ export class SuspendedRequests {
   }
 
   #tick(nowMs: number): void {
-    for (const suspension of this.#byId.values()) {
-      const { request, command } = suspension;
+    for (const { request, command } of this.#byId.values()) {
       // A command has no reason if its awaited work has failed.
       if (command.reason === undefined || command.reason === 'sender') continue;
-      if (this.#deps.isReachable(request.node)) suspension.deadlineMs = nowMs + START_WITHIN_MS;
+      if (this.#deps.isReachable(request.node)) request.deadlineMs = nowMs + START_WITHIN_MS;
       if (this.#isReported(command.reason)) this.#report(request, nowMs);
     }
     this.#withdraw(({ deadlineMs }) => deadlineMs <= nowMs, 'left');
@@ -134,13 +134,13 @@ export class SuspendedRequests {
   }
 
   /** The results are sent last, because this node's own clients retry at once. */
-  #withdraw(isSelected: (suspension: Suspension) => boolean, result: 'elsewhere' | 'left'): void {
+  #withdraw(isSelected: (request: ForwardedRequest) => boolean, result: 'elsewhere' | 'left'): void {
     const unanswered: ForwardedRequest[] = [];
-    for (const [id, suspension] of this.#byId) {
-      if (!isSelected(suspension)) continue;
-      if (suspension.command.reason !== 'sender') unanswered.push(suspension.request);
+    for (const [id, { request, command }] of this.#byId) {
+      if (!isSelected(request)) continue;
+      if (command.reason !== 'sender') unanswered.push(request);
       this.#byId.delete(id);
-      suspension.command.cancel();
+      command.cancel();
     }
     for (const request of unanswered) request.end(result);
   }

@@ -15,7 +15,9 @@ import { type Wait, WAIT_REASONS, WaitingCommand, type WaitReason, type WaitRegi
 
 const RESUMES_PER_TURN = 8;
 
-/** The minimum fraction of the ready commands that resumes in a turn. A very long queue would otherwise take seconds. */
+/**
+ * The minimum fraction of the ready commands that resumes in a turn. A very long queue would otherwise take seconds.
+ */
 const MIN_RESUMED_SHARE = 1 / 32;
 
 export class CommandScheduler {

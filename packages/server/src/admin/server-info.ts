@@ -45,6 +45,8 @@ export interface ServerInfo extends AdminCommandServices {
   readonly overloaded: { node: number; ring: number };
   /** The number of HTTP responses, by status code. */
   readonly httpResponses: Map<number, number>;
+  /** The number of waiting commands, for every reason that applies to this node. */
+  waitingCommands(): Record<string, number>;
 }
 
 type Count =

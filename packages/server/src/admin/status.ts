@@ -2,14 +2,15 @@
 import type { MemberAddress } from '@torc/base/address';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
-import type { AdminCommandServices, AdminCommandRow } from '@torc/commands/admin/admin-server';
+import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeStatus } from '../status.ts';
+import type { ServerCommandTableRow, ServerInfo } from './server-info.ts';
 
 /** Incremented when a field changes its meaning. */
 const STATUS_VERSION = 1;
 
-export const torcStatusCommand: AdminCommandRow = {
+export const torcStatusCommand: ServerCommandTableRow = {
   name: 'torc.status',
   flags: ['stale'],
   since: '0.1.0',
@@ -26,7 +27,7 @@ export type MemoryAndDiskUsage = Required<Pick<NodeStatus, 'residentBytes' | 'di
 /** Measuring `sizes` examines every file, so frequent callers pass recent ones. */
 export function nodeStatusOf(
   node: TorcNode,
-  info: AdminCommandServices,
+  info: ServerInfo,
   host: AdminRingAccess | undefined,
   sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
 ): NodeStatus {
@@ -57,6 +58,7 @@ export function nodeStatusOf(
     },
     timeMs: node.wallMs(),
     clockAheadMs: node.clockAheadMs(),
+    waiting: Object.fromEntries(Object.entries(info.waitingCommands()).filter(([, count]) => count > 0)),
     ...(tls && { tls }),
     ...crossSlotFieldOf(info),
   };

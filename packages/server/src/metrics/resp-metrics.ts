@@ -37,6 +37,11 @@ export const RESP_METRICS: readonly Metric[] = defineMetrics({
     help: 'Open client connections.',
     read: ({ info }) => info.connections(),
   },
+  torc_waiting_commands: {
+    help: 'Commands that are waiting, by reason. A connection that is not being read counts as one command.',
+    labels: ['reason'],
+    read: ({ info }) => Object.entries(info.waitingCommands()).map(([reason, count]) => [{ reason }, count]),
+  },
   torc_work_memory_bytes: {
     help: 'Memory of work in progress. Large commands wait while a stage has reached its limit.',
     labels: ['stage'],

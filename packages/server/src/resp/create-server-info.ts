@@ -31,6 +31,7 @@ import type { Connection } from './connection.ts';
 import type { ConnectionHostServer } from './connection/connection-host.ts';
 import { IdleTimeout } from './connection/idle-timeout.ts';
 import type { RedisEmulationOptions, RespServerOptions } from './resp-server-options.ts';
+import { countWaitingCommands } from './waiting-counts.ts';
 
 const MONITOR = COMMANDS.findByName('monitor') as Command;
 
@@ -80,6 +81,7 @@ export function createServerInfo(
     shutdown: () => options.shutdown(),
     refusedBatches: 0,
     connections: () => connections.size,
+    waitingCommands: () => countWaitingCommands(node, connections.values()),
     ...initialServerCounters(),
     inputMemory: inputMemoryOf(server.node.workMemory),
     outputMemory: server.node.workMemory.output,

@@ -13,6 +13,7 @@ import { replicationLagOf, replicationBacklogOf } from '../../health/replication
 import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
 import { crossSlotSummaryOf, intentText } from '../../health/cross-slot-summary.ts';
+import { waitingSummaryOf } from '../../health/waiting-summary.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { healthHeadlineOf } from './headline.ts';
 import type { CollectedMemberHealthReports } from './collect-reports.ts';
@@ -72,7 +73,8 @@ export class ClusterOverviewBuilder {
       down.has(leader) ? -1 : ring.members.findIndex(({ actor }) => actor === leader),
     );
     const crossSlot = crossSlotActivityOf(view);
-    return { timeMs, self, version, headline, nodes, ...partitionCountsOf(ring), leaders, tasks, crossSlot };
+    const waiting = waitingSummaryOf(view.answers.values());
+    return { timeMs, self, version, headline, nodes, ...partitionCountsOf(ring), leaders, tasks, crossSlot, waiting };
   }
 }
 
@@ -94,6 +96,7 @@ function standalone(
     leaders: [0],
     tasks: [],
     crossSlot: null,
+    waiting: waitingSummaryOf([own]),
   };
 }
 
