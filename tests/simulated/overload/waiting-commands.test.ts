@@ -17,7 +17,7 @@ test('the status counts a command on its own node and at the leader, and the man
       ...(await ring.pipeline(leader)('TORC.STATUS')),
       ...(await ring.pipeline(follower)('TORC.STATUS')),
     ];
-    return waitingSummaryOf(replies.map((json) => JSON.parse(json) as NodeStatus));
+    return waitingSummaryOf(replies.map((json) => JSON.parse(json as string) as NodeStatus));
   };
   // A recent write lets the leader's own clients use the fast path.
   await ring.pipeline(leader)('SET key 0');
@@ -36,5 +36,5 @@ test('the status counts a command on its own node and at the leader, and the man
   await ring.world.pass(200);
   assert.deepEqual([await summary(), await ring.pipeline(leader)('GET key')], [{}, ['1']]);
   const listed = [...readFileSync(WAITING_PAGE, 'utf8').matchAll(/^\| `([a-z-]+)` \|/gm)].map(([, reason]) => reason);
-  assert.deepEqual(new Set(listed), new Set(Object.keys(ring.sim(leader).server?.info.waitingCommands() ?? {})));
+  assert.deepEqual(new Set(listed), new Set(Object.keys(ring.sim(leader).server?.resp.info.waitingCommands() ?? {})));
 });

@@ -60,7 +60,7 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
   hasPrecedence = false;
   /** Makes the next attempt. The owner must set it in the turn in which the first wait begins. */
   onResume: () => void = requireOwner;
-  /** Receives an exception of the awaited work or of `onResume`. */
+  /** Receives an exception of the awaited work. */
   onError: (error: unknown) => void;
   readonly #registry: WaitRegistry;
   #wait: Wait<Step> | undefined = undefined;
@@ -90,7 +90,7 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
     this.step = wait.next;
     this.hasPrecedence &&= KEEPS_PRECEDENCE.has(wait.reason);
     this.#registry.add(this, wait);
-    void wait.until?.then(
+    const resumed = wait.until?.then(
       (step) => {
         if (this.#wait !== wait) return;
         this.step = step;
@@ -98,6 +98,7 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
       },
       (error: unknown) => (this.#wait === wait ? this.#fail(error) : this.#registry.onError(error)),
     );
+    void resumed?.then(undefined, this.#registry.onError);
     return this;
   }
 
@@ -107,21 +108,19 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
     assert(reason !== undefined, 'only a waiting command can resume');
     this.#endWait();
     this.hasPrecedence ||= reason === 'key-lock' || reason === 'new-lock';
-    try {
-      this.onResume();
-    } catch (error) {
-      this.#fail(error);
-    }
+    this.onResume();
     if (this.#wait === undefined) this.hasPrecedence = false;
   }
 
-  /** Calls `attempt` after each wait. Resolves to its result once it has begun no further wait. */
+  /** Calls `attempt` after each wait. Settles with its result or exception once it has begun no further wait. */
   repeat<T>(attempt: () => T | Promise<T> | undefined): Promise<T> {
     return new Promise((resolve, reject) => {
       this.onError = reject;
       this.onResume = () => {
-        const result = attempt();
-        if (this.#wait === undefined) resolve(result as T | Promise<T>);
+        const outcome = new Promise<T>((settle) => settle(attempt() as T | Promise<T>));
+        if (this.#wait !== undefined) return;
+        this.#release?.();
+        resolve(outcome);
       };
     });
   }
