@@ -44,8 +44,8 @@ function lockAndRun(call: Call, command: Command, arrival: number | undefined): 
   const work = longWorkOf(call, command);
   const isExclusive = work.scope !== undefined;
   if (isExclusive && node.keyLocks.areAllBusy) return continueWith(failureStep(TOO_MANY));
-  // A new embedded call does yield, because a loop of such calls would otherwise starve the clients of a server.
-  const isWaitCostly = origin.isEmbedded && arrival !== undefined;
+  // A new embedded call yields just after a lock, because a loop of such calls would starve a server's clients.
+  const isWaitCostly = origin.isEmbedded && (arrival !== undefined || !node.scheduler.isResumingLockWaiters);
   const queue = node.keyLocks.queueFor(isExclusive ? 'exclusive' : 'shared', arrival, isWaitCostly);
   if (queue !== undefined) return waitIn(queue, retry);
   // A lock that writes would outdate this run, and a write that waits must not be overtaken.

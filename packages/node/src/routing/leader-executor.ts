@@ -139,7 +139,8 @@ export class LeaderExecutor implements TransactionExecutor {
       request.end('behind');
       return nowMs;
     }
-    return request.attempt > 1 && this.#suspended.takeOver(request) ? nowMs : this.#start(request, nowMs);
+    if (request.attempt > 1 && this.#suspended.takeOver(request)) return this.#deps.node.ports.clock.monotonicMs();
+    return this.#start(request, nowMs);
   }
 
   /** Prepares a command to run after the one before it in its chain. Returns false if it must not run yet. */

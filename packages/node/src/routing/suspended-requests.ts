@@ -54,7 +54,11 @@ export class SuspendedRequests {
     request.waiting = command;
     request.progress = 'paused';
     request.deadlineMs ||= this.#nowMs + START_WITHIN_MS;
-    command.onResume = () => this.#resume(id, suspension);
+    const { reason } = command;
+    command.onResume = () => {
+      this.#resume(id, suspension);
+      if (reason === 'new-lock' && command.reason === 'sender') this.#returnLateLockWaiters();
+    };
     this.#scheduleTick();
   }
 
@@ -87,16 +91,29 @@ export class SuspendedRequests {
   }
 
   #resume(id: string, suspension: Suspension): void {
-    assert(this.#byId.get(id) === suspension, 'a cancelled command does not resume');
+    assert(this.#byId.get(id) === suspension, 'a withdrawn command does not resume');
     const { request, command } = suspension;
     const nowMs = this.#nowMs;
     if (this.#deps.needsRetry(request, nowMs)) {
       request.deadlineMs = nowMs + RETRY_TIMEOUT_MS;
+      command.hasPrecedence &&= request.mayBecomeHint === true;
       command.wait({ reason: 'sender', next: command.step });
     } else this.#byId.delete(id);
     this.#deps.start(request, nowMs);
     // The request may have ended without using the result of its long run.
     if (command.reason === undefined) command.cancel();
+  }
+
+  /** New locks wait for each retry. If these were returned one by one, their round trips or timeouts would add up. */
+  #returnLateLockWaiters(): void {
+    const nowMs = this.#nowMs;
+    const late = [...this.#byId].filter(([, { request }]) => request.isLate(nowMs));
+    for (const [id, suspension] of late) {
+      if (suspension.command.reason !== 'new-lock') continue;
+      // The command keeps its arrival number, and so its place in the queue.
+      suspension.command.cancel();
+      this.#resume(id, suspension);
+    }
   }
 
   #scheduleTick(): void {
@@ -113,7 +130,8 @@ export class SuspendedRequests {
     for (const { request, command } of this.#byId.values()) {
       // A command has no reason if its awaited work has failed.
       if (command.reason === undefined || command.reason === 'sender') continue;
-      if (this.#deps.isReachable(request.node)) request.deadlineMs = nowMs + START_WITHIN_MS;
+      // A retry must join a flush that is still running, instead of starting another.
+      if (this.#deps.isReachable(request.node) || !command.isCancellable) request.deadlineMs = nowMs + START_WITHIN_MS;
       if (this.#isReported(command.reason)) this.#report(request, nowMs);
     }
     this.#withdraw(({ deadlineMs }) => deadlineMs <= nowMs, 'left');
