@@ -180,21 +180,18 @@ test('a leader that is always busy still steps down without a majority', async (
 /** Makes every MSET lock keys for `ms` before it runs, as a very large one does. Returns how often that work began. */
 function runLong({ mock }: TestContext, { cluster, leader }: Ring, ms: number): { readonly starts: number } {
   const run = Reflect.get(ForwardedCommandRunner.prototype, 'run');
-  const { keyLocks } = cluster.node(leader).node;
-  const finished = new WeakSet<Uint8Array>();
+  const { keyLocks, scheduler } = cluster.node(leader).node;
   const counts = { starts: 0 };
   mock.method(
     ForwardedCommandRunner.prototype,
     'run',
     function (this: ForwardedCommandRunner, ...args: Parameters<typeof run>) {
-      const [body] = args;
-      if (finished.has(body) || !bytesToText(body).includes('MSET')) return run.apply(this, args);
+      const { 0: body, 4: resumed } = args;
+      if (resumed !== undefined || !bytesToText(body).includes('MSET')) return run.apply(this, args);
       counts.starts += 1;
       const lock = keyLocks.open({ partition: args[1] });
-      return cluster.world.sleep(ms).then(() => {
-        finished.add(body);
-        lock.close('released');
-      });
+      const until = cluster.world.sleep(ms).then(() => lock.close('released'));
+      return scheduler.newCommand().wait({ reason: 'long-run', until });
     },
   );
   return counts;
