@@ -4,6 +4,7 @@
  */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Store } from '@torc/client/api/store';
 import type { ScalingDecisionRecord } from '@torc/server/autoscale/autoscale-settings';
 import { scalingDecisionText } from '@torc/server/autoscale/decision-text';
 import type { NodeEndpoint } from '../ask-node.ts';
@@ -17,6 +18,12 @@ const PHASES = [
   { says: 'The load rises', rate: 600, nodes: DEMO_NODES.max },
   { says: 'The load falls', rate: 50, nodes: DEMO_NODES.min },
 ] as const;
+
+/**
+ * A node runs a limited number of one connection's commands at a time. On a busy machine, where a command can take half
+ * a second while partitions move, a single client could not sustain the rate, and its calls would time out in a queue.
+ */
+const CLIENT_COUNT = 8;
 
 const PHASE_MS = 300_000;
 const POLL_MS = 250;
@@ -73,8 +80,9 @@ export async function runDemo({ main, port, json }: DemoOptions): Promise<number
 /** Runs all load phases. Returns `undefined` if interrupted. */
 async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResult | undefined> {
   const endpoint = { host: '127.0.0.1', port, credentials: {} };
-  const store = await connectToStore(endpoint);
-  const load = new VerifyingLoadGenerator(store);
+  const stores: Store[] = [];
+  while (stores.length < CLIENT_COUNT) stores.push(await connectToStore(endpoint));
+  const load = new VerifyingLoadGenerator(stores);
   const over = new AbortController();
   const running = load.run(over.signal);
   const decisions: ScalingDecisionRecord[] = [];
@@ -96,7 +104,7 @@ async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResu
   } finally {
     over.abort();
     await running;
-    await store.close();
+    await Promise.all(stores.map((store) => store.close()));
   }
 }
 

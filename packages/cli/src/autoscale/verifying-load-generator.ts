@@ -13,6 +13,8 @@ const MAX_IN_FLIGHT = 1000;
 const WRITE_SHARE = 0.25;
 const CHECKED_AT_ONCE = 200;
 
+type Client = Pick<Store, 'get' | 'put'>;
+
 export class VerifyingLoadGenerator {
   /** Requests per second. */
   rate = 0;
@@ -23,12 +25,14 @@ export class VerifyingLoadGenerator {
   firstFailure: string | undefined;
   slowestMs = 0;
   readonly written: number[] = [];
-  readonly #store: Pick<Store, 'get' | 'put'>;
+  readonly #clients: readonly Client[];
   readonly #inFlight = new Set<Promise<void>>();
   #nextKey = 0;
+  #requestCount = 0;
 
-  constructor(store: Pick<Store, 'get' | 'put'>) {
-    this.#store = store;
+  /** The clients send requests in turn. */
+  constructor(clients: readonly Client[]) {
+    this.#clients = clients;
   }
 
   async run(stop: AbortSignal): Promise<void> {
@@ -55,15 +59,20 @@ export class VerifyingLoadGenerator {
     }
   }
 
+  #nextClient(): Client {
+    this.#requestCount += 1;
+    return this.#clients[this.#requestCount % this.#clients.length] as Client;
+  }
+
   async #write(): Promise<void> {
     const key = this.#nextKey;
     this.#nextKey += 1;
-    await this.#store.put(`demo:${key}`, valueOf(key));
+    await this.#nextClient().put(`demo:${key}`, valueOf(key));
     this.written.push(key);
   }
 
   async #read(key: number, level: 'quorum' | 'strict' = 'quorum'): Promise<void> {
-    if (String(await this.#store.get(`demo:${key}`, { level })) !== valueOf(key)) this.lost.add(key);
+    if (String(await this.#nextClient().get(`demo:${key}`, { level })) !== valueOf(key)) this.lost.add(key);
   }
 
   async #count(request: Promise<void>): Promise<void> {

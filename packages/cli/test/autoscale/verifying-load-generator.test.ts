@@ -17,7 +17,7 @@ test("the demo's load generator counts a rejected write, and detects a lost ackn
       return Promise.resolve();
     },
   };
-  const load = new VerifyingLoadGenerator(store as unknown as Store);
+  const load = new VerifyingLoadGenerator([store as unknown as Store]);
   load.rate = 5000;
   await load.run(stop.signal);
   await load.checkAll();

@@ -28,9 +28,12 @@ export function slotsReply(host: AdminRingAccess, db: number, session: Session):
   const ranges = host.keyScope === 'node' ? withMastersFirst(live) : live;
   const maxNodes = isNodeRedisClientSession(session) ? 1 : Infinity;
   return (reply) => {
+    // A node's id is a hash, which is too slow to compute for every range.
+    const addresses = new Map(host.ring.members.map(({ actor }) => [actor, addressOf(host, actor)]));
+    const nodeOf = (actor: number): ReplyValue => [...(addresses.get(actor) ?? addressOf(host, actor)), []];
     reply.array(ranges.length);
     for (const { from, to, replicas } of ranges) {
-      reply.value([from, to, ...replicas.slice(0, maxNodes).map((actor) => [...addressOf(host, actor), []])]);
+      reply.value([from, to, ...replicas.slice(0, maxNodes).map(nodeOf)]);
     }
   };
 }
