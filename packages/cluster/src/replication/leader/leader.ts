@@ -547,8 +547,8 @@ export class Leader {
     if (state === undefined || progress === undefined || this.#context.flaws.rejectionIgnored) return;
     state.replica.observeTerm(term);
     if (compareTerms(term, state.term) > 0) return this.stepDown(state.replica);
-    // The follower's rejection is stale if it was sent before the follower received the catch-up message, or the awaited
-    // piece of a full copy. Ignore it in that case.
+    // The follower's rejection is stale if it was sent before the follower received the catch-up message, or the
+    // awaited piece of a full copy. Ignore it in that case.
     const { phase } = progress;
     const isSending = phase === 'replicating' || phase === 'sending-pieces' || phase === 'sending-tables';
     if ((isSending && progress.number > acked) || phase === 'catching-up' || phase === 'needs-probe') return;
