@@ -6,6 +6,7 @@
  * 2. A lock that is not prepared may end at any time. Its transaction notices that by the token, which is never reused.
  * 3. A prepared lock ends only with the outcome of its transaction, or with the leader's term.
  * 4. Waits lead only to older transactions, or to prepared ones, which wait for no lock. So there is no deadlock.
+ * 5. The end of a lock wakes only the oldest transaction that waits for each key. The others then wait for that one.
  */
 import { assert } from '@torc/base/assert';
 import type { SlotId, TransactionInfo } from './messages.ts';
@@ -44,10 +45,17 @@ export class WaitQueue {
     return new Promise((wake) => void this.#waiters.push({ stamp, owner, wake }));
   }
 
-  /** Wakes only the waiters of this lock. */
-  withdraw(lock: SlotLock): void {
-    for (const { owner, wake } of this.#waiters) if (owner === lock) wake('changed');
+  /** The locks that wait here. */
+  owners(): SlotLock[] {
+    return this.#waiters.flatMap(({ owner }) => owner ?? []);
+  }
+
+  /** Removes the waiters of a lock. They move to `next`, or are woken if they cannot wait there. */
+  withdraw(lock: SlotLock, next?: WaitQueue): void {
+    const removed = this.#waiters.filter(({ owner }) => owner === lock);
     this.#waiters = this.#waiters.filter(({ owner }) => owner !== lock);
+    if (next !== undefined && next.#state === 'pending') next.#waiters.push(...removed);
+    else for (const { wake } of removed) wake('changed');
   }
 
   /** Changes the state, and wakes all waiters, oldest first. */
@@ -84,8 +92,8 @@ interface LockedSlot {
 export class LockTable {
   readonly #all = new Set<SlotLock>();
   readonly #slots = new Map<SlotId, LockedSlot>();
-  /** The obstacle of each lock that waits for keys. */
-  readonly #obstacles = new Map<SlotLock, SlotLock>();
+  /** For each lock that lacks keys, the first of them and the lock for which it waits. */
+  readonly #waits = new Map<SlotLock, { readonly key: string; obstacle: SlotLock }>();
   readonly #onChange: () => void;
   readonly #olderWaits: boolean;
 
@@ -101,7 +109,7 @@ export class LockTable {
 
   /** The number of locks that wait for keys. */
   get waitingCount(): number {
-    return this.#obstacles.size;
+    return this.#waits.size;
   }
 
   /** Returns the locks of a slot by key, or `undefined` if it has none. */
@@ -137,12 +145,13 @@ export class LockTable {
   extend(lock: SlotLock, keys: readonly string[]): SlotLock | undefined {
     assert(this.#all.has(lock) && lock.written === undefined, 'only an open lock can gain keys');
     const { byKey } = this.#slots.get(lock.slot) as LockedSlot;
-    this.#obstacles.delete(lock);
+    this.#waits.delete(lock);
     let obstacle: SlotLock | undefined;
     for (const key of keys) {
       const holder = byKey.get(key);
       if (holder === lock) continue;
       if (holder !== undefined && !this.preempt(holder, isOlder(holder.transaction, lock.transaction))) {
+        if (obstacle === undefined) this.#waits.set(lock, { key, obstacle: holder });
         obstacle ??= holder;
         continue;
       }
@@ -156,7 +165,6 @@ export class LockTable {
   wait(lock: SlotLock, obstacle: SlotLock): Promise<WaitOutcome> {
     const isSafe = obstacle.written !== undefined || isOlder(obstacle.transaction, lock.transaction);
     assert(isSafe || this.#olderWaits, 'a transaction waits only for an older or a prepared one');
-    this.#obstacles.set(lock, obstacle);
     return obstacle.queue.wait(lock.transaction.stamp, lock);
   }
 
@@ -174,17 +182,36 @@ export class LockTable {
       assert(byKey.get(key) === lock, 'a key has at most one lock');
       byKey.delete(key);
     }
-    this.#obstacles.get(lock)?.queue.withdraw(lock);
-    this.#obstacles.delete(lock);
+    this.#waits.get(lock)?.obstacle.queue.withdraw(lock);
+    this.#waits.delete(lock);
     byTransaction.delete(lock.transaction.id);
     if (byTransaction.size === 0) this.#slots.delete(lock.slot);
+    this.#passWaitersOn(lock);
     lock.queue.update('ended');
     this.#onChange();
+  }
+
+  #passWaitersOn(ended: SlotLock): void {
+    const oldestByKey = new Map<string, SlotLock>();
+    for (const lock of ended.queue.owners().sort((a, b) => compareAges(a.transaction, b.transaction))) {
+      const wait = this.#waits.get(lock);
+      if (wait?.obstacle !== ended) continue;
+      const oldest = oldestByKey.get(wait.key);
+      if (oldest === undefined) oldestByKey.set(wait.key, lock);
+      else if (isOlder(oldest.transaction, lock.transaction)) {
+        wait.obstacle = oldest;
+        ended.queue.withdraw(lock, oldest.queue);
+      }
+    }
   }
 }
 
 /** False for two attempts with one age, so a new attempt does not wait for the locks of an aborted one. */
-function isOlder({ stamp, request }: TransactionInfo, other: TransactionInfo): boolean {
+function isOlder(one: TransactionInfo, other: TransactionInfo): boolean {
+  return compareAges(one, other) < 0;
+}
+
+function compareAges({ stamp, request }: TransactionInfo, other: TransactionInfo): number {
   const { node, boot, count } = other.request;
-  return (stamp - other.stamp || request.node - node || request.boot - boot || request.count - count) < 0;
+  return stamp - other.stamp || request.node - node || request.boot - boot || request.count - count;
 }
