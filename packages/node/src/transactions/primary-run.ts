@@ -169,8 +169,8 @@ export class PrimaryRun {
 
   /** Returns the command to its sender, because this node's term has ended. */
   abandon(): void {
-    // The sender need not treat a command without a transaction as a retry, whose outcome could become unknown.
-    this.#end(this.#records === undefined ? 'elsewhere' : 'left');
+    // `left` makes it a retry, whose outcome is unknown if it is older than the next leader's request log.
+    this.#end(this.#isLogged ? 'left' : 'elsewhere');
   }
 
   /** Call when the sender's connection has closed. A command that is running continues, so that a retry can join it. */
