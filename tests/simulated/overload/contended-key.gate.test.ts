@@ -6,7 +6,7 @@ import { MOMENT_MS, TransactionRing } from '@torc/sim/workloads/transaction-ring
 
 const transfer = (from: string, to: string) => ['MULTI', `DECR ${from}`, `INCR ${to}`, 'EXEC'];
 
-it('the excess waits without locks and without delaying other keys, and then succeeds', async () => {
+it('the excess waits without locks and without delaying other keys, and then succeeds', async (t) => {
   const ring = await new TransactionRing(1, []).start();
   const { x, y, z } = ring.keys;
   ring.hold('prepare', y);
@@ -19,9 +19,12 @@ it('the excess waits without locks and without delaying other keys, and then suc
   assert.match((await ring.begin(ring.bystander, ...transfer(`${x}19`, z))).text ?? 'no reply', /-1/);
   const pipeline = Array.from({ length: 200 }, (_, at) => `SET ${z}${at} v`);
   assert.equal((await ring.begin(ring.bystander, ...pipeline)).text, 'OK');
+  const { table } = ring.leaderOf(y).running.transactions.state.node.recordStore.slotLocks;
+  const wait = t.mock.method(table, 'wait');
   await ring.release();
   for (const reply of pending) await ring.replyOf(reply);
   assert.equal(await ring.read(y), '300');
+  assert.ok(wait.mock.callCount() <= 300, `requests were woken in vain: they waited ${wait.mock.callCount()} times`);
 });
 
 it('a waiting request whose lock has ended, as by an abort, does not lock its key again', async (t) => {
