@@ -7,7 +7,7 @@
  */
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
 import type { ReplicationHost } from '../replication/replication-host.ts';
-import { type CommandRunner, isUnsharded, type RoutedRequest, type SlotRanges } from '../request.ts';
+import { type CommandRunner, type DeclaredKeys, isUnsharded, type RoutedRequest, type SlotRanges } from '../request.ts';
 
 const ALL_SLOTS: SlotRanges = [[0, 2 ** 32 - 1]];
 
@@ -29,6 +29,8 @@ export class HintBarrier {
   readonly #deliveries = new Map<number, Delivery>();
   /** For each partition whose oldest hint was delivered between the last two ticks, that hint's serial number. */
   readonly #delivered = new Map<number, number>();
+  /** A request behind a stuck hint is examined in every turn, but decoded only once. */
+  readonly #declaredKeys = new WeakMap<RoutedRequest, DeclaredKeys | undefined>();
 
   constructor(deps: HintBarrierDeps) {
     this.#deps = deps;
@@ -76,6 +78,11 @@ export class HintBarrier {
     return !this.isStuck(partition) || this.#mayUseHintedKey(request);
   }
 
+  /** Whether the request may use keys that it does not name, as a script does. */
+  mayUseOtherKeys(request: RoutedRequest): boolean {
+    return this.#declaredKeysOf(request)?.areAll !== true;
+  }
+
   /** The slots that a command across slots must not use yet, because of the hints up to this serial number. */
   blockedSlots(serial: number): SlotRanges {
     const { leadership, partitions, hintCount } = this.#deps.leaders;
@@ -104,12 +111,18 @@ export class HintBarrier {
     return [first, last];
   }
 
-  #mayUseHintedKey({ body, partition }: RoutedRequest): boolean {
+  #declaredKeysOf(request: RoutedRequest): DeclaredKeys | undefined {
+    if (request.body.length > 0 && !this.#declaredKeys.has(request))
+      this.#declaredKeys.set(request, this.#deps.runner().declaredKeys(request.body));
+    return this.#declaredKeys.get(request);
+  }
+
+  #mayUseHintedKey(request: RoutedRequest): boolean {
     const { hinted } = this.#deps.leaders.store;
-    const declared = body.length === 0 ? undefined : this.#deps.runner().declaredKeys(body);
+    const declared = this.#declaredKeysOf(request);
     if (declared === undefined) return true;
     if (declared.areAll) return declared.keys.some((key) => hinted.recordOf(key) !== undefined);
     // A command that leaves its slot is returned, and is sent again with `blockedSlots`.
-    return isUnsharded(partition) || declared.keys.some(({ position }) => hinted.hasSlot(slotOf(position)));
+    return isUnsharded(request.partition) || declared.keys.some(({ position }) => hinted.hasSlot(slotOf(position)));
   }
 }

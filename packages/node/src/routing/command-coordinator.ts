@@ -339,6 +339,12 @@ export class CommandCoordinator {
     this.#filterHeld(partition, (request, isFirst) => isFirst && this.#sendToLeader(request));
   }
 
+  /** Call when replication has restarted, which numbers the hints anew. */
+  onRestart(): void {
+    const { serial } = this.#deps.hints;
+    this.#open.forEach((request) => (request.afterHint = serial));
+  }
+
   onSplit(partitionOf: (rangeId: number) => number | undefined): void {
     const held = [...this.held.values()].flat();
     this.held.clear();
@@ -417,9 +423,15 @@ export class CommandCoordinator {
   #filterHeld(partition: number, tryRelease: (request: RoutedRequest, isFirst: boolean) => boolean): void {
     const held = this.held.get(partition) ?? [];
     this.held.delete(partition);
-    const isStuck = this.#deps.hints.isStuck(partition);
-    for (const request of held)
-      if (!request.isFinished && !tryRelease(request, isStuck || this.#isFirstInQueue(request))) this.#hold(request);
+    const { hints } = this.#deps;
+    // A pipeline's commands must not bypass its script, which may write their keys.
+    const blockedClients = hints.isStuck(partition) ? new Set<number>() : undefined;
+    for (const request of held) {
+      const mayBypass = blockedClients?.has(request.client) === false;
+      if (request.isFinished || tryRelease(request, mayBypass || this.#isFirstInQueue(request))) continue;
+      this.#hold(request);
+      if (mayBypass && request.client !== 0 && hints.mayUseOtherKeys(request)) blockedClients.add(request.client);
+    }
   }
 
   #isFirstInQueue({ partition, role }: RoutedRequest): boolean {
@@ -572,7 +584,7 @@ export class CommandCoordinator {
     const attemptMs = request.at === undefined ? 0 : nowMs - (request.beginByMs - request.withinMs);
     const hasWaited = this.#leaderTimeout.awakeMs - request.progressMs >= LEADER_WAIT_MS;
     if (hasWaited && this.#findsNoLeader(request)) this.#outages.add(routes.replicasOf(request.partition), nowMs);
-    if (request.role === 'cross-slot' && attemptMs >= LEADER_WAIT_MS)
+    if (request.role === 'cross-slot' && !request.isRetry && attemptMs >= LEADER_WAIT_MS)
       this.#stuckSlots.add(this.#slotsOf(request), nowMs);
   }
 
@@ -651,7 +663,9 @@ export class CommandCoordinator {
   #onLate(request: RoutedRequest): void {
     if (request.lateCount >= MAX_HOPS || !isClientCommand(request) || this.#ignoresLoad) return;
     request.lateCount += 1;
-    this.#renew(request, this.#deps.clock.monotonicMs());
+    // A write can become a hint only after that time, which must therefore end before its deadline.
+    const neededMs = request.mayRunLeaderless ? LEADER_WAIT_MS * (2 ** request.lateCount + 1) : 0;
+    this.#renew(request, this.#deps.clock.monotonicMs(), Math.max(request.timeoutMs, neededMs));
   }
 
   /** Renews a command if older work for its leader has finished since the last tick. */

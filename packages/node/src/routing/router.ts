@@ -354,6 +354,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   onRestart(): void {
     this.local.use(this.#deps.leaders.leadership);
+    this.#coordinator.onRestart();
     this.#executor.returnAllToSenders();
     this.#deps.transactions().onTermEnd(() => true);
   }

@@ -3,7 +3,8 @@
  * one on the node, and room in the `transactions` stage of the work memory. Keys have few places, because competitors
  * for a lock are asked for their status and woken at every release, so hundreds leave no time for any to commit.
  *
- * 1. A command gets all of these at once. While it waits it holds none of them and no lock, so it cannot deadlock.
+ * 1. A waiting command holds no lock, no memory and no place on the node, so it cannot deadlock. It takes its places
+ *    on keys before it waits for the node. All waiters of a key would otherwise move on to the node, and back.
  * 2. It waits for one exhausted resource at a time, in the order of arrival, and delays only that resource's users.
  * 3. It does not wait twice for a key, because two busy keys may never have room at the same moment. A key can
  *    therefore exceed its limit by the commands that other resources admit.
@@ -116,7 +117,8 @@ export class AdmissionQueue {
     assert(this.#node.holders.has(ticket), 'only an admitted command uses memory');
     memory.set(Math.max(bytes, ticket.claimedBytes));
     if (memory.bytes < beforeBytes) this.#wake(this.#memory);
-    if (memory.bytes <= beforeBytes || memory.mayGrow) return true;
+    const wouldOvertake = beforeBytes === 0 && this.#memory.positionOf(ticket) > 0;
+    if (memory.bytes <= beforeBytes || (memory.mayGrow && !wouldOvertake)) return true;
     ticket.claimedBytes = bytes;
     memory.set(beforeBytes);
     return false;
@@ -124,7 +126,10 @@ export class AdmissionQueue {
 
   /** Returns the last time at which a command succeeded that this one had to wait for, or `-Infinity`. */
   progressMsOf({ progressMs, wait }: AdmissionTicket): number {
-    return Math.max(progressMs, wait?.resource.progressMs ?? -Infinity);
+    if (wait === undefined) return progressMs;
+    // The holders of a key may themselves be waiting for the node.
+    const [holder] = wait.resource.holders;
+    return Math.max(progressMs, wait.resource.progressMs, holder?.wait?.resource.progressMs ?? -Infinity);
   }
 
   /** Records the progress for the waiters, and frees the keys. The command keeps its memory until it leaves. */
@@ -174,9 +179,7 @@ export class AdmissionQueue {
   #wake(resource: Resource): void {
     const { waiters } = resource;
     for (let first = waiters[0]; first !== undefined && !this.#blocks(resource, first); first = waiters[0]) {
-      // The node has so many places that its waiters would flood a key if they kept their turns.
-      if (resource === this.#node) first.wait?.passed.clear();
-      else first.wait?.passed.add(resource);
+      first.wait?.passed.add(resource);
       const obstacle = this.#obstacleOf(first);
       const wait = this.#dequeue(first);
       if (obstacle === undefined) {
@@ -189,7 +192,7 @@ export class AdmissionQueue {
   #obstacleOf(ticket: AdmissionTicket): Resource | undefined {
     for (const key of ticket.keys) {
       const resource = this.#keys.get(key);
-      if (resource === undefined || ticket.wait?.passed.has(resource) === true) continue;
+      if (resource === undefined || resource.holders.has(ticket) || ticket.wait?.passed.has(resource) === true) continue;
       if (this.#blocks(resource, ticket)) return resource;
     }
     if (ticket.claimedBytes > 0 && this.#blocks(this.#memory, ticket)) return this.#memory;
@@ -217,7 +220,8 @@ export class AdmissionQueue {
   }
 
   #enqueue(ticket: AdmissionTicket, wait: Wait): void {
-    assert(ticket.memory.bytes === 0 && !this.#node.holders.has(ticket), 'a waiting command holds nothing');
+    assert(ticket.memory.bytes === 0 && !this.#node.holders.has(ticket), 'a waiting command holds only keys');
+    if (wait.resource === this.#node) for (const key of ticket.keys) this.#takePlace(ticket, key);
     wait.resource.waiters.splice(wait.resource.positionOf(ticket), 0, ticket);
     ticket.state = 'waiting';
     ticket.wait = wait;

@@ -76,6 +76,9 @@ export interface PrimaryRunDeps {
   onEnd(run: PrimaryRun): void;
 }
 
+/** Thousands of commands may wait for admission. Their reports only need to renew the senders' deadlines. */
+const WAITER_REPORT_MS = 10 * CHECK_INTERVAL_MS;
+
 export class PrimaryRun {
   /** The latest attempt of the sender. A retry replaces it. */
   request: ForwardedRequest;
@@ -91,6 +94,7 @@ export class PrimaryRun {
   #beganMs: number;
   /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
   #waitingSinceMs: number | undefined;
+  #reportedMs = -Infinity;
   #isPaused = false;
   #isLarge: boolean;
   #isLogged = false;
@@ -142,8 +146,11 @@ export class PrimaryRun {
     }
   }
 
-  /** Enforces the deadline, and tells the sender that the command is in progress. Call it regularly. */
-  check(nowMs: number): void {
+  /**
+   * Enforces the deadline, and tells the sender that the command is in progress. Call it regularly. `informed` collects
+   * the senders that have had a report in this round, and so know that this node is alive.
+   */
+  check(nowMs: number, informed: Set<number>): void {
     if (this.#ticket.state === 'waiting' && !this.#isAwaited()) return this.#withdraw();
     if (this.#isPaused) this.#beganMs = nowMs;
     const leaderlessSlot = this.#findLeaderlessSlot();
@@ -153,7 +160,7 @@ export class PrimaryRun {
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : undefined;
     const deadlineMs = Math.min(this.#deadlineMs(), (this.#waitingSinceMs ?? nowMs) + DEADLINE_MS.short);
     if (nowMs >= deadlineMs) return this.#isLogged ? this.#end('unknown') : this.#refuse(this.#timeout());
-    this.request.reportRunning();
+    this.#report(nowMs, informed);
     if (this.#records === undefined) return;
     const { transaction } = this.#records;
     transaction.isBusy = this.#command.isBusy;
@@ -165,6 +172,15 @@ export class PrimaryRun {
       // The command waits for a worker, which may be busy with other keys.
       this.#deps.admission.stall(this.#ticket);
     }
+  }
+
+  #report(nowMs: number, informed: Set<number>): void {
+    const { request } = this;
+    const isRecent = nowMs - this.#reportedMs < WAITER_REPORT_MS;
+    if (isRecent && this.#ticket.state === 'waiting' && informed.has(request.node)) return;
+    this.#reportedMs = nowMs;
+    informed.add(request.node);
+    request.reportRunning();
   }
 
   /** Returns the command to its sender, because this node's term has ended. */

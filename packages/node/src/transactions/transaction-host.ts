@@ -233,7 +233,8 @@ export class TransactionHost implements TransactionHandler {
       this.#timer = undefined;
       for (const [partition, { isInDoubt }] of node.recordStore.slotLocks.unloaded)
         if (isInDoubt) this.#load(partition);
-      for (const run of this.#runs.values()) run.check(clock.monotonicMs());
+      const informed = new Set<number>();
+      for (const run of this.#runs.values()) run.check(clock.monotonicMs(), informed);
       assert(this.#runs.size > 0 || admission.isEmpty, 'a command that has ended keeps no place and no memory');
       resolver.check();
       this.rates.sample(clock.monotonicMs());

@@ -83,3 +83,22 @@ test('a full queue refuses only new commands on its key', () => {
   assert.equal(enter('b').state, 'admitted');
   for (const ticket of running) assert.notEqual(queue.enter(ticket), 'overflow');
 });
+
+test('while the node is full, a free place on a key moves only one waiter, and the others see the progress', () => {
+  const { queue, enter, enterMany, fill } = setUp();
+  const [running, other] = [fill('a'), enter('b')];
+  enterMany(MAX_RUNNING_COMMANDS);
+  const last = enterMany(10, 'a').at(-1) as AdmissionTicket;
+  for (const ticket of running) queue.succeed(ticket, 1);
+  assert.equal(last.wait?.resource.waiters.length, 10 - MAX_COMPETITORS_PER_KEY);
+  queue.succeed(other, 2);
+  assert.equal(queue.progressMsOf(last), 2);
+});
+
+test('a new command takes no memory while an older one waits for it', () => {
+  const { queue, enter } = setUp();
+  const [first, large] = [enter(), enter()];
+  assert.deepEqual([queue.resize(first, 60), queue.resize(large, 60)], [true, false]);
+  void queue.enter(large);
+  assert.equal(queue.resize(enter(), 10), false);
+});
