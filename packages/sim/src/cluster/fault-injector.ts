@@ -158,9 +158,12 @@ export class FaultInjector {
    */
   #restartCrashed(): void {
     const { scheduler, members } = this.#world;
-    if (this.#isHealed) return;
+    if (this.#isHealed && this.#overloads?.isActive !== true) return;
     for (const member of members) {
-      if (member.disk.crashed === undefined) continue;
+      // The loss of a disk lasts until its replicas are rebuilt.
+      if (this.#overloads?.isActive === true && !isMemberFullyRecovered(member.member))
+        this.#disturbedAtMs = scheduler.nowMs();
+      if (this.#isHealed || member.disk.crashed === undefined) continue;
       this.#unsettle(RECONNECT_MS);
       member.revive(this.#random.pick<'process' | UnsyncedDataLossMode>(['process', 'random', 'dropped', 'torn-last']));
       void member.start();
