@@ -6,8 +6,8 @@ import type { LoadConnection } from '../src/overload/load-connection.ts';
 import type { Workload } from '../src/overload/workload.ts';
 import { HotKeyTransfers, PlainWrites } from '../src/overload/write-workloads.ts';
 
-function answering(error?: string): LoadConnection {
-  return { send: () => Promise.resolve({ replies: [], error }) } as unknown as LoadConnection;
+function answering(code?: string): LoadConnection {
+  return { send: () => Promise.resolve({ replies: [], error: code }) } as unknown as LoadConnection;
 }
 
 async function accepts(workload: Workload, ...stored: number[]): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** An overloaded ring keeps most of its throughput, and recovers. `npm run bugs` shows that the checker can fail. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { servedPerSecond } from '@torc/sim/checkers/liveness';
+import { stabilityViolations } from '@torc/sim/overload/overload-scenario';
 import { HOT_KEY_OVERLOAD, runSimulatedOverload, WRITE_OVERLOAD } from '@torc/sim/overload/simulated-overload';
 import { SEED } from '@torc/testkit/seed';
 
@@ -9,10 +9,11 @@ for (const plan of [WRITE_OVERLOAD, { ...WRITE_OVERLOAD, isSharded: true }, HOT_
   const name = `${plan.workload}, ${plan.isSharded ? 'sharded' : 'unsharded'}`;
 
   it(`${name}: five times the capacity causes no error, election or hint`, async () => {
-    const { capacityPerSecond, overloaded, violations } = await runSimulatedOverload(SEED, [], { ...plan, factor: 5 });
-    assert.ok(overloaded.dropped > 0, 'all connections were busy');
-    assert.deepEqual([violations, overloaded.errors, overloaded.elections, overloaded.leaderless], [[], {}, 0, 0]);
-    assert.ok(servedPerSecond(overloaded) > 0.7 * capacityPerSecond, `${servedPerSecond(overloaded)} a second`);
+    // The pipelines that are half answered at the end do not count, and are two seconds of work.
+    const overloadMs = plan.workload === 'writes' ? 20_000 : plan.overloadMs;
+    const report = await runSimulatedOverload(SEED, [], { ...plan, factor: 5, overloadMs });
+    assert.ok(report.overloaded.dropped > 0, 'all connections were busy');
+    assert.deepEqual([...stabilityViolations(report), ...report.violations], []);
   });
 
   it(`${name}: the ring recovers from a restart under overload`, async () => {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RingStatus } from '@torc/node/status/ring-status';
+import type { NodeStatus } from '@torc/server/status';
 import type { Disruptions, OverloadTarget } from '@torc/sim/overload/overload-scenario';
 import { loadTargetAt } from '@torc/testkit/clients/load-target';
 import { Redis } from 'ioredis';
@@ -9,6 +10,8 @@ import { nodeArgsOf, runTorcCommand } from '../built-torc.ts';
 import { readResidentBytes } from '../counters.ts';
 import { ringNodeCommands } from '../ring.ts';
 import { freePorts, type Program, type ServerProcess, startServer } from '../server-process.ts';
+
+type MemberStatus = RingStatus & Pick<NodeStatus, 'waiting'>;
 
 const ADD_WITHIN_MS = 180_000;
 
@@ -98,10 +101,11 @@ export class ProcessRing implements AsyncDisposable {
       hints: sum(all.map(({ leaders }) => leaders?.hints)),
       locks: sum(all.flatMap(({ crossSlot }) => [crossSlot?.locks, crossSlot?.intents])),
       'commands across slots': sum(all.flatMap(({ crossSlot }) => [crossSlot?.running, crossSlot?.waiting])),
+      'waiting commands': sum(all.flatMap(({ waiting = {} }) => Object.values(waiting))),
     };
   }
 
-  async #statuses(): Promise<RingStatus[]> {
+  async #statuses(): Promise<MemberStatus[]> {
     await this.#restarted;
     return Promise.all(this.#members.map(statusOf));
   }
@@ -111,8 +115,9 @@ function sum(counts: readonly (number | undefined)[]): number {
   return counts.reduce<number>((total, count = 0) => total + count, 0);
 }
 
-async function statusOf({ port }: ServerProcess): Promise<RingStatus> {
+async function statusOf({ port }: ServerProcess): Promise<MemberStatus> {
   const client = new Redis({ host: '127.0.0.1', port, enableReadyCheck: false, disableClientInfo: true });
   const text = await client.call('TORC.STATUS').finally(() => client.disconnect());
-  return (JSON.parse(text as string) as { ring: RingStatus }).ring;
+  const { ring, waiting = {} } = JSON.parse(text as string) as NodeStatus;
+  return { ...(ring as RingStatus), waiting };
 }

@@ -33,5 +33,8 @@ export function leftoversOf({ members }: ClusterWorld): RecoveryObservation['lef
     locks: total(({ transactions }) => transactions.state.node.recordStore.slotLocks.table.all.size),
     'commands across slots': total(({ transactions }) => transactions.state.commandCount),
     'routed commands': total(({ router }) => router.open),
+    'waiting commands': members
+      .flatMap(({ server }) => Object.values(server?.resp.info.waitingCommands() ?? {}))
+      .reduce((sum, count) => sum + count, 0),
   };
 }
