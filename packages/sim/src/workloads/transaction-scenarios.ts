@@ -281,14 +281,16 @@ const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
   },
 
   async 'all workers wait for a command that needs one'(ring, { x, y, z }) {
-    const script = `redis.call('KEYS', 'none') return redis.call('INCR', '${y}')`;
+    const script = "redis.call('KEYS', 'none') return redis.call('INCR', ARGV[1])";
+    // Each worker waits for a different key. With one key, the last script would wait for admission instead.
+    const keys = Array.from({ length: MAX_KEY_LOCKS }, (_, n) => `${y}${n}`);
     ring.hold('acquire', z);
-    await ring.begin(ring.bystander, ['EVAL', script, '3', x, y, z]);
-    for (let n = 0; n < MAX_KEY_LOCKS; n += 1) ring.send(ring.bystander, ['EVAL', script, '1', `${x}${n}`]);
+    await ring.begin(ring.bystander, ['EVAL', script, String(keys.length + 2), x, z, ...keys, x]);
+    for (const [n, key] of keys.entries()) ring.send(ring.bystander, ['EVAL', script, '1', `${x}${n}`, key]);
     await ring.world.pass(500);
     await ring.release();
     await ring.world.pass(1000);
-    ring.expect('the number of finished scripts', await ring.read(y), String(MAX_KEY_LOCKS + 1));
+    ring.expect('the result', await ring.read(x, ...keys), `1${' 1'.repeat(keys.length)}`);
   },
 
   async 'a database with an intent is flushed'(ring, { x }) {
