@@ -342,8 +342,9 @@ export class CatchUpSender implements CatchUpDriver {
         if (changes === undefined || (stream.sizeBytes > 0 && stream.sizeBytes + changes.length > options.messageBytes))
           break;
         tail.pop();
-        if (changes.length === 0) continue;
-        stream.addEntry(partition, byteRangeOfRecordChanges(changes));
+        if (changes.length > 0) stream.addEntry(partition, byteRangeOfRecordChanges(changes));
+        // A key from before a split may yield no entry, but the follower still needs a message to acknowledge.
+        else stream.forceSend();
         this.#onSent(stream, partition, progress, tail.length === 0);
       }
       return;

@@ -205,6 +205,7 @@ export class PartitionRecordAccess {
       await this.#engine.load(keys, view);
       if (keys.length < LOADED_KEYS) return;
       for (const key of keys) {
+        sizeBytes += key.end - key.start;
         if (this.#engine.withLoaded(() => this.#engine.readStored(key, view))) sizeBytes += view.end - view.start;
       }
     }
