@@ -8,7 +8,8 @@
  *    of the queue. Its reservation thus at least doubles each time, and it cannot starve.
  * 3. A reservation lasts for one event-loop turn, and during the command's disk reads. It cannot leak if the command's
  *    client has left.
- * 4. A command that overtakes others in a full stage is admitted only for the size that it has reached so far.
+ * 4. A command that overtakes others in a full stage is admitted only for the size that it has reached so far,
+ *    or has reserved. It is checked again after every further `largeBytes`.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Engine } from '@torc/storage/engine';
@@ -33,6 +34,10 @@ export class Reservation {
     this.#clock = clock;
     this.#holding = holding;
     this.#endAtTurnEnd();
+  }
+
+  get heldBytes(): number {
+    return this.#holding.bytes;
   }
 
   /** The size that the command may use, or 0 once the reservation has ended. */
@@ -121,11 +126,12 @@ export class RunSizeMeter {
 
   /** Waits for a reservation for the command that has just been abandoned. */
   reserve(): Promise<Reservation> {
+    const sizeBytes = Math.max(this.#bytes, 2 * (this.reservation?.heldBytes ?? 0));
     this.reservation?.release();
     return new Promise((resolve) => {
       const wake = (holding: MemoryHolding): void =>
         resolve(new Reservation(this.#clock, holding, this.#isOvertaking(holding.bytes)));
-      this.#memory.reserve(this.#work(), this.#bytes, wake);
+      this.#memory.reserve(this.#work(sizeBytes), sizeBytes, wake);
     });
   }
 
@@ -133,8 +139,9 @@ export class RunSizeMeter {
     // Background work calls `add` outside any command. Its bytes are dropped here, before the count grows too large.
     if (this.#limitBytes === UNLIMITED_BYTES) this.#bytes = 0;
     else if (this.#hasWritten) this.exempt();
-    else if (!this.#memory.admits(this.#work())) throw new Restart({ kind: 'memory' });
-    else if (!this.#isOvertaking(0)) this.exempt();
+    else if (!this.#memory.admits(this.#work(this.#bytes))) throw new Restart({ kind: 'memory' });
+    else if (this.#isOvertaking(0)) this.#limitBytes = this.#bytes + this.#memory.largeBytes;
+    else this.exempt();
   }
 
   /** Whether a stage was full before `reservedBytes` were reserved. */
@@ -143,13 +150,15 @@ export class RunSizeMeter {
     return execution.excessBytes >= reservedBytes || output.isFull;
   }
 
-  #work(): LargeWork {
+  /** Describes the command at `sizeBytes`, assuming that it keeps its ratio of reads to writes. */
+  #work(sizeBytes: number): LargeWork {
     return {
       stage: this.#memory.execution,
       mayWrite: this.#mayWrite,
       hasWaited: this.reservation !== undefined,
-      sizeBytes: this.#bytes,
-      writtenBytes: this.#writtenBytes,
+      sizeBytes,
+      writtenBytes: this.#writtenBytes * (sizeBytes / this.#bytes),
+      heldBytes: this.reservation?.heldBytes ?? 0,
     };
   }
 

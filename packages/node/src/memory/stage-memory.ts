@@ -8,8 +8,14 @@ const EVICTION_EXEMPT_BYTES: number = 16 * 1024;
 /** Small work cannot give a client this much, so the memory of such a client has been admitted. */
 const ADMITTED_CLIENT_BYTES: number = 8 * 1024 * 1024;
 
-/** The most by which overtaking work may exceed the share of a stage. It is well below the evictor's limit. */
+/** The maximum room for overtaking work above the share of a stage. */
 const MAX_RESERVE_BYTES: number = 48 * 1024 * 1024;
+
+/**
+ * Very large replies exceed the share without overtaking, so this much of them is not charged to the reserve. The sum
+ * of both limits must stay below the evictor's `MAX_EXCESS_BYTES`.
+ */
+const MAX_UNCHARGED_BYTES: number = 32 * 1024 * 1024;
 
 /** Work stops overtaking once work of a similar or smaller size holds this fraction of the reserve. */
 const SIMILAR_WORK_SHARE = 0.25;
@@ -38,8 +44,8 @@ export class StageMemory {
   readonly #evictor: StalledClientEvictor;
   /** The large holdings that are still growing, oldest first. */
   readonly #growing = new Set<MemoryHolding>();
-  /** The total of the large holdings in each size class, without slow uploads. */
-  readonly #bytesBySizeClass = new Float64Array(33);
+  /** The total of the large holdings in each size class and all smaller ones, without slow uploads. */
+  readonly #bytesUpToSizeClass = new Float64Array(34);
 
   constructor(maxBytes: number, deps: StageMemoryDeps) {
     this.maxBytes = maxBytes;
@@ -83,15 +89,18 @@ export class StageMemory {
 
   /**
    * Whether work of this size may proceed although the stage is full, because much larger work or slow uploads have
-   * filled it. Overtaking work cannot keep the stage full by itself, so the waiting work does not starve.
-   * `heldBytes` is the large holding that the work already has.
+   * filled it. `heldBytes` is the large holding that the work already has.
    */
   mayOvertake(sizeBytes: number, heldBytes = 0): boolean {
     const reserveBytes = Math.min(this.maxBytes, MAX_RESERVE_BYTES);
-    if (this.excessBytes - (this.oldestGrowing?.bytes ?? 0) + sizeBytes - heldBytes > reserveBytes) return false;
     // The next class is included, because work may hold twice its size.
-    const similar = this.#bytesBySizeClass.subarray(0, sizeClassOf(sizeBytes) + 2);
-    return similar.reduce((sum, bytes) => sum + bytes, 0) - heldBytes < reserveBytes * SIMILAR_WORK_SHARE;
+    const similarBytes = (this.#bytesUpToSizeClass[sizeClassOf(sizeBytes) + 1] as number) - heldBytes;
+    if (similarBytes >= reserveBytes * SIMILAR_WORK_SHARE) return false;
+    // New work overtakes only if the stage is full even without similar work. Otherwise a stream of it could keep the
+    // stage full, and starve the waiters.
+    if (heldBytes === 0 && similarBytes > this.excessBytes) return false;
+    const unchargedBytes = (this.oldestGrowing?.bytes ?? 0) + Math.min(this.admittedBytes, MAX_UNCHARGED_BYTES);
+    return this.excessBytes - unchargedBytes + sizeBytes - heldBytes <= reserveBytes;
   }
 
   /** @internal */
@@ -102,8 +111,8 @@ export class StageMemory {
 
   #countInSizeClass(bytes: number, sign: 1 | -1): void {
     if (!this.isLarge(bytes)) return;
-    const sizeClass = sizeClassOf(bytes);
-    this.#bytesBySizeClass[sizeClass] = (this.#bytesBySizeClass[sizeClass] as number) + sign * bytes;
+    const totals = this.#bytesUpToSizeClass;
+    for (let i = sizeClassOf(bytes); i < totals.length; i += 1) totals[i] = (totals[i] as number) + sign * bytes;
   }
 
   /** @internal */

@@ -69,6 +69,8 @@ export interface LargeWork {
   readonly sizeBytes?: number | undefined;
   /** The part of a command's size that it writes, which needs no room in `output`. */
   readonly writtenBytes?: number;
+  /** The part of the size that is already reserved in the stage. */
+  readonly heldBytes?: number;
 }
 
 interface Waiter extends Omit<LargeWork, 'hasWaited'> {
@@ -176,8 +178,9 @@ export class WorkMemory {
   }
 
   /** A command's reply may end up in `output`, so executing it needs room there too. */
-  #hasRoom({ stage, sizeBytes = Number.POSITIVE_INFINITY, writtenBytes = 0 }: Omit<LargeWork, 'hasWaited'>): boolean {
-    if (stage.isFull && !stage.mayOvertake(sizeBytes)) return false;
+  #hasRoom(work: Omit<LargeWork, 'hasWaited'>): boolean {
+    const { stage, sizeBytes = Number.POSITIVE_INFINITY, writtenBytes = 0, heldBytes } = work;
+    if (stage.isFull && !stage.mayOvertake(sizeBytes, heldBytes)) return false;
     if (stage !== this.execution || !this.output.isFull) return true;
     const replyBytes = sizeBytes - writtenBytes;
     return replyBytes <= this.largeBytes || this.output.mayOvertake(replyBytes);
