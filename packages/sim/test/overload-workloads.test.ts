@@ -1,10 +1,10 @@
 /** The workloads of an overload detect stored data that contradicts their replies. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { JobQueue } from '../src/overload/job-queue.ts';
-import type { LoadConnection } from '../src/overload/load-connection.ts';
-import type { Workload } from '../src/overload/workload.ts';
-import { HotKeyTransfers, PlainWrites } from '../src/overload/write-workloads.ts';
+import { JobQueue } from '../src/load/job-queue.ts';
+import type { LoadConnection } from '../src/load/load-connection.ts';
+import type { Workload } from '../src/load/workload.ts';
+import { HotKeyTransfers, PlainWrites } from '../src/load/write-workloads.ts';
 
 function answering(code?: string): LoadConnection {
   return { send: () => Promise.resolve({ replies: [], error: code }) } as unknown as LoadConnection;

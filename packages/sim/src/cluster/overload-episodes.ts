@@ -4,10 +4,10 @@
  * load. The recovery is judged if the other faults leave the ring alone for long enough.
  */
 import { livenessViolations, RECOVERY_MS, requestErrors, servedPerSecond } from '../checkers/liveness.ts';
-import { OpenLoopLoad } from '../overload/open-loop-load.ts';
-import { leftoversOf, loadTargetOf } from '../overload/simulated-target.ts';
-import { storedDataViolations, type Workload } from '../overload/workload.ts';
-import { HotKeyTransfers, PlainWrites } from '../overload/write-workloads.ts';
+import { OpenLoopLoad } from '../load/open-loop-load.ts';
+import { leftoversOf, loadTargetOf } from './load-target.ts';
+import { storedDataViolations, type Workload } from '../load/workload.ts';
+import { HotKeyTransfers, PlainWrites } from '../load/write-workloads.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { CpuCosts } from './cpu-costs.ts';

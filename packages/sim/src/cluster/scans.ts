@@ -5,7 +5,7 @@
 import type { Reply } from '@torc/wire/resp/reply';
 import { isCollectionKey } from './collections/key-names.ts';
 import { CACHED_KEY_PREFIX } from './tracking/cached-keys.ts';
-import { LOAD_KEY_PREFIX } from '../overload/write-workloads.ts';
+import { LOAD_KEY_PREFIX } from '../load/write-workloads.ts';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
 import {

@@ -10,11 +10,11 @@ import {
   requestErrors,
   servedPerSecond,
 } from '../checkers/liveness.ts';
-import { JobQueue } from './job-queue.ts';
-import type { LoadTarget } from './load-connection.ts';
-import { OpenLoopLoad } from './open-loop-load.ts';
-import { storedDataViolations, type Workload } from './workload.ts';
-import { BystanderIncrements, HotKeyTransfers, PlainWrites } from './write-workloads.ts';
+import { JobQueue } from '../load/job-queue.ts';
+import type { LoadTarget } from '../load/load-connection.ts';
+import { OpenLoopLoad } from '../load/open-loop-load.ts';
+import { storedDataViolations, type Workload } from '../load/workload.ts';
+import { BystanderIncrements, HotKeyTransfers, PlainWrites } from '../load/write-workloads.ts';
 
 export const OVERLOAD_WORKLOADS = ['writes', 'hot-key', 'job-queue'] as const;
 

@@ -16,7 +16,7 @@ import {
   OverloadScenario,
   type OverloadTarget,
 } from './overload-scenario.ts';
-import { leftoversOf, loadTargetOf } from './simulated-target.ts';
+import { leftoversOf, loadTargetOf } from '../cluster/load-target.ts';
 
 /** These costs are not calibrated. They are high, so that a short simulation can overload the ring. */
 const SLOW_CPU: CpuCosts = { routeMs: 0.1, runMs: 0.2, hintMs: 0.3, messageMs: 0.1, byteMs: 0.001 };

@@ -1,7 +1,7 @@
 /** Connects the simulator's open-loop loads to real nodes on this machine. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createDialer } from '@torc/client/socket';
-import type { LoadTarget } from '@torc/sim/overload/load-connection';
+import type { LoadTarget } from '@torc/sim/load/load-connection';
 
 export function loadTargetAt(ports: readonly number[]): LoadTarget {
   const dial = createDialer(undefined, new Uint8Array(64 * 1024));

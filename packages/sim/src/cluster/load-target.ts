@@ -1,10 +1,10 @@
 /** Connects loads to a simulated ring, and counts the work in its members. */
 import type { RingMember } from '@torc/node/member';
 import type { RecoveryObservation } from '../checkers/liveness.ts';
-import type { ClusterWorld } from '../cluster/cluster-world.ts';
-import { SimSocket } from '../cluster/member-resp-server.ts';
-import type { SimMember } from '../cluster/sim-member.ts';
-import type { LoadTarget } from './load-connection.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import { SimSocket } from './member-resp-server.ts';
+import type { SimMember } from './sim-member.ts';
+import type { LoadTarget } from '../load/load-connection.ts';
 
 export function loadTargetOf(world: ClusterWorld): LoadTarget {
   return {
