@@ -4,7 +4,8 @@
  * 1. A leader must hand over when its node is stopping or its replica is damaged.
  * 2. If a majority of the replicas has free disk space, one of those leads. Otherwise writes cannot commit. A replica
  *    with a full disk then leads, because it rejects writes before executing them and still serves reads.
- * 3. Leadership returns to a partition's preferred leader once that replica has been caught up for a while.
+ * 3. Leadership returns to a partition's preferred leader once that replica has been caught up for a while. It
+ *    waits while another follower is being sent pieces, because the new leader would have to compare the replicas.
  * 4. Two kinds of node take priority over the preferred leader: a node that receives nearly all client commands
  *    (`leader-colocation.ts`), and the nodes in the data centre that most writes come from
  *    (`write-origin-tracker.ts`). A node that an operator has taken out of service is the last choice.
@@ -223,6 +224,7 @@ export class HandOverScheduler {
     const known = this.#preferred.get(state);
     if (known?.stream !== stream) this.#preferred.set(state, { stream, sinceMs: nowMs });
     if (colocationNode === node) return 'never';
+    if (state.isSendingPieces) return 'later';
     return known?.stream === stream && nowMs - known.sinceMs >= CAUGHT_UP_MS ? 'gradually' : 'later';
   }
 

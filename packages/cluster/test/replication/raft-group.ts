@@ -151,6 +151,14 @@ export class RaftGroup {
     return this.#node(leader).leadership.replicasWith(0);
   }
 
+  /** Like `pass`, while the node also starts the transfers of leadership that are due. */
+  passWithHandOvers(node: number, durationMs: number): void {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += 10) {
+      this.#turn(node, (it) => it.leadership.handOvers.tick());
+      this.pass(10);
+    }
+  }
+
   handOver(from: number, to: number): void {
     this.#turn(from, (it) => it.leadership.handOver(0, to));
   }

@@ -249,6 +249,21 @@ test('pieces are sent without waiting, and a follower that rejects some of them 
   for (const key of ['a', 'b', 'c']) assert.equal(group.valueAt(2, key), group.valueAt(0, key), key);
 });
 
+test('leadership returns to the preferred replica only after the pieces for another follower have been sent', () => {
+  const group = afterLongAbsence();
+  group.handOver(0, 1);
+  group.until(() => group.serves(1));
+  group.passWithHandOvers(1, 9800);
+  group.reconnect(2);
+  group.until(() => copiedKeys(group, 1, 2).length > 0);
+  group.stalledDisks.add(2);
+  group.passWithHandOvers(1, 600);
+  assert.ok(group.serves(1));
+  group.stalledDisks.delete(2);
+  group.passWithHandOvers(1, 600);
+  assert.ok(group.serves(0));
+});
+
 test('a follower that is needed for a majority keeps its old data until it has received the whole full copy', () => {
   const group = withFollowerBeyondBacklog();
   group.isolate(1);
