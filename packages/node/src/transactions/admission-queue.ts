@@ -1,7 +1,7 @@
 /**
  * Decides when the commands across slots of a primary may take locks. A command needs a *place* on each of its keys,
  * one on the node, and room in the `transactions` stage of the work memory. Keys have few places, because competitors
- * for a lock are asked for their status and woken at every release, so hundreds leave no time for any to commit.
+ * for a lock are asked for their status and keep other keys locked, so hundreds leave no time for any to commit.
  *
  * 1. A waiting command holds no lock, no memory and no place on the node, so it cannot deadlock. It takes its places
  *    on keys before it waits for the node. All waiters of a key would otherwise move on to the node, and back.
@@ -192,7 +192,8 @@ export class AdmissionQueue {
   #obstacleOf(ticket: AdmissionTicket): Resource | undefined {
     for (const key of ticket.keys) {
       const resource = this.#keys.get(key);
-      if (resource === undefined || resource.holders.has(ticket) || ticket.wait?.passed.has(resource) === true) continue;
+      if (resource === undefined || resource.holders.has(ticket) || ticket.wait?.passed.has(resource) === true)
+        continue;
       if (this.#blocks(resource, ticket)) return resource;
     }
     if (ticket.claimedBytes > 0 && this.#blocks(this.#memory, ticket)) return this.#memory;
