@@ -95,3 +95,21 @@ it('the unsent reads of a closed connection are withdrawn, and its writes still 
   to.mock.restore();
   assert.deepEqual(await ring.pipeline(follower)('GET k'), ['1']);
 });
+
+it('a leader spreads seconds of forwarded commands over turns, and causes no hint', async (t) => {
+  const ring = await SimRing.start(SMALL);
+  const leader = ring.sim(ring.leader('k') ?? '');
+  const follower = ring.replicas('k').find((id) => id !== leader.id) ?? '';
+  await ring.pipeline(follower)('SET k v');
+  const { runner } = leader.server?.resp ?? assert.fail();
+  const run = runner.run.bind(runner);
+  t.mock.method(runner, 'run', (...args: Parameters<typeof run>) => {
+    leader.clock.compute(10);
+    return run(...args);
+  });
+  const clients = Array.from({ length: 400 }, (_, n) => send(ring, follower, n % 2 ? 'INCR n' : 'SET k v'));
+  await ring.world.until(() => clients.every(({ text }) => text !== ''), { stepMs: 100 });
+  const errors = clients.filter(({ text }) => text.startsWith('-'));
+  assert.deepEqual([errors.length, ring.node(follower).router.sloppyCommands, ring.leader('k')], [0, 0, leader.id]);
+  assert.deepEqual(await ring.pipeline(follower)('GET n'), ['200']);
+});

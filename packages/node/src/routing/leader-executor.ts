@@ -26,7 +26,7 @@ import type { NodeParts } from '../node-parts.ts';
 import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
 import type { LogBatchToReplicationAppendMap } from '../replication/log-batch-to-replication-append-map.ts';
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
-import { WaitingCommand } from '../scheduling/waiting-command.ts';
+import { waitIn, WaitingCommand } from '../scheduling/waiting-command.ts';
 import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { PartitionRoutingTable } from './partition-routing-table.ts';
@@ -72,6 +72,12 @@ interface KeptReplies {
 
 const NONE: readonly Quorum[] = [];
 
+/**
+ * Once new commands have run for this long in one turn, further ones wait in the scheduler. Senders limit their
+ * commands, but only down to one for each connection. A longer turn would look like a failure.
+ */
+const MAX_TURN_MS = 150;
+
 export class LeaderExecutor implements TransactionExecutor {
   readonly expiredDeletes: ExpiredKeyDeleter;
   /** The request whose command is being executed at this moment. */
@@ -89,6 +95,7 @@ export class LeaderExecutor implements TransactionExecutor {
   readonly #repeatsScripts: boolean;
   readonly #overtakesPaused: boolean;
   readonly #dropsUnlogged: boolean;
+  #turnMs = 0;
   #tokens = 0;
 
   constructor(deps: LeaderExecutorDeps) {
@@ -140,7 +147,14 @@ export class LeaderExecutor implements TransactionExecutor {
       return nowMs;
     }
     if (request.attempt > 1 && this.#suspended.takeOver(request)) return this.#deps.node.ports.clock.monotonicMs();
-    return this.#start(request, nowMs);
+    if (this.#turnMs >= MAX_TURN_MS && request.role === 'command' && this.#mayStart(request, nowMs)) {
+      const { scheduler } = this.#deps.node;
+      this.#suspended.add(request, scheduler.newCommand().wait(waitIn(scheduler.nextTurn, undefined)));
+      return nowMs;
+    }
+    const endedMs = this.#start(request, nowMs);
+    this.#turnMs += endedMs - nowMs;
+    return endedMs;
   }
 
   /** Prepares a command to run after the one before it in its chain. Returns false if it must not run yet. */
@@ -244,6 +258,7 @@ export class LeaderExecutor implements TransactionExecutor {
    * have acknowledged them during this event-loop turn.
    */
   endTurn(nowMs: number): void {
+    this.#turnMs = 0;
     if (this.#awaitingReplicas.length === 0) return;
     const beyond = this.#awaitingReplicas;
     this.#awaitingReplicas = [];

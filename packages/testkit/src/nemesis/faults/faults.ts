@@ -65,7 +65,6 @@ const TABLE = {
   clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', reordersHints: true, inject: clock },
   overload: {
     summary: '300 clients send more than the ring can serve, for up to 20 s',
-    reordersHints: true,
     inject: overload,
   },
   'lost-disk': { summary: 'kill -9, then a restart on an empty directory', ...DISK, inject: lostDisk },
