@@ -67,7 +67,7 @@ export class OverloadEpisodes {
     const wrongData = await world.settle(
       world.slack.during(storedDataViolations(loadTargetOf(world), [this.#transfers])),
     );
-    const leftovers = await world.settle(world.slack.during(this.#leftovers()));
+    const leftovers = await world.settle(world.slack.during(this.#leftovers(true)));
     return [...wrongData, ...livenessViolations({ leftovers })].map((what) => `overload: after healing, ${what}`);
   }
 
@@ -105,7 +105,7 @@ export class OverloadEpisodes {
     const late = await load.drain(COMMAND_TIMEOUT_MS);
     // With so few requests, those in progress at the end must count too.
     const recovered = { ...counts, succeeded: counts.succeeded + late.succeeded, offeredPerSecond };
-    const leftovers = { 'unanswered requests': load.pendingCount, ...(await this.#leftovers()) };
+    const leftovers = { 'unanswered requests': load.pendingCount, ...(await this.#leftovers(false)) };
     if (!this.#host.isCalmSince(beganMs - RECOVERY_MS)) return;
     world.probe.reached('overload: recovery judged');
     for (const what of [...livenessViolations({ recovered, leftovers }), ...requestErrors(late)])
@@ -113,13 +113,13 @@ export class OverloadEpisodes {
   }
 
   /** Counts the work that stays in the ring. That is possible only while the run's other clients pause. */
-  async #leftovers(): Promise<Readonly<Record<string, number>>> {
+  async #leftovers(haveClientsEnded: boolean): Promise<Readonly<Record<string, number>>> {
     const { world } = this.#host;
     const isEmpty = (): boolean => Object.values(leftoversOf(world)).every((count) => count === 0);
     for (let waitedMs = 0; !isEmpty() && waitedMs < COMMAND_TIMEOUT_MS; waitedMs += POLL_MS) {
       await world.sleep(POLL_MS);
       // The caller has one hold, and each pending request another.
-      if (world.slack.holdCount > 1) return {};
+      if (!haveClientsEnded && world.slack.holdCount > 1) return {};
     }
     world.probe.reached('overload: leftovers judged');
     return leftoversOf(world);

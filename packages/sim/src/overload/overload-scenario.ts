@@ -159,11 +159,12 @@ export class OverloadScenario {
 /** Judges an overload without a restart or a new node, which may only slow the clients down. */
 export function stabilityViolations(report: OverloadReport): string[] {
   const share = servedPerSecond(report.overloaded) / report.capacityPerSecond;
-  const disruptions = (['overloaded', 'recovering'] as const).flatMap((name) => {
+  const disruptions = (['overloaded', 'recovering', 'recovered'] as const).flatMap((name) => {
     const { elections, leaderless, bystander } = report[name];
     return [
       ...(elections + leaderless === 0 ? [] : [`the ring had ${elections} elections and ${leaderless} hints`]),
       ...requestErrors(report[name]),
+      ...(bystander.succeeded > 0 ? [] : ['the bystander got no reply']),
       ...requestErrors(bystander).map((text) => `the bystander's ${text}`),
     ].map((text) => `while ${name}, ${text}`);
   });
