@@ -21,6 +21,7 @@ const NO_HINTS = {
   isStuck: () => false,
   hasAdvancedFor: () => false,
   blocks: () => false,
+  mayUseOtherKeys: () => false,
   blockedSlots: () => [],
 };
 
