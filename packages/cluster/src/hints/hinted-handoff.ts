@@ -28,6 +28,7 @@ import { tombstonePurgeHorizonOf, logPositionOf } from '../replication/persisted
 import type { RequestId, Hint, HintMessage, HintCommitAck } from '../replication/messages.ts';
 import { estimateMessageItemBytes } from '../replication/codec/message-size.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from '../replication/position.ts';
+import { MergeQueue } from './merge-queue.ts';
 
 /**
  * Limits on the hints that have been sent and not yet confirmed. The partitions with hints share `count` and `bytes`,
@@ -126,6 +127,7 @@ export class HintedHandoff {
   readonly #queues = new Map<number, HintQueue>();
   /** The partitions that the next delivery pass must visit, because they may have hints to send or to delete. */
   readonly #due = new Set<number>();
+  readonly #unmerged = new MergeQueue();
   readonly #onStored = new Map<string, (node: number) => void>();
   /**
    * The hybrid logical clock's value at startup. This node rejects hinted writes from peers that have older timestamps.
@@ -243,7 +245,7 @@ export class HintedHandoff {
       outbox.hints(from).kept.push(hint.id);
     }
     for (const id of kept) this.#onStored.get(requestIdText(id))?.(from);
-    for (const hint of give) this.#merge(from, hint);
+    for (const hint of give) this.#mergeSoon(from, hint);
     for (const each of taken) this.#onCommitted(each);
   }
 
@@ -255,6 +257,7 @@ export class HintedHandoff {
     const taken = new Map([...this.#queues.values()].flatMap((queue) => [...queue.taken]));
     this.#queues.clear();
     this.#due.clear();
+    this.#unmerged.clear();
     for (const held of this.#held.values()) {
       if (!this.#context.flaws.hintsNotRegrouped) held.hint = placed(held.hint);
       const [queue, at] = [this.#queueFor(held.hint), taken.get(held)];
@@ -274,6 +277,9 @@ export class HintedHandoff {
    */
   deliver(): void {
     if (this.#due.size > 0) this.#deliverDue();
+    if (this.#unmerged.isEmpty) return;
+    this.#unmerged.drain((from, hint) => this.#merge(from, hint), this.#context.hasTimeToMerge);
+    this.#context.flushSoon();
   }
 
   #deliverDue(): void {
@@ -330,7 +336,7 @@ export class HintedHandoff {
   #send(queue: HintQueue, hint: Hint): number {
     const { node, outbox } = this.#context;
     const { sentTo } = queue;
-    if (sentTo === node) this.#merge(node, hint);
+    if (sentTo === node) this.#mergeSoon(node, hint);
     else {
       const receivers = sentTo === undefined ? this.#context.replicasOf(hint.partition) : [sentTo];
       for (const receiver of receivers) outbox.hints(receiver).give.push(hint);
@@ -384,6 +390,11 @@ export class HintedHandoff {
     queue.bytes += changes.length;
     this.#due.add(partition);
     return queue;
+  }
+
+  #mergeSoon(from: number, hint: Hint): void {
+    if (this.#unmerged.isEmpty && this.#context.hasTimeToMerge()) this.#merge(from, hint);
+    else this.#unmerged.add(from, hint);
   }
 
   #merge(from: number, hint: Hint): void {

@@ -63,6 +63,12 @@ export class HintBarrier {
     return this.#deliveries.get(partition)?.isStuck === true;
   }
 
+  /** Whether the request waits for hints that are not stuck. A leader whose replies are slow has more time for them. */
+  isDeliveringFor({ afterHint, partition }: RoutedRequest): boolean {
+    const delivery = this.#deliveries.get(partition);
+    return delivery !== undefined && !delivery.isStuck && delivery.oldestSerial <= afterHint;
+  }
+
   /** Whether a hint for which the request may be waiting was delivered between the last two ticks. */
   hasAdvancedFor({ afterHint, hintDeadlineMs, partition }: RoutedRequest): boolean {
     if (hintDeadlineMs !== undefined) return [...this.#delivered.values()].some((one) => one <= afterHint);

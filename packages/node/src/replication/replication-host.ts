@@ -24,6 +24,7 @@ import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
+import { PEER_WORK_TURN_MS } from '../scheduling/turn-budget.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/message-io.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
 import { tryDecode } from '../peers/receive-message.ts';
@@ -125,6 +126,7 @@ export class ReplicationHost {
   #committedBatch = 0;
   readonly #ticker: Ticker;
   #isTurnEndScheduled = false;
+  #mergesBeganMs: number | undefined;
   /**
    * The number of the newest durable commit log batch. If `#isDurableDue` is set, it is reported to the replication
    * protocol at the end of this event-loop turn.
@@ -329,6 +331,7 @@ export class ReplicationHost {
       hasClients: (): boolean => node.pacer.ringLoad().hasClients,
       wake: (): void => this.#ticker.wake(),
       flushSoon: (): void => this.wake(),
+      hasTimeToMerge: (): boolean => this.#hasTimeToMerge(),
       busy: peers.busy,
       tables: this.transfers,
       store: this.store,
@@ -454,6 +457,13 @@ export class ReplicationHost {
     return (this.#observer?.open ?? 0) === 0 && this.#deps.peers.areAllUp(nowMs);
   }
 
+  #hasTimeToMerge(): boolean {
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#mergesBeganMs ??= nowMs;
+    this.wake();
+    return nowMs - this.#mergesBeganMs < PEER_WORK_TURN_MS;
+  }
+
   #endTurn(): void {
     this.#isTurnEndScheduled = false;
     if (this.#lifecycle.isClosed) return;
@@ -461,6 +471,7 @@ export class ReplicationHost {
     if (this.#isDurableDue) this.leadership?.durable(this.#durableBatch, nowMs);
     this.#isDurableDue = false;
     this.leadership?.hints.deliver();
+    this.#mergesBeganMs = undefined;
     this.#flush(nowMs);
     const { leadership } = this;
     // A pending change to a partition's replica list can be applied only once the running commands are committed. They

@@ -41,6 +41,7 @@ import {
   type LeaderlessRequestProgress,
   isClientCommand,
 } from '../request.ts';
+import { PEER_WORK_TURN_MS } from '../scheduling/turn-budget.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import type { RequestOutcomeMetricLabel, RequestCounts } from './request-counts.ts';
@@ -366,8 +367,7 @@ export class CommandCoordinator {
   tick(nowMs: number): void {
     const { busy, hints, node, routes } = this.#deps;
     this.#leaderTimeout.tick(nowMs);
-    // Commands must bypass stuck hints before they stop waiting for the leader.
-    hints.tick(this.#leaderTimeout.awakeMs, LEADER_WAIT_MS / 2, this.#hasRoute);
+    hints.tick(this.#leaderTimeout.awakeMs, this.#ignoresLoad ? Infinity : 2 * this.#leaderTimeout.limitMs, this.#hasRoute);
     this.#window.tick(nowMs);
     for (const request of this.#behindOtherHints.splice(0)) if (!request.isFinished) this.#start(request);
     if (this.#open.size === 0 && this.held.size === 0) return this.#oldestAnswered.clear();
@@ -403,7 +403,7 @@ export class CommandCoordinator {
 
   /** Advances the commands that were waiting for earlier ones, for hints, or for records to be fetched. */
   endTurn(nowMs: number): void {
-    for (const leaderless of this.#leaderless) leaderless.advance(nowMs);
+    if (this.#leaderless.size > 0) this.#advanceLeaderless(nowMs);
     if (this.#due.length > 0) {
       // A request that ends at once adds its successor to the list.
       for (const request of this.#due) if (!request.isFinished) this.#start(request);
@@ -413,6 +413,16 @@ export class CommandCoordinator {
     const partitions = [...this.#behindHints];
     this.#behindHints.clear();
     for (const partition of partitions) this.retryHeld(partition);
+  }
+
+  /** If a whole backlog became hints in one turn, this node and the other holders would look dead, and cause more. */
+  #advanceLeaderless(nowMs: number): void {
+    const { clock } = this.#deps;
+    const endMs = this.#ignoresLoad ? Infinity : clock.monotonicMs() + PEER_WORK_TURN_MS;
+    for (const leaderless of this.#leaderless) {
+      if (clock.monotonicMs() >= endMs) return this.#deps.wake();
+      leaderless.advance(nowMs);
+    }
   }
 
   /**
@@ -675,6 +685,11 @@ export class CommandCoordinator {
     if (haveHintsAdvanced || (this.#oldestAnswered.get(leader) ?? Infinity) < request.count)
       this.#renew(request, nowMs);
     if (haveHintsAdvanced) request.hintDeadlineMs &&= request.deadlineMs;
+    if (request.at === undefined && this.#deps.hints.isDeliveringFor(request)) {
+      // The command keeps half of its wait, in which it can bypass the hints if they turn out to be stuck.
+      request.progressMs = Math.max(request.progressMs, this.#leaderTimeout.awakeMs - LEADER_WAIT_MS / 2);
+      request.deadlineMs = Math.max(request.deadlineMs, nowMs + request.timeoutMs - LEADER_WAIT_MS / 2);
+    }
   }
 
   /** Applies rule 8. */

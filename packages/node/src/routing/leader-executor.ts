@@ -26,6 +26,7 @@ import type { NodeParts } from '../node-parts.ts';
 import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
 import type { LogBatchToReplicationAppendMap } from '../replication/log-batch-to-replication-append-map.ts';
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
+import { PEER_WORK_TURN_MS } from '../scheduling/turn-budget.ts';
 import { waitIn, WaitingCommand } from '../scheduling/waiting-command.ts';
 import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
@@ -72,12 +73,6 @@ interface KeptReplies {
 
 const NONE: readonly Quorum[] = [];
 
-/**
- * Once new commands have run for this long in one turn, further ones wait in the scheduler. Senders limit their
- * commands, but only down to one for each connection. A longer turn would look like a failure.
- */
-const MAX_TURN_MS = 150;
-
 export class LeaderExecutor implements TransactionExecutor {
   readonly expiredDeletes: ExpiredKeyDeleter;
   /** The request whose command is being executed at this moment. */
@@ -95,6 +90,7 @@ export class LeaderExecutor implements TransactionExecutor {
   readonly #repeatsScripts: boolean;
   readonly #overtakesPaused: boolean;
   readonly #dropsUnlogged: boolean;
+  readonly #maxTurnMs: number;
   #turnMs = 0;
   #tokens = 0;
 
@@ -112,6 +108,7 @@ export class LeaderExecutor implements TransactionExecutor {
       },
     });
     const { probe } = deps.node.ports;
+    this.#maxTurnMs = probe.planted('routed-requests-unlimited') ? Infinity : PEER_WORK_TURN_MS;
     this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
     this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
     this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
@@ -147,7 +144,7 @@ export class LeaderExecutor implements TransactionExecutor {
       return nowMs;
     }
     if (request.attempt > 1 && this.#suspended.takeOver(request)) return this.#deps.node.ports.clock.monotonicMs();
-    if (this.#turnMs >= MAX_TURN_MS && request.role === 'command' && this.#mayStart(request, nowMs)) {
+    if (this.#turnMs >= this.#maxTurnMs && request.role === 'command' && this.#mayStart(request, nowMs)) {
       const { scheduler } = this.#deps.node;
       this.#suspended.add(request, scheduler.newCommand().wait(waitIn(scheduler.nextTurn, undefined)));
       return nowMs;

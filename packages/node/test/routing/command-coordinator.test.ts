@@ -20,6 +20,7 @@ const NO_HINTS = {
   tick() {},
   isStuck: () => false,
   hasAdvancedFor: () => false,
+  isDeliveringFor: () => false,
   blocks: () => false,
   mayUseOtherKeys: () => false,
   blockedSlots: () => [],

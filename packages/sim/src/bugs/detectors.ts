@@ -567,7 +567,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
     cost: 1,
     run: runTransactionUpgradeWorkload,
   },
-  'routed-requests-unlimited': overloading({ ...WRITE_OVERLOAD, restartedNode: 1 }),
+  'routed-requests-unlimited': overloading({ ...WRITE_OVERLOAD, cutMs: 2500 }),
   'aborted-acquires-pile-up': overloading(HOT_KEY_OVERLOAD),
   'resolve-ranks-now': acrossSlots('a later hint arrives after the intent'),
   'hint-leaves-write': acrossSlots('a later hint meets an intent'),

@@ -25,6 +25,8 @@ const POLL_MS = 100;
 
 export interface SimulatedOverloadPlan extends LoadPlan, OverloadPlan {
   readonly isSharded: boolean;
+  /** The time for which the first node is cut off in the middle of the overload. Its writes become hints. */
+  readonly cutMs?: number;
 }
 
 const TIMING = { factor: 2, overloadMs: 10_000, measureMs: 2000 };
@@ -66,6 +68,10 @@ export async function runSimulatedOverload(
   await world.start();
   const scenario = new OverloadScenario(targetOf(world), plan);
   const capacityPerSecond = await world.settle(scenario.measureCapacity());
+  if (plan.cutMs !== undefined) {
+    world.clock.setTimer(plan.overloadMs / 2, () => world.network.isolate([(world.members[0] as SimMember).id]));
+    world.clock.setTimer(plan.overloadMs / 2 + plan.cutMs, () => world.network.heal());
+  }
   const report = await world.settle(scenario.overload(capacityPerSecond, plan));
   return { ...report, violations: [...violations, ...report.violations] };
 }
