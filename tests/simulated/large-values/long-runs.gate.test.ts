@@ -242,7 +242,7 @@ test('a large MSET begun as leader and retried in leaderless mode starts afresh 
   const body = encodeForwardedCommand(argsFromValues(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
   const waiting = runner.run(body, 0, 0);
   assert.ok(waiting instanceof WaitingCommand);
-  await world.scheduler.settle(waiting.repeat(() => true));
+  await world.scheduler.settle(new Promise<void>((resolve) => (waiting.onResume = resolve)));
   assert.ok(world.node.keyLocks.any);
   const copies = world.node.keyLocks.open({});
   copies.run(() => assert.ok(!(runner.run(body, 0, 0, copies.keyspace) instanceof WaitingCommand)));
