@@ -18,8 +18,8 @@ export interface HintBarrierDeps {
 
 interface Delivery {
   readonly oldestSerial: number;
-  /** The time since which that hint has been the oldest, and the leader reachable. */
-  sinceMs: number;
+  /** The time with a reachable leader since that hint became the oldest. A leader that comes and goes adds up. */
+  waitedMs: number;
   isStuck: boolean;
 }
 
@@ -31,6 +31,7 @@ export class HintBarrier {
   readonly #delivered = new Map<number, number>();
   /** A request behind a stuck hint is examined in every turn, but decoded only once. */
   readonly #declaredKeys = new WeakMap<RoutedRequest, DeclaredKeys | undefined>();
+  #tickedMs = 0;
 
   constructor(deps: HintBarrierDeps) {
     this.#deps = deps;
@@ -43,11 +44,13 @@ export class HintBarrier {
 
   tick(nowMs: number, stuckAfterMs: number, hasLeader: (partition: number) => boolean): void {
     const hints = this.#deps.leaders.leadership?.hints;
+    const passedMs = nowMs - this.#tickedMs;
+    this.#tickedMs = nowMs;
     if (this.#delivered.size > 0) this.#delivered.clear();
     if (hints === undefined) return this.#deliveries.clear();
     for (const [partition, delivery] of this.#deliveries) {
-      if (!hasLeader(partition)) delivery.sinceMs = nowMs;
-      delivery.isStuck = nowMs - delivery.sinceMs >= stuckAfterMs;
+      if (hasLeader(partition)) delivery.waitedMs += passedMs;
+      delivery.isStuck ||= delivery.waitedMs >= stuckAfterMs;
       if (hints.oldestSerialOf(partition) === delivery.oldestSerial) continue;
       this.#delivered.set(partition, delivery.oldestSerial);
       this.#deliveries.delete(partition);
@@ -55,7 +58,7 @@ export class HintBarrier {
     for (const partition of hints.partitions) {
       const oldestSerial = hints.oldestSerialOf(partition);
       if (oldestSerial !== undefined && !this.#deliveries.has(partition))
-        this.#deliveries.set(partition, { oldestSerial, sinceMs: nowMs, isStuck: false });
+        this.#deliveries.set(partition, { oldestSerial, waitedMs: 0, isStuck: false });
     }
   }
 
