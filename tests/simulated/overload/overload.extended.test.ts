@@ -24,7 +24,10 @@ for (const plan of [WRITE_OVERLOAD, { ...WRITE_OVERLOAD, isSharded: true }, HOT_
 }
 
 it('the hints of a short cut under overload cause no further hints', async () => {
-  const { overloaded, recovering, violations } = await runSimulatedOverload(SEED, [], { ...WRITE_OVERLOAD, cutMs: 2500 });
+  const { overloaded, recovering, violations } = await runSimulatedOverload(SEED, [], {
+    ...WRITE_OVERLOAD,
+    cutMs: 2500,
+  });
   assert.ok(overloaded.leaderless > 0);
   assert.deepEqual([recovering.leaderless, violations], [0, []]);
 });

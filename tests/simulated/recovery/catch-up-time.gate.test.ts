@@ -22,3 +22,16 @@ for (const fault of ['a reset connection', 'a crash of the leader']) {
     assert.ok(await world.scheduler.runUntil(() => keyCountOf(ring, 'n3') === 60, 5000));
   });
 }
+
+test('slow commits do not make a replica buffer its whole catch-up, and apply it in one turn', async () => {
+  const ring = await ringAfterAbsence({ layout: 'unsharded', count: 60, valueBytes: 50_000 });
+  const { clock, network, scheduler } = ring.world;
+  network.slow(['n1'], ['n2'], { latencyFactor: 80 });
+  await ring.world.pass(3000);
+  const writer = ring.openSocket(ring.leader('key0') as string, () => {});
+  for (let ms = 0; ms < 5000; ms += 20) clock.setTimer(ms, () => writer.receive(Buffer.from('SET key0 v\r\n')));
+  await ring.world.pass(1000);
+  await ring.startNode('n3');
+  assert.ok(await scheduler.runUntil(() => keyCountOf(ring, 'n3') > 1, 4000));
+  assert.ok(keyCountOf(ring, 'n3') < 30);
+});

@@ -367,7 +367,11 @@ export class CommandCoordinator {
   tick(nowMs: number): void {
     const { busy, hints, node, routes } = this.#deps;
     this.#leaderTimeout.tick(nowMs);
-    hints.tick(this.#leaderTimeout.awakeMs, this.#ignoresLoad ? Infinity : 2 * this.#leaderTimeout.limitMs, this.#hasRoute);
+    hints.tick(
+      this.#leaderTimeout.awakeMs,
+      this.#ignoresLoad ? Infinity : 2 * this.#leaderTimeout.limitMs,
+      this.#hasRoute,
+    );
     this.#window.tick(nowMs);
     for (const request of this.#behindOtherHints.splice(0)) if (!request.isFinished) this.#start(request);
     if (this.#open.size === 0 && this.held.size === 0) return this.#oldestAnswered.clear();

@@ -86,6 +86,12 @@ const ONE_MESSAGE_BACKLOGS = 2;
  */
 const LATE_VOTER_MS = 500;
 
+/**
+ * Additional wait for the commit that allows a copy in place (rule 3), if the other followers form a majority. Under
+ * load, a follower would otherwise buffer all writes during the copy, and then block for seconds to apply them.
+ */
+const SLOW_COMMIT_MS = 2000;
+
 /** Whether the next step of this follower's catch-up reads records from storage. */
 function reads(stream: OutgoingStream, progress: FollowerProgress): boolean {
   return progress.phase === 'catching-up' || (progress.phase === 'sending-pieces' && stream.acked >= progress.number);
@@ -246,7 +252,8 @@ export class CatchUpSender implements CatchUpDriver {
     const staysOld = isMerge && !this.#context.store.hasPages(state.partition);
     if (isMerge && !staysOld && this.#leader.synced < state.gathered) return;
     const inPlace = isMerge || (state.serves && isCommitted(state, touched));
-    if (!inPlace && (nowMs < untilMs || (isOld && state.serves)))
+    const mayCommitSoon = nowMs < untilMs + (hasMajority(state) ? SLOW_COMMIT_MS : 0);
+    if (!inPlace && (mayCommitSoon || (isOld && state.serves)))
       return stream.setProgress(state.partition, { ...progress, copy: { touched, untilMs } });
     probe.reached('leader: a follower is copied');
     if (isOld && inPlace && !staysOld) stream.addSettled(state.partition);
