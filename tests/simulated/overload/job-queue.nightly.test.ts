@@ -4,7 +4,9 @@ import { it } from 'node:test';
 import { JOB_QUEUE_OVERLOAD, runSimulatedOverload } from '@torc/sim/overload/simulated-overload';
 import { SEED } from '@torc/testkit/seed';
 
-it('sharded: a node restarts, and another joins', async () => {
-  const plan = { ...JOB_QUEUE_OVERLOAD, factor: 5, restartedNode: 0, addedNodes: 1 };
-  assert.deepEqual((await runSimulatedOverload(SEED, [], plan)).violations, []);
-});
+for (const isSharded of [true, false]) {
+  it(`${isSharded ? 'sharded' : 'unsharded'}: a node restarts, and another joins`, async () => {
+    const plan = { ...JOB_QUEUE_OVERLOAD, isSharded, factor: 5, restartedNode: 0, addedNodes: 1 };
+    assert.deepEqual((await runSimulatedOverload(SEED, [], plan)).violations, []);
+  });
+}

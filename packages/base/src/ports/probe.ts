@@ -122,6 +122,7 @@ export const PLANTED_BUGS = [
   'killed-script-leaves-writes',
   'patch-ignores-base',
   'patch-sent-to-joining-follower',
+  'patch-bases-outlive-copy',
   'patch-first-in-memtable',
   'join-omits-tail-pages',
   'copy-answers-between-pieces',

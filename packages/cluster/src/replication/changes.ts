@@ -161,8 +161,13 @@ export interface ReplicaStore {
   put(partition: number, changes: EncodedRecordChanges, at: LogPosition): void;
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
   putAll(entries: PackedLogEntries, positionIn: (partition: number) => LogPosition): void;
-  /** Returns the changes that a command has just made, with complete records in place of any patches. */
-  withoutPatches(changes: RecordChangesByteRange): RecordChangesByteRange;
+  /** Call when a follower with arbitrary records begins to receive entries. */
+  resetPatchBases(): void;
+  /**
+   * Returns the changes that a command has just made, with a complete record in place of each patch, unless an earlier
+   * result since `resetPatchBases` had a complete record of that key.
+   */
+  expandPatches(changes: RecordChangesByteRange): RecordChangesByteRange;
   /**
    * Copies the keys of the encoded writes in `changes[start, end)` to `into`, starting at offset `at`. Returns the
    * offset at which the last key would end. If that is beyond the end of `into`, only the keys that fit were copied.

@@ -29,6 +29,7 @@ const BUGS = {
   horizonWithoutHints: 'leader-horizon-without-hints',
   oldCopiesAlike: 'leader-old-copies-alike',
   oldCopiesNotGathered: 'leader-old-copies-not-gathered',
+  patchBasesOutliveCopy: 'patch-bases-outlive-copy',
   patchesBeforeJoin: 'patch-sent-to-joining-follower',
   answersBetweenPieces: 'copy-answers-between-pieces',
 } as const;

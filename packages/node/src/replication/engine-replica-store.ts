@@ -266,8 +266,12 @@ export class EngineReplicaStore implements ReplicaStore {
       );
   }
 
-  withoutPatches(changes: RecordChangesByteRange): RecordChangesByteRange {
-    return byteRangeOfRecordChanges(this.#records.withoutPatches(recordChangesInByteRange(changes)));
+  resetPatchBases(): void {
+    this.#records.patchExpander.reset();
+  }
+
+  expandPatches(changes: RecordChangesByteRange): RecordChangesByteRange {
+    return byteRangeOfRecordChanges(this.#records.patchExpander.expand(recordChangesInByteRange(changes)));
   }
 
   eachKey(lists: readonly EncodedKeys[]): EncodedKeys[] {

@@ -529,6 +529,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'killed-script-leaves-writes': scriptingRun,
   'patch-ignores-base': patchingRun('a follower differs'),
   'patch-sent-to-joining-follower': patchingRun('a follower gets pieces'),
+  'patch-bases-outlive-copy': patchingRun('a follower gets pieces twice'),
   'patch-first-in-memtable': patchingRun('a follower flushes'),
   'join-omits-tail-pages': patchingRun('a leader is cut off'),
   'copy-answers-between-pieces': patchingRun('a follower gets pieces'),

@@ -143,14 +143,18 @@ export class InMemoryStore implements SimReplicaStore {
       this.put(partition, changes.slice(), positionIn(partition));
   }
 
+  resetPatchBases(): void {
+    // This store has no patches.
+  }
+
+  expandPatches(changes: RecordChangesByteRange): RecordChangesByteRange {
+    return changes;
+  }
+
   /**
    * Copies the keys of an encoded list of changes into `into`, and returns the end offset. For simplicity this store
    * copies the whole list, and ignores the values when it reads the keys back.
    */
-  withoutPatches(changes: RecordChangesByteRange): RecordChangesByteRange {
-    return changes;
-  }
-
   copyKeys(changes: DataView, start: number, end: number, into: KeyOutputBuffer, at: number): number {
     if (at + end - start <= into.roomBytes) copyBetweenDataViews(changes, start, end, into.words, at);
     return at + end - start;

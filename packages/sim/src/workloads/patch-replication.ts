@@ -25,6 +25,7 @@ export const PATCH_REPLICATION_SCENARIOS = [
   'a follower flushes',
   'a follower differs',
   'a follower gets pieces',
+  'a follower gets pieces twice',
   'a leader is cut off',
   'nodes crash',
 ] as const;
@@ -47,7 +48,7 @@ export function runPatchReplicationWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<PatchReplicationResult> {
-  const always = scenario === 'a follower gets pieces' || seed % 2 === 0 ? ['short-backlogs'] : [];
+  const always = scenario.startsWith('a follower gets pieces') || seed % 2 === 0 ? ['short-backlogs'] : [];
   const ring = createSmallRingFixture(seed, scenario, { planted, always, racks: ['a1', 'a2', 'a3'], partitionBits: 1 });
   return new PatchReplicationWorkload(ring).run(scenario);
 }
@@ -77,6 +78,7 @@ class PatchReplicationWorkload {
     if (scenario === 'a follower flushes') await this.#flushFollower();
     else if (scenario === 'a follower differs') await this.#rollFollowerBack();
     else if (scenario === 'a follower gets pieces') await this.#refillFollower();
+    else if (scenario === 'a follower gets pieces twice') await this.#refillFollowerTwice();
     else if (scenario === 'a leader is cut off') await this.#cutLeaderOff();
     else await this.#crashNodes();
     if (violations.length === 0) await this.#heal();
@@ -112,11 +114,11 @@ class PatchReplicationWorkload {
   }
 
   /** The follower misses many new pages. It catches up while the collections change, and clients read at its node. */
-  async #refillFollower(): Promise<void> {
+  async #refillFollower(firstMissedField = FIELDS): Promise<void> {
     const { random, violations, world } = this.#ring;
     if (random.chance(0.3)) this.#follower.loseDisk();
     else this.#follower.crash('process');
-    for (let field = FIELDS; field < 2 * FIELDS; field += 4) await this.#setFields(field, 4);
+    for (let field = firstMissedField; field < 2 * FIELDS; field += 4) await this.#setFields(field, 4);
     world.network.slow([this.#leader.host], [this.#follower.host], { latencyFactor: 40 });
     await this.#underLoad(async () => {
       await world.settle(this.#follower.start());
@@ -125,6 +127,12 @@ class PatchReplicationWorkload {
     // A packet on the slow link can still take two seconds.
     world.network.heal();
     if (violations.length === 0) await world.pass(2500);
+  }
+
+  /** Between its two copies, the follower misses changes of the records that it got during the first. */
+  async #refillFollowerTwice(): Promise<void> {
+    await this.#refillFollower();
+    await this.#refillFollower(0);
   }
 
   /** The leader logs patches that no follower gets, and finds them in its log after a restart. */

@@ -284,7 +284,7 @@ export class CatchUpSender implements CatchUpDriver {
       return stream.setProgress(partition, { phase: 'sending-tables', number, inPlace, tracker: undefined });
     const tail = this.#context.store.eachKey(replica.tail());
     const comparison = isOld || isEmpty ? COMPARISON_WITH_ALL_RANGES_DIFFERING : undefined;
-    stream.setProgress(partition, {
+    this.#beginPieces(stream, partition, {
       phase: 'sending-pieces',
       tail,
       comparison,
@@ -321,7 +321,12 @@ export class CatchUpSender implements CatchUpDriver {
       return stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
     }
     const pieces = { from: undefined, isLast: false, inPlace, isOld: false, number };
-    stream.setProgress(partition, { phase: 'sending-pieces', ...remainder, ...pieces });
+    this.#beginPieces(stream, partition, { phase: 'sending-pieces', ...remainder, ...pieces });
+  }
+
+  #beginPieces(stream: OutgoingStream, partition: number, progress: FollowerProgressInPhase<'sending-pieces'>): void {
+    if (!this.#context.flaws.patchBasesOutliveCopy) this.#context.store.resetPatchBases();
+    stream.setProgress(partition, progress);
   }
 
   #sendPieces(stream: OutgoingStream, state: LeaderState, progress: FollowerProgressInPhase<'sending-pieces'>): void {

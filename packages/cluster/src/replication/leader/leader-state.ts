@@ -82,7 +82,7 @@ export class LeaderState {
     return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving && !this.isFrozen;
   }
 
-  /** Whether a follower is getting a full copy, and so cannot apply patches. */
+  /** Whether a follower is getting a full copy, and so may lack the base of a patch. */
   get isSendingPieces(): boolean {
     for (const stream of this.streams) if (stream.isSendingPieces(this.partition)) return true;
     return false;

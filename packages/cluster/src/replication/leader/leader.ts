@@ -5,7 +5,7 @@
  * 1. The log entries of one event-loop turn form one append, or several if they are large. Appends are numbered in a
  *    single sequence for all partitions and followers.
  * 2. A lagging follower receives a partition's new entries from the moment that it is sent a catch-up message or the
- *    first chunk of a full copy. Until the catch-up message, they have whole records instead of patches.
+ *    first chunk of a full copy. Until the catch-up message, a key's first patch is replaced with the whole record.
  * 3. An append is sent before it is on the local disk, so that the leader and its followers sync in parallel. Sending
  *    to followers that are not needed for a majority may be delayed (`append-batcher.ts`).
  * 4. When the leader steps down in a partition, it says so in its next append to each follower. Otherwise the follower
@@ -194,7 +194,7 @@ export class Leader {
     const { store, flaws, options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
-    const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? store.withoutPatches(changes) : changes;
+    const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? store.expandPatches(changes) : changes;
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
     this.#makeRoom(roomBeforeEntry(sizeBytes, requests, messageBytes));

@@ -35,6 +35,7 @@ import type { BackgroundDiskReads } from './background-disk-reads.ts';
 import { readUnlessDamaged } from './state-records.ts';
 import { PARTITION_SCAN_PAGE_BYTES, PartitionPageReader } from './partition-page-reader.ts';
 import type { FollowerPatchApplier } from './follower-patch-applier.ts';
+import { PatchExpander } from './patch-expander.ts';
 import { forEachRecordSync } from './record-scan.ts';
 
 /** Number of keys loaded at once when a page needs the disk. It is small because records may be large. */
@@ -43,6 +44,10 @@ const LOADED_KEYS = 16;
 type MergeParts = Pick<NodeParts, 'recordStore' | 'stamps'>;
 
 export class PartitionRecordAccess {
+  /** The records that it reads have just been written, so they are in memory. */
+  readonly patchExpander: PatchExpander = new PatchExpander((key, writer) =>
+    this.#engine.withLoaded(() => this.#writeValue(key, writer)),
+  );
   readonly #ahead = Array.from({ length: MAX_KEYS_PER_PREFETCH }, () => new EngineKey());
   readonly #engine: Engine;
   readonly #putter: LocalRecordOverwriter;
@@ -65,7 +70,7 @@ export class PartitionRecordAccess {
 
   /**
    * Applies a list of changes. Returns false if a damaged block stopped it part-way. A patch that does not apply is
-   * skipped, and noted in `FollowerPatchApplier.unfit`.
+   * skipped, and noted in `FollowerPatchApplier.failedOffsets`.
    *
    * Set `isCaughtUp` if the changes come from the log of an identical replica. Each change then states its effect on
    * the count of stored values, so the old record need not be read to update that count.
@@ -142,22 +147,6 @@ export class PartitionRecordAccess {
           new RecordView(),
         ),
     );
-  }
-
-  /**
-   * Replaces the patches among a command's log entries with the records that they produced. Call it before the next
-   * command runs. The records have just been written, so they are in memory.
-   */
-  withoutPatches(changes: EncodedRecordChanges): EncodedRecordChanges {
-    const writer = new ChangeListWriter(changes.length);
-    const reader = new ChangeListReader(changes);
-    this.#engine.withLoaded(() => {
-      for (let at = 0; reader.next(); at = reader.end) {
-        if (reader.isPatch) this.#writeValue(changes.subarray(reader.keyStart, reader.keyEnd), writer);
-        else writer.list(changes.subarray(at, reader.end));
-      }
-    });
-    return writer.written;
   }
 
   /** Like `valuesOf`, but blocks on the disk. */
