@@ -12,6 +12,7 @@ import { isAbsent } from '@torc/storage/absent-record';
 import { isPurgeable, purgeRuleOfBucket } from '@torc/storage/compaction/purge-rule';
 import type { Cursor } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
+import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeParts } from '../node-parts.ts';
@@ -161,7 +162,9 @@ export class DigestReader {
     await pacer.slice(kind);
     let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
     if (this.#isCancelled(request)) return false;
-    const walk = new RecordWalk(engine, snapshot, enclosingKeyRangeOf(ranges), engine.parts.blocks.uncached);
+    // Without read-ahead, a slow disk would allow only one block per time slice.
+    const blocks = new ScanBlockSource(engine.parts.blocks, engine.parts.compressor, { prefersInline: true });
+    const walk = new RecordWalk(engine, snapshot, enclosingKeyRangeOf(ranges), blocks);
     let more = await walk.begin();
     for (const { from, to } of ranges) {
       if (more && isCursorKeyBelowUpperBound(walk.cursor, from)) more = await walk.seek(from);

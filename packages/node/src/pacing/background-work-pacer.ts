@@ -8,15 +8,19 @@
  * 3. Latency samples are grouped into measurement windows. A finished window is evaluated on the next call of the
  *    pacer, not by a timer. A timer is set only while some work is waiting for a slice.
  * 4. Work that clients are waiting for counts as foreground work, and does not go through the pacer.
+ * 5. Catch-up gets extra slices after a long event-loop turn. With one slice per turn, it would fall far below its minimum
+ *    share on an overloaded node.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { RingLoad } from './ring-load.ts';
 import {
   INITIAL_PACING_STATE,
+  MAX_EVENT_LOOP_LAG_MS,
   nextPacingState,
   backgroundWorkShareOf,
   BACKGROUND_WORK_KINDS,
+  BACKGROUND_WORK_SHARE_BOUNDS,
   type BackgroundWorkKind,
 } from './shares.ts';
 
@@ -55,6 +59,12 @@ class Lane {
   restEndMs = 0;
   lastMs: number = Number.NEGATIVE_INFINITY;
   workedMs = 0;
+  /** The time since which work has been waiting for a slice. */
+  waitingSinceMs: number = Number.POSITIVE_INFINITY;
+  /** Slices that end by this time are extra ones (rule 5), and cause no pause. */
+  extraEndMs: number = Number.NEGATIVE_INFINITY;
+  /** Limits the extra slices even if they take no measurable time. */
+  extraCount = 0;
 }
 
 export interface BackgroundWorkPacerStats {
@@ -191,10 +201,13 @@ export class BackgroundWorkPacer {
   /** Runs a slice of work now. Returns false if this kind of work is paused, in which case the caller retries later. */
   attempt(kind: BackgroundWorkKind, work: () => void): boolean {
     const beganMs = this.#clock.monotonicMs();
-    if (this.#lanes[kind].restEndMs - beganMs >= BACKGROUND_SLICE_MS) {
+    const lane = this.#lanes[kind];
+    if (lane.restEndMs - beganMs >= BACKGROUND_SLICE_MS) {
       this.#probe.reached(`pacer: ${kind} rests`);
+      lane.waitingSinceMs = Math.min(lane.waitingSinceMs, beganMs);
       return false;
     }
+    this.#grantExtraSlices(lane, beganMs);
     work();
     this.worked(kind, beganMs);
     return true;
@@ -202,10 +215,16 @@ export class BackgroundWorkPacer {
 
   /**
    * Resolves when a time slice may begin. Call `worked` afterwards. At most one slice of each kind begins per
-   * event-loop turn.
+   * event-loop turn, except under rule 5.
    */
   slice(kind: BackgroundWorkKind): Promise<void> {
     const lane = this.#lanes[kind];
+    const nowMs = this.#clock.monotonicMs();
+    if (lane.extraCount > 0 && nowMs < lane.extraEndMs) {
+      lane.extraCount -= 1;
+      return Promise.resolve();
+    }
+    lane.waitingSinceMs = Math.min(lane.waitingSinceMs, nowMs);
     return new Promise((resolve) => {
       if (lane.waiting.push(resolve) === 1) this.#clock.onTurnEnd(() => this.#next(lane));
     });
@@ -230,17 +249,30 @@ export class BackgroundWorkPacer {
     // In a simulation, work takes no time, so the pause that follows a time slice would never be tested. The simulator
     // can therefore make a slice count as lasting the full `BACKGROUND_SLICE_MS`.
     const tookMs = this.#probe.cruel('slice-is-long') ? BACKGROUND_SLICE_MS : Math.min(nowMs - beganMs, MAX_COUNTED_MS);
-    lane.restEndMs = Math.max(lane.restEndMs, nowMs - tookMs) + tookMs / this.#shareAt(kind, nowMs);
+    if (nowMs > lane.extraEndMs)
+      lane.restEndMs = Math.max(lane.restEndMs, nowMs - tookMs) + tookMs / this.#shareAt(kind, nowMs);
     lane.workedMs += nowMs - beganMs;
     this.#clock.tasks?.worked(kind, beganMs);
     lane.lastMs = nowMs;
   }
 
   #next(lane: Lane): void {
-    const restMs = lane.restEndMs - this.#clock.monotonicMs();
+    const nowMs = this.#clock.monotonicMs();
+    const restMs = lane.restEndMs - nowMs;
     if (restMs >= BACKGROUND_SLICE_MS) return void this.#clock.setTimer(restMs, () => this.#next(lane));
+    this.#grantExtraSlices(lane, nowMs);
     lane.waiting.shift()?.();
     if (lane.waiting.length > 0) this.#clock.onTurnEnd(() => this.#next(lane));
+  }
+
+  /** Ends a wait, and grants the minimum share of the time by which it has outlasted the pause. */
+  #grantExtraSlices(lane: Lane, nowMs: number): void {
+    const overdueMs = Math.min(nowMs - Math.max(lane.restEndMs, lane.waitingSinceMs), LATENCY_WINDOW_MS);
+    lane.waitingSinceMs = Number.POSITIVE_INFINITY;
+    if (lane !== this.#lanes['catch-up'] || overdueMs < MAX_EVENT_LOOP_LAG_MS) return;
+    const extraMs = overdueMs * BACKGROUND_WORK_SHARE_BOUNDS['catch-up'].floor;
+    lane.extraEndMs = nowMs + extraMs;
+    lane.extraCount = Math.ceil(extraMs / BACKGROUND_SLICE_MS);
   }
 
   #shareAt(kind: BackgroundWorkKind, nowMs: number): number {

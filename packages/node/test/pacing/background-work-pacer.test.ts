@@ -124,3 +124,29 @@ test('the latency caused by work on other nodes does not become the baseline whi
   world.pacer.noteMoves();
   assert.equal(world.pacer.moveAllowance, 1);
 });
+
+for (const method of ['slice', 'attempt']) {
+  test(`catch-up by ${method} keeps its minimum share while clients' turns take 100 ms`, async () => {
+    const world = new World();
+    const { clock, pacer } = world;
+    const work = (): void => clock.compute(BACKGROUND_SLICE_MS);
+    const turn = (): void => {
+      const beganMs = clock.monotonicMs();
+      clock.compute(100);
+      pacer.served(beganMs);
+      while (method === 'attempt' && pacer.attempt('catch-up', work));
+      clock.setTimer(0, turn);
+    };
+    const runSlices = async (): Promise<void> => {
+      for (const slices = pacer.slicesOf('catch-up'); ; await slices.next()) {
+        work();
+        slices.end();
+      }
+    };
+    turn();
+    if (method === 'slice') void runSlices();
+    await world.scheduler.runFor(10_000);
+    const share = (pacer.figures.kinds.find(({ kind }) => kind === 'catch-up')?.workedMs ?? 0) / 10_000;
+    assert.ok(share > 0.08 && share < 0.12, `the share is ${share}`);
+  });
+}

@@ -31,11 +31,18 @@ interface Window {
 export class ScanBlockSource implements BlockSource {
   readonly #store: BlockStore;
   readonly #compressor: Compressor;
+  readonly #prefersInline: boolean;
   /** The least recently filled comes first. */
   readonly #windows = new Map<TableIdentity, Window>();
   #scratch: Uint8Array | undefined;
 
-  constructor(store: BlockStore, compressor: Compressor) {
+  /** With `prefersInline`, windows are used only while the disk is slow, or the turn's read budget is spent. */
+  constructor(
+    store: BlockStore,
+    compressor: Compressor,
+    { prefersInline = false }: { readonly prefersInline?: boolean } = {},
+  ) {
+    this.#prefersInline = prefersInline;
     this.#store = store;
     this.#compressor = compressor;
   }
@@ -46,7 +53,7 @@ export class ScanBlockSource implements BlockSource {
     const { bytes, start, end, nextOffset } = window;
     const blockEnd = handle.offset + handle.storedBytes;
     const isInside = bytes !== undefined && handle.offset >= start && blockEnd <= end;
-    if (!isInside && handle.offset === nextOffset) return undefined;
+    if (!isInside && handle.offset === nextOffset && !(this.#prefersInline && this.#store.mayBlock)) return undefined;
     window.nextOffset = blockEnd;
     if (!isInside) return this.#store.uncached.peek(owner, handle);
     try {

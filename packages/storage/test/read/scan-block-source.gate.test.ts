@@ -24,8 +24,12 @@ async function stored(): Promise<{ world: World; engine: Engine }> {
 }
 
 /** Returns all records, and the number of windows that were read. */
-async function scan(engine: Engine, readsAhead: boolean): Promise<{ records: string[]; windows: number }> {
-  const blocks = readsAhead ? new ScanBlockSource(engine.parts.blocks, engine.parts.compressor) : undefined;
+async function scan(
+  engine: Engine,
+  readsAhead: boolean,
+  options = {},
+): Promise<{ records: string[]; windows: number }> {
+  const blocks = readsAhead ? new ScanBlockSource(engine.parts.blocks, engine.parts.compressor, options) : undefined;
   const snapshot = engine.snapshots.take();
   const cursor = snapshot.cursor(undefined, blocks);
   const records: string[] = [];
@@ -60,6 +64,15 @@ test('a scan with read-ahead returns the same records using a few large reads', 
   assert.equal(records.length, RUNS * KEYS_A_RUN);
   assert.deepEqual(records, (await world.scheduler.settle(scan(engine, false))).records);
   assert.ok(windows >= 2 * RUNS && windows <= 5 * RUNS, `${windows} windows`);
+});
+
+test('a scan that prefers inline reads uses windows only while it may not block', async (t) => {
+  const { world, engine } = await stored();
+  for (const mayBlock of [true, false]) {
+    t.mock.getter(engine.parts.blocks, 'mayBlock', () => mayBlock);
+    const { records, windows } = await world.scheduler.settle(scan(engine, true, { prefersInline: true }));
+    assert.deepEqual([records.length, windows === 0], [RUNS * KEYS_A_RUN, mayBlock]);
+  }
 });
 
 test('if a read-ahead window cannot be read, its blocks are read one by one', async () => {
