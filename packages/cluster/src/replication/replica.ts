@@ -125,6 +125,8 @@ export class Replica {
    * as leader or followed one.
    */
   electionAttempts = 0;
+  /** When this node last voted, for itself or another candidate. */
+  votedMs: number = Number.NEGATIVE_INFINITY;
   highestSeen: Term = NO_TERM;
   /**
    * Identifies the leader to which this replica granted a lease, by that leader's replication stream. It stays set

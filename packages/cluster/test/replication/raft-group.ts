@@ -82,6 +82,12 @@ export class RaftGroup {
     }
   }
 
+  /** Advances time in one step, as if every node had a long turn. */
+  stall(durationMs: number): void {
+    this.#nowMs += durationMs;
+    this.pass(10);
+  }
+
   /** Advances time until the condition holds. Returns the elapsed time in ms. */
   until(condition: () => boolean): number {
     const startMs = this.#nowMs;

@@ -11,6 +11,8 @@
  *    receives a pre-vote request sends its followers a heartbeat. Followers wait one lease period for that heartbeat
  *    before they grant the pre-vote. They refuse it while the leader has a stall warning in effect, or is
  *    waiting for their disk. A follower abandons its own pre-vote once it hears from the leader.
+ * 7. A slow node that has just voted refuses other nodes' pre-votes for the extension of its timeouts. A faster node
+ *    would otherwise time out first, and depose the winner just after it has begun to serve.
  *
  * Election timeouts are staggered so that a partition's preferred leader times out first. Raft, which has no preferred
  * leader, randomises them instead.
@@ -120,10 +122,15 @@ export class Elections {
     const term = this.#nextTerm(replica);
     assert(compareTerms(term, replica.promised) > 0, 'I1: every election has a new term');
     this.#context.onElection?.(cause);
-    this.#follower.promise(replica, term);
+    this.#promiseVote(replica, term);
     const dueMs = this.#context.nowMs + this.#context.electionMs(replica) + leaseMs * replica.rank(this.#context.node);
     replica.role = { kind: 'candidate', term, votes: new Map(), dueMs };
     this.#requestVotes(replica, term, false, released);
+  }
+
+  #promiseVote(replica: Replica, term: Term): void {
+    this.#follower.promise(replica, term);
+    replica.votedMs = this.#context.nowMs;
   }
 
   #requestVotes(replica: Replica, term: Term, isPreVote: boolean, released: Term | undefined): void {
@@ -150,7 +157,7 @@ export class Elections {
     const stickyMs = isPreVote && replica?.placement.number === term.placement ? this.#stickinessMs(replica, from) : 0;
     const reason = stickyMs > 0 ? 'lease' : this.#refusalReason(from, request, replica);
     if (replica !== undefined && reason === undefined) {
-      if (!isPreVote) this.#follower.promise(replica, term);
+      if (!isPreVote) this.#promiseVote(replica, term);
       outbox.vote(from, this.#voteFor(replica, request));
       return;
     }
@@ -186,7 +193,9 @@ export class Elections {
       if (role.state.waits.length === 0) this.#leader.wait(role.state, this.#leader.confirm(role.state), () => {});
       return options.leaseMs;
     }
-    if (role.kind !== 'follower' || role.incoming.from === candidate) return 0;
+    if (role.kind !== 'follower')
+      return replica.promised.node === candidate ? 0 : Math.max(replica.votedMs + timeouts.extraMs - nowMs, 0);
+    if (role.incoming.from === candidate) return 0;
     if (busy.isBusy(role.incoming.from, nowMs) || role.incoming.owesAck) return options.leaseMs;
     if (pendingPreVote(replica) !== undefined) return 0;
     const { leaseEndMs } = role.incoming;

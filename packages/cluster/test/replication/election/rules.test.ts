@@ -63,6 +63,21 @@ test('granting a pre-vote does not stop a voter from voting in a lower term', ()
   assert.equal(group.requestVote(2, term(5, 1)), 'granted');
 });
 
+test("a slow voter refuses other nodes' pre-votes while its candidate may still win, and a fast one does not", () => {
+  for (const [stallMs, verdict] of [
+    [0, 'granted'],
+    [LEASE_MS, 'lease'],
+  ] as const) {
+    const group = RaftGroup.elected();
+    group.drops = () => true;
+    group.stall(stallMs);
+    assert.equal(group.requestVote(2, term(2, 0)), 'granted');
+    assert.equal(group.requestVote(2, term(3, 1), { isPreVote: true }), verdict);
+    group.pass(4 * LEASE_MS);
+    assert.equal(group.requestVote(2, term(3, 1), { isPreVote: true }), 'granted');
+  }
+});
+
 test('a voter refuses terms up to the one that it has promised (I1, §5.1)', () => {
   const group = RaftGroup.elected();
   assert.equal(group.requestVote(2, term(5, 1)), 'granted');
