@@ -140,6 +140,8 @@ function forwardWhole(
   if (moved !== undefined) return sink.settle(renderError(moved), 0, copyCallArgsWithSession(call));
   const deadlineMs = call.origin.deadlineMs ?? call.session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedCall(call, command, rangeId, deadlineMs, sink);
+  // This saves the router a clock read.
+  if (call.origin.deadlineMs === undefined) request.timeoutMs = ring.options.deadlineMs;
   sink.order?.(request);
   leaders.run(request);
 }
