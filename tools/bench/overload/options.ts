@@ -25,6 +25,10 @@ export const OVERLOAD_COMMAND = defineCommand({
       integer(1, 3),
     ),
     add: optionalFlag('--add <n>', 'repeat the last factor, and add this many nodes halfway', integer(1, 3)),
+    grownCapacity: booleanFlag(
+      '--grown-capacity',
+      'after --add, offer half the capacity of the grown ring, which is measured beforehand on a separate ring',
+    ),
     changeSeconds: flag(
       '--change-seconds <n>',
       'duration of the overloads of --restart and --add',

@@ -37,7 +37,7 @@ export async function benchOverload(options: OverloadBenchOptions): Promise<void
   for (const sharded of options.bothLayouts ? [false, true] : [options.sharded]) {
     for (const workload of options.workloads) {
       const ringPlan = { sharded, workload, connections: options.connections, measureMs: MEASURE_MS };
-      const plans = plansOf(options);
+      const plans = plansOf(options, await measureGrownCapacity(dataRoot, ringPlan, options));
       while (plans.length > 0) runs.push(...(await runOnRing(dataRoot, ringPlan, plans, options)));
     }
   }
@@ -47,12 +47,34 @@ export async function benchOverload(options: OverloadBenchOptions): Promise<void
   if (passed === 0 || passed < runs.length) process.exitCode = 1;
 }
 
-function plansOf({ factors, seconds, restart, add, changeSeconds }: OverloadBenchOptions): OverloadPlan[] {
+/** On one machine, a new node shares the same cores. It may also cause database 0 to be sharded. */
+async function measureGrownCapacity(
+  dataRoot: string,
+  ringPlan: RingPlan,
+  { add, grownCapacity, torc }: OverloadBenchOptions,
+): Promise<number | undefined> {
+  if (add === undefined || !grownCapacity) return undefined;
+  await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), mainFileOf(torc));
+  const target = await ring.start(ringPlan.sharded, add);
+  const scenario = new OverloadScenario(target, ringPlan);
+  // The decision to shard depends on the commands that the ring has served.
+  await scenario.measureCapacity();
+  const failure = await target.add(add);
+  if (failure !== undefined) throw new Error(`adding a node failed: ${failure}`);
+  const capacityPerSecond = await scenario.measureCapacity();
+  print(`\n${ringPlan.workload} after torc add: a capacity of ${capacityPerSecond.toFixed(0)} requests a second`);
+  return capacityPerSecond;
+}
+
+function plansOf(
+  { factors, seconds, restart, add, changeSeconds }: OverloadBenchOptions,
+  grownCapacityPerSecond: number | undefined,
+): OverloadPlan[] {
   const last = { factor: factors.at(-1) as number, overloadMs: 1000 * changeSeconds };
   return [
     ...(seconds === 0 ? [] : factors.map((factor) => ({ factor, overloadMs: 1000 * seconds }))),
     ...(restart === undefined ? [] : [{ ...last, restartedNode: restart - 1 }]),
-    ...(add === undefined ? [] : [{ ...last, addedNodes: add }]),
+    ...(add === undefined ? [] : [{ ...last, addedNodes: add, grownCapacityPerSecond }]),
   ];
 }
 
@@ -80,10 +102,7 @@ async function runOnRing(
     print(`factor ${plan.factor}${change}: ${verdict}; peak memory ${peakResidentMib} of ${MEMORY_BOUND_MIB} MiB`);
     print(tableOf(report) + violations.map((violation) => `  ${violation}\n`).join(''));
     runs.push({ ...report, plan: { ...ringPlan, ...plan }, peakResidentMib, violations });
-    if (report.violations.length === 0) continue;
-    // A new node shares the same cores, and may cause database 0 to be sharded.
-    if (plan.addedNodes !== undefined) print(`  the capacity is now ${(await scenario.measureCapacity()).toFixed(0)}`);
-    break;
+    if (report.violations.length > 0) break;
   }
   return runs;
 }

@@ -67,6 +67,8 @@ export interface OverloadPlan {
   readonly restartedNode?: number | undefined;
   /** The number of nodes that are added in the middle of the overload. */
   readonly addedNodes?: number | undefined;
+  /** The capacity with those nodes, from which the light load is then derived. Default: the earlier capacity. */
+  readonly grownCapacityPerSecond?: number | undefined;
 }
 
 export interface OverloadPhase extends LoadCounts, Disruptions {
@@ -117,8 +119,7 @@ export class OverloadScenario {
     const bystander = new OpenLoopLoad(target, this.#increments, target.nodeCount);
     await target.sleep(SETTLE_MS);
     let totals = Promise.resolve(await target.disruptions());
-    const offer = async (share: number, durationMs: number): Promise<() => Promise<OverloadPhase>> => {
-      const offeredPerSecond = share * capacityPerSecond;
+    const offer = async (offeredPerSecond: number, durationMs: number): Promise<() => Promise<OverloadPhase>> => {
       const increments = bystander.offer(BYSTANDER_PER_SECOND, durationMs);
       const [counts, other] = await Promise.all([load.offer(offeredPerSecond, durationMs), increments]);
       // The totals are awaited only at the end. An overloaded node answers late, and the load must not pause for that.
@@ -126,9 +127,10 @@ export class OverloadScenario {
       return async () => ({ ...counts, offeredPerSecond, bystander: other, ...difference(await after, await before) });
     };
     const changed = this.#changeRing(plan);
-    const overloaded = await offer(plan.factor, plan.overloadMs);
-    const recovering = await offer(LIGHT_SHARE, RECOVERY_MS);
-    const recovered = await offer(LIGHT_SHARE, this.#plan.measureMs);
+    const overloaded = await offer(plan.factor * capacityPerSecond, plan.overloadMs);
+    const lightPerSecond = LIGHT_SHARE * (plan.grownCapacityPerSecond ?? capacityPerSecond);
+    const recovering = await offer(lightPerSecond, RECOVERY_MS);
+    const recovered = await offer(lightPerSecond, this.#plan.measureMs);
     const lateErrors = (await Promise.all([load.drain(DRAIN_MS), bystander.drain(DRAIN_MS)])).flatMap(requestErrors);
     const unanswered = load.pendingCount + bystander.pendingCount;
     load.close();
