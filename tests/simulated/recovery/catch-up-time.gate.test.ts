@@ -35,3 +35,20 @@ test('slow commits do not make a replica buffer its whole catch-up, and apply it
   assert.ok(await scheduler.runUntil(() => keyCountOf(ring, 'n3') > 1, 4000));
   assert.ok(keyCountOf(ring, 'n3') < 30);
 });
+
+test('a sync in the middle of a command sends no records, which would overtake its patches', async (t) => {
+  const ring = await ringAfterAbsence({ layout: 'unsharded', count: 60, valueBytes: 50_000 });
+  const { leaders } = ring.sim(ring.leader('key0') as string).running;
+  const pages = t.mock.method(leaders.store, 'pageOfKeys');
+  await ring.startNode('n3');
+  assert.ok(await ring.world.scheduler.runUntil(() => pages.mock.callCount() > 0, 4000));
+  const readsInFlush = (): boolean => {
+    pages.mock.resetCalls();
+    leaders.leadership?.flush(ring.world.clock.monotonicMs());
+    return pages.mock.callCount() > 0;
+  };
+  leaders.store.begin();
+  assert.equal(readsInFlush(), false);
+  leaders.store.written();
+  assert.equal(readsInFlush(), true);
+});

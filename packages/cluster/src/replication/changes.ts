@@ -154,6 +154,8 @@ export interface ReplicaStore {
    * reports their progress to the protocol by calling `Leadership.durable`.
    */
   readonly batch: number;
+  /** Whether a command is running, so that the records may have changes whose log entry is still to come. */
+  readonly isMidCommand: boolean;
   /**
    * Applies changes. The log position `at` is stored with them, so that the list of recently changed keys can be
    * rebuilt after a restart.

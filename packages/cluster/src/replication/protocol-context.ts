@@ -257,6 +257,7 @@ export class ReplicationProtocolContext {
     this.mayLackLeaders = true;
     this.wake();
     replica.role = { kind: 'leaderless', dueMs: this.nowMs + waitMs };
+    replica.votedMs = Number.NEGATIVE_INFINITY;
     this.store.markPartition(replica.partition, replica.mark);
   }
 }

@@ -125,7 +125,7 @@ export class Replica {
    * as leader or followed one.
    */
   electionAttempts = 0;
-  /** When this node last voted, for itself or another candidate. */
+  /** When this node voted in the current election, for itself or another candidate. */
   votedMs: number = Number.NEGATIVE_INFINITY;
   highestSeen: Term = NO_TERM;
   /**

@@ -2,7 +2,7 @@
  * Decides which commands wait for this node's undelivered hints.
  *
  * 1. A command waits for the hints that its partition had when the command arrived.
- * 2. A partition's hints are *stuck* if its leader is reachable but does not confirm the oldest, as when that hint's
+ * 2. A partition's hints become *stuck* when a reachable leader does not confirm the oldest, as when that hint's
  *    key is in doubt. A command then waits only if it may use a key that has a hint.
  */
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
@@ -18,7 +18,7 @@ export interface HintBarrierDeps {
 
 interface Delivery {
   readonly oldestSerial: number;
-  /** The time with a reachable leader since that hint became the oldest. A leader that comes and goes adds up. */
+  /** The total time with a reachable leader since that hint became the oldest. */
   waitedMs: number;
   isStuck: boolean;
 }

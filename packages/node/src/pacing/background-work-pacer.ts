@@ -8,8 +8,8 @@
  * 3. Latency samples are grouped into measurement windows. A finished window is evaluated on the next call of the
  *    pacer, not by a timer. A timer is set only while some work is waiting for a slice.
  * 4. Work that clients are waiting for counts as foreground work, and does not go through the pacer.
- * 5. Catch-up gets extra slices after a long event-loop turn. With one slice per turn, it would fall far below its minimum
- *    share on an overloaded node.
+ * 5. Catch-up gets extra slices after a long event-loop turn. With one slice per turn, it would fall far below its
+ *    minimum share on an overloaded node.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -260,15 +260,15 @@ export class BackgroundWorkPacer {
     const nowMs = this.#clock.monotonicMs();
     const restMs = lane.restEndMs - nowMs;
     if (restMs >= BACKGROUND_SLICE_MS) return void this.#clock.setTimer(restMs, () => this.#next(lane));
-    this.#grantExtraSlices(lane, nowMs);
     lane.waiting.shift()?.();
+    this.#grantExtraSlices(lane, nowMs);
     if (lane.waiting.length > 0) this.#clock.onTurnEnd(() => this.#next(lane));
   }
 
   /** Ends a wait, and grants the minimum share of the time by which it has outlasted the pause. */
   #grantExtraSlices(lane: Lane, nowMs: number): void {
     const overdueMs = Math.min(nowMs - Math.max(lane.restEndMs, lane.waitingSinceMs), LATENCY_WINDOW_MS);
-    lane.waitingSinceMs = Number.POSITIVE_INFINITY;
+    lane.waitingSinceMs = lane.waiting.length > 0 ? nowMs : Number.POSITIVE_INFINITY;
     if (lane !== this.#lanes['catch-up'] || overdueMs < MAX_EVENT_LOOP_LAG_MS) return;
     const extraMs = overdueMs * BACKGROUND_WORK_SHARE_BOUNDS['catch-up'].floor;
     lane.extraEndMs = nowMs + extraMs;

@@ -147,6 +147,10 @@ export class EngineReplicaStore implements ReplicaStore {
     return this.#parts.engine.openBatch;
   }
 
+  get isMidCommand(): boolean {
+    return this.#parts.recordStore.running.isActive;
+  }
+
   begin(sentStamp = 0, age: number = sentStamp): void {
     this.#state.beforeLocalWrite();
     this.#parts.recordStore.running.begin(sentStamp, age);

@@ -53,6 +53,7 @@ type Operation = (image: Image) => void;
 
 export class InMemoryStore implements SimReplicaStore {
   batch = 1;
+  readonly isMidCommand = false;
   readonly touched: Map<string, number> = new Map();
   readonly #memory: Image = { partitions: new Map(), streams: new Map(), hints: new Map() };
   readonly #disk: Image = { partitions: new Map(), streams: new Map(), hints: new Map() };

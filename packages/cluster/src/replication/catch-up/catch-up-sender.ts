@@ -87,7 +87,7 @@ const ONE_MESSAGE_BACKLOGS = 2;
 const LATE_VOTER_MS = 500;
 
 /**
- * Additional wait for the commit that allows a copy in place (rule 3), if the other followers form a majority. Under
+ * Additional wait for the commit that allows a copy in place (rule 3), while the other followers commit. Under
  * load, a follower would otherwise buffer all writes during the copy, and then block for seconds to apply them.
  */
 const SLOW_COMMIT_MS = 2000;
@@ -148,7 +148,8 @@ export class CatchUpSender implements CatchUpDriver {
   advance(stream: OutgoingStream): void {
     const half = this.#context.options.messageBytes / 2;
     const { lagging } = stream;
-    if (lagging.length === 0) return;
+    // A command can force a sync, and so a flush. Its patches would not apply to records that already include them.
+    if (lagging.length === 0 || this.#context.store.isMidCommand) return;
     if (stream.sizeBytes > half) this.#leader.sendAppend();
     const sent = (this.#unacknowledged.get(stream) ?? []).filter(({ number }) => number > stream.acked);
     this.#unacknowledged.set(stream, sent);
@@ -252,12 +253,19 @@ export class CatchUpSender implements CatchUpDriver {
     const staysOld = isMerge && !this.#context.store.hasPages(state.partition);
     if (isMerge && !staysOld && this.#leader.synced < state.gathered) return;
     const inPlace = isMerge || (state.serves && isCommitted(state, touched));
-    const mayCommitSoon = nowMs < untilMs + (hasMajority(state) ? SLOW_COMMIT_MS : 0);
+    const mayCommitSoon = nowMs < untilMs + (this.#commitsAdvance(state) ? SLOW_COMMIT_MS : 0);
     if (!inPlace && (mayCommitSoon || (isOld && state.serves)))
       return stream.setProgress(state.partition, { ...progress, copy: { touched, untilMs } });
     probe.reached('leader: a follower is copied');
     if (isOld && inPlace && !staysOld) stream.addSettled(state.partition);
     this.#beginFullCopy(stream, state, inPlace, inventory);
+  }
+
+  /** Becomes false in time for a returning follower to replace a stalled one, before the leader would step down. */
+  #commitsAdvance(state: LeaderState): boolean {
+    const { nowMs, options, timeouts } = this.#context;
+    const waitedMs = nowMs - Math.max(state.waitingSinceMs, state.group?.advancedMs ?? 0);
+    return hasMajority(state) && waitedMs < (options.stuckMs + timeouts.extraMs) / 2;
   }
 
   #isRecent({ backlog, replica }: LeaderState, commit: LogPosition): boolean {

@@ -11,7 +11,7 @@
  *    receives a pre-vote request sends its followers a heartbeat. Followers wait one lease period for that heartbeat
  *    before they grant the pre-vote. They refuse it while the leader has a stall warning in effect, or is
  *    waiting for their disk. A follower abandons its own pre-vote once it hears from the leader.
- * 7. A slow node that has just voted refuses other nodes' pre-votes for the extension of its timeouts. A faster node
+ * 7. A slow node that has just voted refuses other nodes' pre-votes for `AdaptiveTimeout.extraMs`. A faster node
  *    would otherwise time out first, and depose the winner just after it has begun to serve.
  *
  * Election timeouts are staggered so that a partition's preferred leader times out first. Raft, which has no preferred

@@ -69,7 +69,8 @@ export type FollowerProgress =
       /**
        * Set while the leader postpones sending this follower a full copy of the partition. The leader waits until
        * `touched`, the last append (replication message) that changed the partition, is committed. The follower can
-       * then overwrite its data in place instead of buffering the whole copy. The wait ends at `untilMs` at the latest.
+       * then overwrite its data in place instead of buffering the whole copy. The wait ends at `untilMs`, or later
+       * if commits are only slow.
        */
       readonly copy?: { readonly touched: number; readonly untilMs: number };
     }

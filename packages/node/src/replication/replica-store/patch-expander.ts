@@ -2,8 +2,8 @@
  * Prepares log entries for followers that are receiving a full copy, and so may lack the base of a patch.
  *
  * A key's first patch is replaced with the whole record. The followers then have the base of its later patches, because
- * they apply all entries and pieces in order. Replacing every patch would multiply the traffic of a busy collection, and
- * a follower on a slow link might never finish its copy.
+ * they apply all entries and pieces in order. Replacing every patch would multiply the traffic of a busy collection,
+ * and a follower on a slow link might never finish its copy.
  */
 import type { EncodedRecordChanges } from '@torc/cluster/replication/changes';
 import { ChangeListReader, ChangeListWriter, keyBytesToString } from './change-list.ts';
