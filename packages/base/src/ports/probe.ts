@@ -138,6 +138,7 @@ export const PLANTED_BUGS = [
   'resolve-before-commit',
   'deposed-leader-answers',
   'ack-before-commit',
+  'batch-confirms-one-partition',
   'reads-ignore-intents',
   'intents-not-loaded',
   'lock-without-token',

@@ -31,6 +31,10 @@ export class WaitQueue {
   #state: WaitState = 'pending';
   #waiters: Waiter[] = [];
 
+  get isEmpty(): boolean {
+    return this.#waiters.length === 0;
+  }
+
   get isInDoubt(): boolean {
     return this.#state === 'in-doubt';
   }
@@ -84,6 +88,14 @@ export interface SlotLock {
   written: ReadonlySet<string> | undefined;
 }
 
+/** The locks that one transaction has on this node. */
+export interface TransactionLocks {
+  readonly transaction: TransactionInfo;
+  readonly locks: Set<SlotLock>;
+  /** The time without news of the transaction. The caller advances it, and the end of an intent resets it. */
+  silentMs: number;
+}
+
 interface LockedSlot {
   readonly byTransaction: Map<string, SlotLock>;
   readonly byKey: Map<string, SlotLock>;
@@ -92,6 +104,8 @@ interface LockedSlot {
 export class LockTable {
   readonly #all = new Set<SlotLock>();
   readonly #slots = new Map<SlotId, LockedSlot>();
+  readonly #partitions = new Map<number, Set<SlotLock>>();
+  readonly #transactions = new Map<string, TransactionLocks>();
   /** For each lock that lacks keys, the first of them and the lock for which it waits. */
   readonly #waits = new Map<SlotLock, { readonly key: string; obstacle: SlotLock }>();
   readonly #onChange: () => void;
@@ -105,6 +119,10 @@ export class LockTable {
 
   get all(): ReadonlySet<SlotLock> {
     return this.#all;
+  }
+
+  get transactions(): Iterable<TransactionLocks> {
+    return this.#transactions.values();
   }
 
   /** The number of locks that wait for keys. */
@@ -121,6 +139,10 @@ export class LockTable {
     return [...(this.#slots.get(slot)?.byTransaction.values() ?? [])];
   }
 
+  locksInPartition(partition: number): SlotLock[] {
+    return [...(this.#partitions.get(partition) ?? [])];
+  }
+
   find(slot: SlotId, transactionId: string): SlotLock | undefined {
     return this.#slots.get(slot)?.byTransaction.get(transactionId);
   }
@@ -134,6 +156,7 @@ export class LockTable {
     this.#slots.set(slot, locked);
     locked.byTransaction.set(transaction.id, lock);
     this.#all.add(lock);
+    this.#addToIndexes(lock);
     this.#onChange();
     return lock;
   }
@@ -186,9 +209,28 @@ export class LockTable {
     this.#waits.delete(lock);
     byTransaction.delete(lock.transaction.id);
     if (byTransaction.size === 0) this.#slots.delete(lock.slot);
-    this.#passWaitersOn(lock);
+    this.#removeFromIndexes(lock);
+    if (!lock.queue.isEmpty) this.#passWaitersOn(lock);
     lock.queue.update('ended');
     this.#onChange();
+  }
+
+  #addToIndexes(lock: SlotLock): void {
+    const { partition, transaction } = lock;
+    const held = this.#transactions.get(transaction.id) ?? { transaction, locks: new Set(), silentMs: 0 };
+    held.locks.add(lock);
+    this.#transactions.set(transaction.id, held);
+    this.#partitions.set(partition, (this.#partitions.get(partition) ?? new Set<SlotLock>()).add(lock));
+  }
+
+  #removeFromIndexes(lock: SlotLock): void {
+    const held = this.#transactions.get(lock.transaction.id) as TransactionLocks;
+    held.locks.delete(lock);
+    if (lock.written !== undefined) held.silentMs = 0;
+    if (held.locks.size === 0) this.#transactions.delete(lock.transaction.id);
+    const inPartition = this.#partitions.get(lock.partition) as Set<SlotLock>;
+    inPartition.delete(lock);
+    if (inPartition.size === 0) this.#partitions.delete(lock.partition);
   }
 
   #passWaitersOn(ended: SlotLock): void {

@@ -82,7 +82,11 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   untilMs: number | undefined = undefined;
   readonly #sender: ForwardedRequestSender;
 
-  constructor(sender: ForwardedRequestSender, command: ForwardedCommand, partition: number) {
+  constructor(
+    sender: ForwardedRequestSender,
+    command: Omit<ForwardedCommand, 'gap' | 'isFetch' | 'rangeId'>,
+    partition: number,
+  ) {
     this.#sender = sender;
     this.node = sender.node;
     this.boot = sender.bootId;
@@ -107,6 +111,11 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   /** Whether the time within which the command had to start has passed. */
   isLate(nowMs: number): boolean {
     return nowMs > this.sentMs + this.withinMs;
+  }
+
+  /** Returns the request for one step of a batch, in that step's partition. Its result goes to `onEnd`. */
+  partIn(partition: number, onEnd: ForwardedRequestSender['onEnd']): ForwardedRequest {
+    return new ForwardedRequest({ node: this.node, bootId: this.boot, sentMs: this.sentMs, onEnd }, this, partition);
   }
 
   ran({ reply, heldBy }: CommandResult): void {

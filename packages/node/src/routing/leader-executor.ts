@@ -213,6 +213,15 @@ export class LeaderExecutor implements TransactionExecutor {
     return transactions.start(request);
   }
 
+  mayServe(part: ForwardedRequest): boolean {
+    const leadership = this.#deps.leadership();
+    // The batch as a whole has started in time.
+    if (leadership === undefined || !this.#mayStart(part, part.sentMs)) return false;
+    if (part.level === 'quorum') return true;
+    if ('impossible' in this.#deps.routes.demandOf(part.partition, part.level)) return false;
+    return this.#areMet(this.#extraQuorumsOf(part), leadership.replicasWith(part.partition, 0));
+  }
+
   writeForRequest(request: ForwardedRequest, reply: Uint8Array, work: () => void): void {
     const id = this.#deps.node.ports.probe.planted('commit-without-id') ? undefined : request;
     this.runningRequest = request;

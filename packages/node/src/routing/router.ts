@@ -230,7 +230,9 @@ export class Router implements RouterApi, ReplicationObserver {
   handleTransactions<Handler extends TransactionHandler>(create: (deps: TransactionHandlerDeps) => Handler): Handler {
     const run = (request: RoutedRequest): void => this.run(request);
     const pauseOf = (db: number): Promise<undefined> | undefined => this.pauseOf(db);
-    return (this.#transactions = create({ executor: this.#executor, run, pauseOf, runner: () => this.#deps.runner() }));
+    const destinationOf = (partition: number): number | undefined => this.routes.to(partition);
+    const runner = (): CommandRunner => this.#deps.runner();
+    return (this.#transactions = create({ executor: this.#executor, run, destinationOf, pauseOf, runner }));
   }
 
   /** Sets the `runner` that executes the commands routed to this node. */

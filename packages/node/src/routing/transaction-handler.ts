@@ -34,6 +34,8 @@ export type ReplyCondition = 'now' | 'leased' | 'confirmed';
 
 /** The operations of `LeaderExecutor` that transactions use. */
 export interface TransactionExecutor {
+  /** Whether a step of a batch would be admitted as a request of its own. */
+  mayServe(part: ForwardedRequest): boolean;
   writeAside(partition: number, work: () => void): boolean;
   /** Like `writeAside`, and logs the request's id and its reply with the writes. It does not answer the request. */
   writeForRequest(request: ForwardedRequest, reply: Uint8Array, work: () => void): void;
@@ -44,6 +46,8 @@ export interface TransactionExecutor {
 export interface TransactionHandlerDeps {
   readonly executor: TransactionExecutor;
   run(request: RoutedRequest): void;
+  /** See `PartitionRoutingTable.to`. */
+  destinationOf(partition: number): number | undefined;
   /** See `RouterApi.pauseOf`. */
   pauseOf(db: number): Promise<undefined> | undefined;
   runner(): CommandRunner;

@@ -127,7 +127,7 @@ export class SlotLocks {
     if (!this.any) return;
     const partition = this.partitionOf(place);
     const locks = (): SlotLock[] =>
-      [...this.table.all].filter((lock) => lock.partition === partition && databaseOfSlot(lock.slot) === place.bucket);
+      this.table.locksInPartition(partition ?? -1).filter((lock) => databaseOfSlot(lock.slot) === place.bucket);
     const intent = (): WaitQueue | undefined =>
       this.#unloadedQueueOf(place) ?? locks().find(({ written }) => written !== undefined)?.queue;
     for (const lock of locks()) if (lock.written === undefined) this.table.end(lock);
@@ -209,7 +209,9 @@ export class SlotLocks {
   }
 
   #update(): void {
-    this.any = this.table.all.size > 0 || this.#unloaded.size > 0;
+    const any = this.table.all.size > 0 || this.#unloaded.size > 0;
+    if (any === this.any) return;
+    this.any = any;
     this.#keyWrites.set('transactions', this.any ? this.#onWrite : undefined);
   }
 

@@ -73,7 +73,7 @@ export class BackupPauses {
     if (!this.#pausing.has(attempt) || backupShareName(share) !== planned) return PAUSE_ENDED;
     const pause = attempt.pauses.get(partition) ?? { token: this.#deps.uniqueId(), share };
     attempt.pauses.set(partition, pause);
-    const locks = [...table.all].filter((lock) => lock.partition === partition);
+    const locks = table.locksInPartition(partition);
     if (locks.some(({ queue }) => queue.isInDoubt)) return IN_DOUBT;
     for (const lock of locks) if (lock.written === undefined) table.end(lock);
     const intent = locks.find(({ written }) => written !== undefined);

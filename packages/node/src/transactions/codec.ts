@@ -38,9 +38,17 @@ import { blob, booleanField, type FieldCodec, oneOf, optional, struct, text, u32
 /** The first byte of every encoding. No RESP reply begins with it, so a `CommandOutcome` can be told from one. */
 const VERSION = 1;
 
+/** The first byte of a batch and of its response. Release 0.4 refuses such a request without serving any step. */
+const BATCH_VERSION = 2;
+
 export interface AddressedRequest {
   readonly slot: SlotId;
   readonly request: TransactionRequest;
+}
+
+export interface BatchedStep extends AddressedRequest {
+  /** The hash range to which the step would be routed alone. It shows whether both nodes use the same layout. */
+  readonly rangeId: number;
 }
 
 /** The primary's answer to the client's node. It is also the reply that is kept for a retry. */
@@ -51,8 +59,10 @@ export type CommandOutcome =
 export class Encoding<T> {
   readonly #field: FieldCodec<T>;
   readonly #what: string;
+  readonly #version: number;
 
-  constructor(what: string, field: FieldCodec<T>) {
+  constructor(what: string, field: FieldCodec<T>, version: number = VERSION) {
+    this.#version = version;
     this.#what = what;
     this.#field = field;
   }
@@ -63,18 +73,18 @@ export class Encoding<T> {
 
   encode(value: T): Uint8Array {
     const writer = new ByteWriter(this.sizeOf(value));
-    writer.u8(VERSION);
+    writer.u8(this.#version);
     this.#field.write(writer, value);
     return writer.written;
   }
 
   matches(encoded: Uint8Array): boolean {
-    return encoded[0] === VERSION;
+    return encoded[0] === this.#version;
   }
 
   decode(encoded: Uint8Array): T {
     const reader: ByteReader = new ByteReader(this.#what, encoded);
-    reader.require(reader.u8() === VERSION, 'unknown version');
+    reader.require(reader.u8() === this.#version, 'unknown version');
     const value = this.#field.read(reader);
     reader.finish();
     return value;
@@ -155,49 +165,63 @@ const changes = struct<SlotChanges>({
   events: list(struct<KeyspaceEvent>({ channel: bytes, payload: bytes })),
 });
 
+const step = {
+  slot: u32,
+  request: union<TransactionRequest>({
+    acquire: {
+      transaction,
+      token: optional(name),
+      keys: list(name),
+      needsValue: booleanField,
+      valueBytes: u32,
+      isForScript: booleanField,
+      page: optional(struct<PageAddress>(address)),
+      collectionBytes: u32,
+    },
+    prepare: { id: name, token: name, changes, needsRoom: booleanField },
+    validate: { id: name, token: name },
+    resolve: { id: name, isCommitted: booleanField },
+    status: { id: name },
+    replicate: {},
+    pause: { id: name, share: name },
+    snapshot: { id: name, token: name },
+    'cancel-backup': { id: name },
+  }),
+};
+
+const response = union<TransactionResponse>({
+  granted: {
+    token: name,
+    keys: list(struct<AcquiredKey>({ ...keyWrite, stamp: u53, isOmitted: booleanField })),
+    pages: list(struct<Page>(page)),
+  },
+  refused,
+  ok: {},
+  'lock-ended': {},
+  status: { state: oneOf(['running', 'committed', 'aborted', 'busy'] as const, 'state') },
+  busy: {},
+  paused: { token: name },
+  snapshot: { node: u32, id: name },
+});
+
 export const REQUEST_ENCODING: Encoding<AddressedRequest> = new Encoding(
   'a request of a transaction',
-  struct<AddressedRequest>({
-    slot: u32,
-    request: union<TransactionRequest>({
-      acquire: {
-        transaction,
-        token: optional(name),
-        keys: list(name),
-        needsValue: booleanField,
-        valueBytes: u32,
-        isForScript: booleanField,
-        page: optional(struct<PageAddress>(address)),
-        collectionBytes: u32,
-      },
-      prepare: { id: name, token: name, changes, needsRoom: booleanField },
-      validate: { id: name, token: name },
-      resolve: { id: name, isCommitted: booleanField },
-      status: { id: name },
-      replicate: {},
-      pause: { id: name, share: name },
-      snapshot: { id: name, token: name },
-      'cancel-backup': { id: name },
-    }),
-  }),
+  struct<AddressedRequest>(step),
 );
 
-export const RESPONSE_ENCODING: Encoding<TransactionResponse> = new Encoding(
-  'a response to a transaction',
-  union<TransactionResponse>({
-    granted: {
-      token: name,
-      keys: list(struct<AcquiredKey>({ ...keyWrite, stamp: u53, isOmitted: booleanField })),
-      pages: list(struct<Page>(page)),
-    },
-    refused,
-    ok: {},
-    'lock-ended': {},
-    status: { state: oneOf(['running', 'committed', 'aborted', 'busy'] as const, 'state') },
-    busy: {},
-    paused: { token: name },
-    snapshot: { node: u32, id: name },
-  }),
+export const RESPONSE_ENCODING: Encoding<TransactionResponse> = new Encoding('a response to a transaction', response);
+
+export const BATCH_ENCODING: Encoding<readonly BatchedStep[]> = new Encoding(
+  'a batch of steps',
+  list(struct<BatchedStep>({ rangeId: u53, ...step })),
+  BATCH_VERSION,
+);
+
+/** A step without a response is returned to its sender. */
+export const BATCH_RESPONSE_ENCODING: Encoding<readonly (TransactionResponse | undefined)[]> = new Encoding(
+  'the responses to a batch of steps',
+  list(optional(response)),
+  BATCH_VERSION,
 );
 
 export const OUTCOME_ENCODING: Encoding<CommandOutcome> = new Encoding(

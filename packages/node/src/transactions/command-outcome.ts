@@ -43,8 +43,9 @@ export function finishCrossSlotRequest(
   }
   const result = { ...outcome, reply: ByteRange.of(answer.result), writtenRangeIds: [...slotsByRange.keys()] };
   if (!request.writes || slotsByRange.size === 0 || request.demand.beyond.length === 0) return onEnd(result);
-  const options = { level: request.level, deadlineMs: deps.clock.monotonicMs() + DEADLINE_MS.short };
-  const responses = [...slotsByRange.values()].map((slot) => deps.messenger.send(slot, { type: 'replicate' }, options));
+  const deadlineMs = deps.clock.monotonicMs() + DEADLINE_MS.short;
+  const send = deps.messenger.createSender({ level: request.level, deadlineMs: () => deadlineMs });
+  const responses = [...slotsByRange.values()].map((slot) => send(slot, { type: 'replicate' }));
   const ended = Promise.all(responses).then((all) =>
     onEnd(all.every(({ type }) => type === 'ok') ? result : LEVEL_NOT_MET),
   );

@@ -49,9 +49,7 @@ export async function takeJointSnapshot(deps: JointSnapshotDeps, id: string): Pr
     .map(({ partition }) => backupShareOf(partitions, partition))
     .filter(({ databases }) => databases.length > 0);
   const send = ({ databases, first }: BackupShare, request: TransactionRequest, timeoutMs: number) =>
-    messenger.send(partitions.slotAt(databases[0] as number, first), request, {
-      deadlineMs: clock.monotonicMs() + timeoutMs,
-    });
+    messenger.send(partitions.slotAt(databases[0] as number, first), request, clock.monotonicMs() + timeoutMs);
   const round = <Type extends TransactionResponse['type']>(
     expected: Type,
     timeoutMs: number,

@@ -11,17 +11,12 @@
  *    admission queue. A moving queue thus causes no timeout, and the waiters of a stuck key fail together.
  * 6. The age counts from the last wait for admission. Otherwise the whole backlog of one node would have precedence
  *    over the commands of other nodes, and over commands within one slot.
+ * 7. The short deadline starts anew with each served slice of a wide step, up to the long deadline.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import {
-  databaseOfSlot,
-  type Refused,
-  type SlotId,
-  type TransactionRequest,
-  type TransactionResponse,
-} from '@torc/cluster/transactions/messages';
-import { Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
+import { databaseOfSlot, type Refused, type SlotId } from '@torc/cluster/transactions/messages';
+import { type SendToSlot, Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
 import type { DataFormatUpgrade } from '../membership/data-format-upgrade.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -68,7 +63,7 @@ export interface PrimaryRunDeps {
   /** The ids of the transactions that have been started here, and have not ended. */
   readonly open: Map<string, Transaction>;
   readonly admission: AdmissionQueue;
-  readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown'>;
+  readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown' | 'knownFeatures'>;
   readonly upgrade: Pick<DataFormatUpgrade, 'attempt' | 'isDone' | 'obstacle'>;
   partitions(): Partitions;
   pauseOf(db: number): Promise<undefined> | undefined;
@@ -94,6 +89,8 @@ export class PrimaryRun {
   #beganMs: number;
   /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
   #waitingSinceMs: number | undefined;
+  /** The last time at which a slice of a wide step was served. */
+  #progressMs = -Infinity;
   #reportedMs = -Infinity;
   #isPaused = false;
   #isLarge: boolean;
@@ -286,7 +283,14 @@ export class PrimaryRun {
   #deadlineMs(): number {
     this.#beganMs = Math.max(this.#beganMs, this.#deps.admission.progressMsOf(this.#ticket));
     this.#isLarge ||= (this.#records?.sizeBytes ?? 0) > LARGE_BYTES;
-    return this.#beganMs + (this.#isLarge || this.#command.isLong ? DEADLINE_MS.long : DEADLINE_MS.short);
+    const latestMs = this.#beganMs + DEADLINE_MS.long;
+    if (this.#isLarge || this.#command.isLong) return latestMs;
+    return Math.min(latestMs, Math.max(this.#beganMs, this.#progressMs) + DEADLINE_MS.short);
+  }
+
+  #onProgress(): void {
+    this.#progressMs = this.#deps.node.ports.clock.monotonicMs();
+    if (this.#isLogged) this.#waitingSinceMs = undefined;
   }
 
   #begin(): AcquiredRecords {
@@ -295,7 +299,8 @@ export class PrimaryRun {
     const partitions = this.#deps.partitions();
     const [id, primary] = [this.#deps.uniqueId(), partitions.slotAt(db, position)];
     const info = { id, primary, stamp: this.#stamp, request: { node, boot, count } };
-    const transaction = new Transaction(info, (slot, step) => this.#send(slot, step), this.#deps.node.ports.probe);
+    const send = this.#createSender(() => !transaction.isOpen);
+    const transaction: Transaction = new Transaction(info, send, this.#deps.node.ports.probe);
     const deps: AcquiredRecordsDeps = {
       node: this.#deps.node,
       partitions,
@@ -305,21 +310,24 @@ export class PrimaryRun {
     return (this.#records = new AcquiredRecords(deps, transaction, hasScripts));
   }
 
-  #send(slot: SlotId, step: TransactionRequest): Promise<TransactionResponse> {
-    const { messenger, node } = this.#deps;
-    const { hintedSlots, level } = this.request;
-    if (step.type === 'resolve') {
-      return messenger.send(slot, step, { deadlineMs: node.ports.clock.monotonicMs() + DEADLINE_MS.short });
-    }
-    // The sender's earlier writes to this slot have not reached its leader yet.
-    if (hintedSlots?.some(([first, last]) => slot >= first && slot <= last) === true) this.#end('behind');
-    if (this.#hasEnded) return Promise.resolve({ type: 'lock-ended' });
-    return messenger.send(slot, step, {
-      deadlineMs: this.#deadlineMs(),
-      level,
+  #createSender(isCancelled: () => boolean): SendToSlot {
+    const { messenger } = this.#deps;
+    const release = messenger.createSender();
+    const send = messenger.createSender({
+      deadlineMs: () => this.#deadlineMs(),
+      level: this.request.level,
       pending: this.#pending,
-      onHeld: () => this.#stallOn(slot),
+      isCancelled,
+      onHeld: (slot) => this.#stallOn(slot),
+      onProgress: () => this.#onProgress(),
     });
+    return (slot, step) => {
+      if (step.type === 'resolve') return release(slot, step);
+      // The sender's earlier writes to this slot have not reached its leader yet.
+      if (this.request.hintedSlots?.some(([first, last]) => slot >= first && slot <= last) === true)
+        this.#end('behind');
+      return send(slot, step);
+    };
   }
 
   async #attempt(records: AcquiredRecords): Promise<void> {
@@ -354,7 +362,7 @@ export class PrimaryRun {
     counts.committed += 1;
     admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
     node.ports.probe.reached('transaction: committed');
-    if (await resolver.complete(record)) this.#end('answered', reply);
+    if (await resolver.complete(record, () => this.#onProgress())) this.#end('answered', reply);
     else this.abandon();
   }
 

@@ -1,6 +1,6 @@
 /**
  * Brings the outcome of transactions to their locks and intents, from both sides. A primary sends `resolve` for each of
- * its commit records, and a participant sends `status` for each old lock.
+ * its commit records, and a participant sends `status` for each transaction with old locks.
  *
  * 1. `resolve` is sent only once the commit record is committed. Entries are applied before that, so seeing the record
  *    proves nothing.
@@ -8,18 +8,13 @@
  * 3. A lock whose primary does not answer is dropped. An intent never is: its keys are in doubt instead.
  */
 import { groupBy } from '@torc/base/group-by';
-import type { SlotLock } from '@torc/cluster/transactions/lock-table';
-import type {
-  CommitRecord,
-  SlotId,
-  TransactionRequest,
-  TransactionResponse,
-} from '@torc/cluster/transactions/messages';
+import type { TransactionLocks } from '@torc/cluster/transactions/lock-table';
+import type { CommitRecord } from '@torc/cluster/transactions/messages';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { sleep } from '../time/sleep.ts';
-import { CHECK_INTERVAL_MS, DEADLINE_MS } from './limits.ts';
+import { CHECK_INTERVAL_MS } from './limits.ts';
 import type { SlotMessenger } from './slot-messenger.ts';
 import type { StoredRecord, StoredRecords } from './stored-records.ts';
 
@@ -36,8 +31,6 @@ export interface ResolverDeps {
 
 export class Resolver {
   readonly #deps: ResolverDeps;
-  /** Counted in checks, so that a stall of this node does not count. */
-  readonly #silentMs = new WeakMap<SlotLock, number>();
   /** The transactions whose status has been requested. */
   readonly #asked = new Set<string>();
   /** The commit records to delete. Deleting each at once would cost a sync, which delays the client's next command. */
@@ -48,21 +41,24 @@ export class Resolver {
   }
 
   /** Resolves to true when the command is applied everywhere, or to false if this node's term ends before that. */
-  async complete(record: StoredRecord): Promise<boolean> {
-    const { node } = this.#deps;
+  async complete(record: StoredRecord, onProgress: () => void = () => {}): Promise<boolean> {
+    const { messenger, node } = this.#deps;
+    const send = messenger.createSender({ onProgress, isCancelled: () => !this.#isCurrent(record) });
     const { participants, transaction } = record.content as CommitRecord;
     const { id } = transaction;
     const isCommitted = async (): Promise<boolean> => {
-      const response = await this.#send(record.slot, { type: 'status', id });
+      const response = await send(record.slot, { type: 'status', id });
       return response.type === 'status' && response.state === 'committed';
     };
     if (!node.ports.probe.planted('resolve-before-commit') && !(await this.#repeat(record, isCommitted))) return false;
-    const resolveIn = (slot: SlotId): Promise<boolean> =>
-      this.#repeat(
-        record,
-        async () => (await this.#send(slot, { type: 'resolve', id, isCommitted: true })).type === 'ok',
-      );
-    if ((await Promise.all(participants.map(resolveIn))).includes(false)) return false;
+    const resolve = { type: 'resolve', id, isCommitted: true } as const;
+    let unresolved = participants;
+    const isResolved = async (): Promise<boolean> => {
+      const responses = await Promise.all(unresolved.map((slot) => send(slot, resolve)));
+      unresolved = unresolved.filter((_, at) => responses[at]?.type !== 'ok');
+      return unresolved.length === 0;
+    };
+    if (!(await this.#repeat(record, isResolved))) return false;
     this.#applied.push(record);
     // A layout switch freezes the partition soon after the reply, and then waits until it has no records.
     if (this.#deps.partitions().isSwitching(record.partition)) this.#deleteApplied();
@@ -74,19 +70,20 @@ export class Resolver {
     this.#deleteApplied();
     const { ports, recordStore } = this.#deps.node;
     const { table } = recordStore.slotLocks;
-    const due: SlotLock[] = [];
-    for (const lock of table.all) {
-      const silentMs = (this.#silentMs.get(lock) ?? -CHECK_INTERVAL_MS) + CHECK_INTERVAL_MS;
-      this.#silentMs.set(lock, silentMs);
-      if (lock.written !== undefined && ports.probe.planted('nobody-asks')) continue;
-      if (silentMs >= ASK_AFTER_MS && !this.#asked.has(lock.transaction.id)) due.push(lock);
-      if (silentMs < SILENT_AFTER_MS || lock.queue.isInDoubt) continue;
-      if (lock.written === undefined) table.end(lock);
-      else lock.queue.update('in-doubt');
-      ports.probe.reached(lock.written === undefined ? 'transaction: lock dropped' : 'transaction: in doubt');
-    }
-    for (const locks of groupBy(due, ({ transaction }) => transaction.id).values()) {
-      void runInBackground(ports.clock, this.#ask(locks));
+    for (const held of table.transactions) {
+      const { locks, silentMs, transaction } = held;
+      // Counted in checks, so that a stall of this node does not count.
+      held.silentMs += CHECK_INTERVAL_MS;
+      if (ports.probe.planted('nobody-asks') && [...locks].some(({ written }) => written !== undefined)) continue;
+      if (silentMs >= ASK_AFTER_MS && !this.#asked.has(transaction.id))
+        void runInBackground(ports.clock, this.#ask(held));
+      if (silentMs < SILENT_AFTER_MS) continue;
+      for (const lock of locks) {
+        if (lock.queue.isInDoubt) continue;
+        if (lock.written === undefined) table.end(lock);
+        else lock.queue.update('in-doubt');
+        ports.probe.reached(lock.written === undefined ? 'transaction: lock dropped' : 'transaction: in doubt');
+      }
     }
   }
 
@@ -100,21 +97,21 @@ export class Resolver {
     }
   }
 
-  /** `locks` belong to one transaction. */
-  async #ask(locks: readonly SlotLock[]): Promise<void> {
-    const { id, primary } = (locks[0] as SlotLock).transaction;
+  async #ask(held: TransactionLocks): Promise<void> {
+    const { id, primary } = held.transaction;
+    const send = this.#deps.messenger.createSender();
     this.#asked.add(id);
-    const response = await this.#send(primary, { type: 'status', id });
+    const response = await send(primary, { type: 'status', id });
     if (response.type === 'status' && (response.state === 'running' || response.state === 'busy')) {
-      for (const lock of locks) {
-        this.#silentMs.set(lock, 0);
+      held.silentMs = CHECK_INTERVAL_MS;
+      for (const lock of held.locks) {
         if (response.state === 'busy' && lock.written === undefined) lock.queue.update('busy');
         else if (lock.queue.isInDoubt) lock.queue.update('pending');
       }
     } else if (response.type === 'status') {
       this.#deps.node.ports.probe.reached(`transaction: ${response.state} by status`);
       const resolve = { type: 'resolve', id, isCommitted: response.state === 'committed' } as const;
-      await Promise.all(locks.map(({ slot }) => this.#send(slot, resolve)));
+      await Promise.all([...held.locks].map(({ slot }) => send(slot, resolve)));
     }
     this.#asked.delete(id);
   }
@@ -133,10 +130,5 @@ export class Resolver {
     const { node, records } = this.#deps;
     const isLoaded = !node.recordStore.slotLocks.unloaded.has(record.partition);
     return isLoaded && records.find(record.slot, record.content.transaction.id) === record;
-  }
-
-  #send(slot: SlotId, request: TransactionRequest): Promise<TransactionResponse> {
-    const { messenger, node } = this.#deps;
-    return messenger.send(slot, request, { deadlineMs: node.ports.clock.monotonicMs() + DEADLINE_MS.short });
   }
 }

@@ -25,10 +25,11 @@ import { tryDecode } from '../peers/receive-message.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { ReplyCondition, TransactionExecutor } from '../routing/transaction-handler.ts';
-import { REQUEST_ENCODING, RESPONSE_ENCODING } from './codec.ts';
+import { type AddressedRequest, BATCH_ENCODING, REQUEST_ENCODING, RESPONSE_ENCODING } from './codec.ts';
 import type { Participant } from './participant.ts';
 import { refusalOf, refused } from './refusal.ts';
 import { engineKeyOf } from './slot-changes.ts';
+import { type StepAnswer, StepBatch, type StepResult } from './step-batch.ts';
 import type { StoredRecords } from './stored-records.ts';
 
 const MALFORMED = refused('unavailable', 'another node sent a malformed request; nothing was written');
@@ -48,8 +49,10 @@ export interface StepHandlerDeps {
 
 export class StepHandler {
   readonly #deps: StepHandlerDeps;
-  /** The requests whose records have been loaded once. Further disk reads block. */
-  readonly #loaded = new WeakSet<Uint8Array>();
+  /** The steps whose records have been loaded once. Further disk reads block. */
+  readonly #loaded = new WeakSet<object>();
+  /** The waiting batches, by the body of their request. */
+  readonly #batches = new WeakMap<Uint8Array, StepBatch>();
 
   constructor(deps: StepHandlerDeps) {
     this.#deps = deps;
@@ -57,21 +60,42 @@ export class StepHandler {
 
   /** Returns a promise if the request must be served again after a wait. */
   serve(forwarded: ForwardedRequest): Promise<unknown> | undefined {
-    const decoded = tryDecode(() => REQUEST_ENCODING.decode(forwarded.body));
-    if (decoded === undefined) return this.#answer(forwarded, MALFORMED, 'now');
-    const { slot, request } = decoded;
+    const { body } = forwarded;
+    this.#deps.node.recordStore.warnOfStall(body.length);
+    if (BATCH_ENCODING.matches(body)) return this.#serveBatch(forwarded);
+    const step = tryDecode(() => REQUEST_ENCODING.decode(body));
+    const result = step === undefined ? answer(MALFORMED, 'now') : this.#serveStep(forwarded, step, body);
+    return result instanceof Promise ? result : this.#reply(forwarded, result);
+  }
+
+  #serveBatch(forwarded: ForwardedRequest): Promise<unknown> | undefined {
+    const { body } = forwarded;
+    let batch = this.#batches.get(body);
+    this.#batches.delete(body);
+    if (batch === undefined) {
+      const steps = tryDecode(() => BATCH_ENCODING.decode(body));
+      if (steps === undefined) return this.#reply(forwarded, answer(MALFORMED, 'now'));
+      batch = new StepBatch(this.#deps, steps, (part, step) => this.#serveStep(part, step, step));
+    }
+    const wait = batch.serve(forwarded);
+    if (wait !== undefined) this.#batches.set(body, batch);
+    return wait;
+  }
+
+  /** `identity` is the same object each time that a step is served. */
+  #serveStep(forwarded: ForwardedRequest, { slot, request }: AddressedRequest, identity: object): StepResult {
     if (!this.#fitsLayout(slot, request, forwarded)) {
       // The primary then starts another transaction, by the new layout.
       const needsLock = request.type === 'acquire' || request.type === 'prepare' || request.type === 'validate';
-      return this.#answer(forwarded, needsLock ? { type: 'lock-ended' } : LAYOUT_CHANGED, 'now');
+      return answer(needsLock ? { type: 'lock-ended' } : LAYOUT_CHANGED, 'now');
     }
-    this.#deps.node.recordStore.warnOfStall(forwarded.body.length);
     try {
+      if (request.type === 'acquire') return this.#acquire(forwarded, slot, request, identity);
       return this.#dispatch(forwarded, slot, request);
     } catch (error) {
       const refusal = refusalOf(error);
       if (refusal === undefined) throw error;
-      return this.#answer(forwarded, refusal, 'now');
+      return answer(refusal, 'now');
     }
   }
 
@@ -89,12 +113,10 @@ export class StepHandler {
     return partitions.admits(partition, db) && positions.every((position) => partitions.slotAt(db, position) === slot);
   }
 
-  #dispatch(forwarded: ForwardedRequest, slot: SlotId, request: TransactionRequest): Promise<unknown> | undefined {
+  #dispatch(forwarded: ForwardedRequest, slot: SlotId, request: Exclude<TransactionRequest, Acquire>): StepResult {
     const { node, open, participant, pauses, records } = this.#deps;
     const { probe } = node.ports;
     switch (request.type) {
-      case 'acquire':
-        return this.#acquire(forwarded, slot, request);
       case 'prepare':
         return this.#write(forwarded, 'confirmed', () => participant.prepare(slot, request));
       case 'resolve': {
@@ -104,44 +126,44 @@ export class StepHandler {
       }
       case 'validate': {
         const condition = readNeedsLeadershipConfirmation(forwarded.level) ? 'confirmed' : 'leased';
-        return this.#answer(forwarded, participant.validate(slot, request.id, request.token), condition);
+        return answer(participant.validate(slot, request.id, request.token), condition);
       }
       case 'status': {
         const running = open.get(request.id);
         if (running?.isOpen === true) {
-          return this.#answer(forwarded, { type: 'status', state: running.isBusy ? 'busy' : 'running' }, 'now');
+          return answer({ type: 'status', state: running.isBusy ? 'busy' : 'running' }, 'now');
         }
         const state = records.find(slot, request.id)?.content.type === 'commit' ? 'committed' : 'aborted';
         const isEarly = state === 'aborted' && probe.planted('deposed-leader-answers');
-        return this.#answer(forwarded, { type: 'status', state }, isEarly ? 'now' : 'confirmed');
+        return answer({ type: 'status', state }, isEarly ? 'now' : 'confirmed');
       }
       case 'replicate':
-        return this.#answer(forwarded, { type: 'ok' }, 'confirmed');
+        return answer({ type: 'ok' }, 'confirmed');
       case 'pause': {
         const response = pauses.pause(forwarded.partition, request);
-        return response instanceof Promise ? response : this.#answer(forwarded, response, 'now');
+        return response instanceof Promise ? response : answer(response, 'now');
       }
       case 'snapshot': {
         const response = pauses.snapshot(forwarded.partition, request);
-        return this.#answer(forwarded, response, response.type === 'snapshot' ? 'confirmed' : 'now');
+        return answer(response, response.type === 'snapshot' ? 'confirmed' : 'now');
       }
       case 'cancel-backup':
-        return this.#answer(forwarded, pauses.cancel(request.id), 'now');
+        return answer(pauses.cancel(request.id), 'now');
     }
   }
 
   /** The records need not be committed yet, because `prepare` or `validate` follows in the same log. */
-  #acquire(forwarded: ForwardedRequest, slot: SlotId, request: Acquire): Promise<unknown> | undefined {
+  #acquire(forwarded: ForwardedRequest, slot: SlotId, request: Acquire, identity: object): StepResult {
     const { node, participant } = this.#deps;
     const acquire = (): ReturnType<Participant['acquire']> =>
-      participant.acquire(slot, forwarded.partition, request, forwarded.body);
+      participant.acquire(slot, forwarded.partition, request, identity);
     try {
-      const response = this.#loaded.has(forwarded.body) ? node.engine.withLoaded(acquire) : acquire();
-      return response instanceof Promise ? response : this.#answer(forwarded, response, 'now');
+      const response = this.#loaded.has(identity) ? node.engine.withLoaded(acquire) : acquire();
+      return response instanceof Promise ? response : answer(response, 'now');
     } catch (error) {
       if (error !== NEEDS_DISK_ERROR) throw error;
     }
-    this.#loaded.add(forwarded.body);
+    this.#loaded.add(identity);
     const keys = request.keys.map((name) => engineKeyOf(databaseOfSlot(slot), name));
     const page = node.recordStore.pages.takeMissed();
     // If the load fails, the blocking read reports the error.
@@ -150,15 +172,21 @@ export class StepHandler {
     });
   }
 
-  #write(forwarded: ForwardedRequest, condition: ReplyCondition, work: () => TransactionResponse): undefined {
+  #write(forwarded: ForwardedRequest, condition: ReplyCondition, work: () => TransactionResponse): StepResult {
     let response = undefined as TransactionResponse | undefined;
     this.#deps.executor.writeAside(forwarded.partition, () => (response = work()));
-    if (response === undefined) forwarded.end('elsewhere');
-    else this.#answer(forwarded, response, response.type === 'ok' ? condition : 'now');
+    return response === undefined ? 'elsewhere' : answer(response, response.type === 'ok' ? condition : 'now');
   }
 
-  #answer(forwarded: ForwardedRequest, response: TransactionResponse, condition: ReplyCondition): undefined {
-    forwarded.reply = ByteRange.of(RESPONSE_ENCODING.encode(response));
-    this.#deps.executor.answerWhen(forwarded, condition);
+  #reply(forwarded: ForwardedRequest, result: StepAnswer | 'elsewhere'): undefined {
+    if (result === 'elsewhere') forwarded.end(result);
+    else {
+      forwarded.reply = ByteRange.of(RESPONSE_ENCODING.encode(result.response));
+      this.#deps.executor.answerWhen(forwarded, result.condition);
+    }
   }
+}
+
+function answer(response: TransactionResponse, condition: ReplyCondition): StepAnswer {
+  return { response, condition };
 }

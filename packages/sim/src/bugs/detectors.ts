@@ -541,6 +541,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'pipelined-read-runs-again-after-write': pipeliningRun,
   'resolve-before-commit': acrossSlots('a commit record is rolled back'),
   'ack-before-commit': acrossSlots('an applied intent is rolled back'),
+  'batch-confirms-one-partition': acrossSlots('one partition of a batch is rolled back'),
   'deposed-leader-answers': acrossSlots('a deposed primary is asked'),
   'reads-ignore-intents': acrossSlots('a read meets a committed intent'),
   'intents-not-loaded': acrossSlots('a participant fails over'),

@@ -5,7 +5,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringPositionOf } from '@torc/base/position';
 import { slotIdAt, type TransactionRequest } from '@torc/cluster/transactions/messages';
 import { RESTORED_FILE } from '@torc/node/membership/cluster-files';
-import { REQUEST_ENCODING } from '@torc/node/transactions/codec';
+import { type AddressedRequest, BATCH_ENCODING, REQUEST_ENCODING } from '@torc/node/transactions/codec';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { ClusterWorld, ClusterWorldOptions } from '../cluster/cluster-world.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -15,7 +15,7 @@ import { createSmallRingFixture } from './small-ring.ts';
 /** A command's words, or a line of them. */
 export type CommandLine = string | readonly string[];
 
-type HoldCondition = (body: Uint8Array, leader: SimMember) => boolean;
+type HoldCondition = (step: AddressedRequest, leader: SimMember) => boolean;
 
 export interface PendingReply {
   /** The reply to the last command, once it has arrived. */
@@ -26,6 +26,7 @@ export interface PendingReply {
 export const MOMENT_MS = 40;
 /** Database 0 is sharded. */
 export const UNSHARDED_DB = 1;
+const KEY_NAMES = Array.from({ length: 40 }, (_, n) => `{k${n}}`);
 const STARTUP_MS = 2000;
 const REPLY_WITHIN_MS = 10_000;
 
@@ -56,12 +57,11 @@ export class TransactionRing {
       ...worldOptions,
     };
     ({ world: this.world, violations: this.violations } = createSmallRingFixture(seed, 'transactions', options));
-    const names = Array.from({ length: 40 }, (_, n) => `{k${n}}`);
     const isApart = (a: string, b: string): boolean => !this.replicasOf(b).includes(this.leaderOf(a));
-    const pairs = names.flatMap((a) => names.map((b) => [a, b] as const));
+    const pairs = KEY_NAMES.flatMap((a) => KEY_NAMES.map((b) => [a, b] as const));
     const [x, y] = pairs.find(([a, b]) => isApart(a, b) && isApart(b, a)) ?? [];
     assert(x !== undefined && y !== undefined, 'two partitions must have their leaders apart');
-    const z = names.find((key) => ![x, y].some((other) => this.leaderOf(other) === this.leaderOf(key))) as string;
+    const z = KEY_NAMES.find((key) => ![x, y].some((other) => this.leaderOf(other) === this.leaderOf(key))) as string;
     this.keys = { x, y, z };
   }
 
@@ -71,10 +71,11 @@ export class TransactionRing {
     for (const member of this.world.members.filter((one) => one !== absent)) {
       const { transactions } = member.running;
       const serveStep = transactions.serveStep.bind(transactions);
-      transactions.serveStep = (request) =>
-        this.#hold?.applies(request.body, member) === true
-          ? member.disk.alive(this.#hold.ended).catch(never)
-          : serveStep(request);
+      transactions.serveStep = (request) => {
+        const hold = this.#hold;
+        const isHeld = hold !== undefined && stepsOf(request.body).some((step) => hold.applies(step, member));
+        return isHeld ? member.disk.alive(hold.ended).catch(never) : serveStep(request);
+      };
       // Every member learns the leaders and their clocks, so that no step is delayed by a redirect.
       await this.ask(member, ...Object.values(this.keys).map((key) => `EXISTS ${key}`));
     }
@@ -103,6 +104,22 @@ export class TransactionRing {
     return this.replicasOf(key)[1] as SimMember;
   }
 
+  /**
+   * Returns a primary key, and two keys that share another leader. If that leader is cut from the followers of the
+   * second, it still reaches the primary and a majority for the first.
+   */
+  findBatchedKeys(): readonly [primary: string, first: string, second: string] {
+    for (const second of KEY_NAMES) {
+      const isOutside = (member: SimMember): boolean => !this.replicasOf(second).includes(member);
+      const primary = KEY_NAMES.find((key) => isOutside(this.leaderOf(key)));
+      const first = KEY_NAMES.find(
+        (key) => this.leaderOf(key) === this.leaderOf(second) && this.replicasOf(key).some(isOutside),
+      );
+      if (primary !== undefined && first !== undefined) return [primary, first, second];
+    }
+    assert(false, 'one member must lead two partitions with different followers');
+  }
+
   /** A member that leads none of the keys at the start. */
   get bystander(): SimMember {
     const leaders = new Set(Object.values(this.keys).map((key) => this.leaderOf(key)));
@@ -111,7 +128,7 @@ export class TransactionRing {
 
   /**
    * Makes the leader of a key's slot, or of an unsharded database, delay one kind of request, until the next call or
-   * `release`.
+   * `release`. The other steps of its batch wait too.
    */
   hold(
     type: TransactionRequest['type'],
@@ -120,16 +137,12 @@ export class TransactionRing {
   ): void {
     const heldSlot =
       key === UNSHARDED_DB ? slotIdAt(key, 0) : slotIdAt(0, ringPositionOf(asciiBytes(key), 0, key.length));
-    const applies = (body: Uint8Array): boolean => {
-      const { slot, request } = REQUEST_ENCODING.decode(body);
-      return slot === heldSlot && request.type === type && when(request);
-    };
-    this.#holdRequests(applies);
+    this.#holdRequests(({ slot, request }) => slot === heldSlot && request.type === type && when(request));
   }
 
   /** Like `hold`, for all slots that a member leads. */
   holdAt(type: TransactionRequest['type'], leader: SimMember): void {
-    this.#holdRequests((body, member) => member === leader && REQUEST_ENCODING.decode(body).request.type === type);
+    this.#holdRequests(({ request }, member) => member === leader && request.type === type);
   }
 
   #holdRequests(applies: HoldCondition): void {
@@ -194,6 +207,10 @@ export class TransactionRing {
   expect(what: string, actual: string | undefined, ...allowed: readonly (string | undefined)[]): void {
     if (!allowed.includes(actual)) this.violations.push(`${what} is "${actual}", and not "${allowed.join('" or "')}"`);
   }
+}
+
+export function stepsOf(body: Uint8Array): readonly AddressedRequest[] {
+  return BATCH_ENCODING.matches(body) ? BATCH_ENCODING.decode(body) : [REQUEST_ENCODING.decode(body)];
 }
 
 /** A process that has crashed does not continue. */

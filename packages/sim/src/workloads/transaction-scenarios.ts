@@ -32,6 +32,7 @@ export type TransactionScenarioName =
   | 'the pause of a backup expires'
   | 'a commit record is rolled back'
   | 'an applied intent is rolled back'
+  | 'one partition of a batch is rolled back'
   | 'a deposed primary is asked'
   | 'a read meets a committed intent'
   | 'a participant fails over'
@@ -92,6 +93,17 @@ const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
     ring.leaderOf(y).crash('dropped');
     await ring.world.pass(FAILOVER_MS);
     ring.expect('the result', await ring.read(x, y), '1 1');
+  },
+
+  async 'one partition of a batch is rolled back'(ring) {
+    const [primary, first, second] = ring.findBatchedKeys();
+    ring.hold('resolve', second);
+    await ring.begin(ring.leaderOf(primary), ...incrementAll(primary, first, second));
+    ring.cutLeaderFromFollowers(second);
+    await ring.release();
+    ring.leaderOf(second).crash('dropped');
+    await ring.world.pass(FAILOVER_MS);
+    ring.expect('the result', await ring.ask(ring.leaderOf(primary), ['MGET', primary, first, second]), '1 1 1');
   },
 
   async 'a deposed primary is asked'(ring, { x, y }) {

@@ -143,15 +143,23 @@ export function list<T>(item: FieldCodec<T>, limit: PeerLimitName): FieldCodec<r
 
 /** A sequence of fields in the listed order. Absent optional fields are omitted from the decoded object. */
 export function struct<T>(fields: NoInfer<{ readonly [K in keyof Required<T>]: FieldCodec<T[K]> }>): FieldCodec<T> {
-  const names = Object.keys(fields) as (keyof T)[];
+  const entries = (Object.keys(fields) as (keyof T)[]).map((name) => ({ name, field: fields[name] }));
   return {
-    bytes: (value) => names.reduce((sum, name) => sum + fields[name].bytes(value[name]), 0),
+    bytes(value) {
+      let sum = 0;
+      for (const { name, field } of entries) sum += field.bytes(value[name]);
+      return sum;
+    },
     write(writer, value) {
-      for (const name of names) fields[name].write(writer, value[name]);
+      for (const { name, field } of entries) field.write(writer, value[name]);
     },
     read(reader) {
-      const entries = names.map((name) => [name, fields[name].read(reader)]);
-      return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as T;
+      const result = {} as T;
+      for (const { name, field } of entries) {
+        const value = field.read(reader);
+        if (value !== undefined) result[name] = value;
+      }
+      return result;
     },
   };
 }

@@ -1,0 +1,121 @@
+/** Transactions on many slots: their requests, slices and deadlines. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FEATURE_STEP_BATCHES } from '@torc/base/ports/transport';
+import type { ForwardedRequest } from '@torc/node/routing/forwarded-request';
+import { sleep } from '@torc/node/time/sleep';
+import type { SimMember } from '@torc/sim/cluster/sim-member';
+import { stepsOf, TransactionRing } from '@torc/sim/workloads/transaction-ring';
+import { incrementAll } from '@torc/sim/workloads/transaction-scenarios';
+import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
+
+async function startRing(options: SimRingOptions = {}): Promise<SimRing> {
+  const ring = await SimRing.start({ unsharded: [], partitionBits: 4, hasFixedLatency: true, ...options });
+  await increment(ring, 'warm', 8);
+  return ring;
+}
+
+function keysOf(prefix: string, count: number): string[] {
+  return Array.from({ length: count }, (_, n) => `${prefix}${n}`);
+}
+
+/** Increments new keys in one transaction. */
+async function increment(ring: SimRing, prefix: string, count: number): Promise<void> {
+  const keys = keysOf(prefix, count);
+  const replies = await ring.pipeline('n1')(...incrementAll(...keys), `EXISTS ${keys.join(' ')}`);
+  assert.deepEqual(replies.slice(-2), [keys.map(() => 1), count]);
+}
+
+/** Calls `before` once for each request with steps. The request waits for the returned promise. */
+function intercept({ running }: SimMember, before: (request: ForwardedRequest) => Promise<void> | undefined): void {
+  const serveStep = running.transactions.serveStep.bind(running.transactions);
+  const seen = new WeakSet<ForwardedRequest>();
+  running.transactions.serveStep = (request) => {
+    const wait = seen.has(request) ? undefined : before(request);
+    seen.add(request);
+    return wait ?? serveStep(request);
+  };
+}
+
+/** Collects the number of steps in each request to these members. */
+function recordSizes(...members: readonly SimMember[]): number[] {
+  const sizes: number[] = [];
+  for (const member of members) intercept(member, ({ body }) => void sizes.push(stepsOf(body).length));
+  return sizes;
+}
+
+test('a step takes one request for each leader and slice', async () => {
+  const ring = await startRing();
+  const sizes = recordSizes(...ring.world.members);
+  await increment(ring, 'a', 100);
+  assert.equal(sizes.splice(0).length, 3 * 3 + 1, 'three steps at three leaders, and the status of the commit');
+  await increment(ring, 'b', 1000);
+  assert.deepEqual([sizes.length, Math.max(...sizes)], [2 * 3 * 3 + 1, 256]);
+});
+
+test('a member of release 0.4 gets single steps', async () => {
+  const ring = await startRing({ lacks: [FEATURE_STEP_BATCHES] });
+  const sizes = recordSizes(...ring.world.members.filter(({ id }) => id !== ring.leader('a0')));
+  await increment(ring, 'a', 30);
+  assert.equal(Math.max(...sizes), 1);
+});
+
+test('the steps of a batch whose version is refused are sent one by one', async () => {
+  const ring = await startRing();
+  intercept(ring.sim('n2'), (request) => {
+    if (stepsOf(request.body).length > 1) request.body = Uint8Array.of(0xff);
+    return undefined;
+  });
+  await increment(ring, 'a', 30);
+});
+
+test('a transaction outlasts its deadline while its slices are served', async () => {
+  const ring = await startRing({ always: ['short-slices'] });
+  for (const member of ring.world.members) {
+    intercept(member, ({ body }) =>
+      stepsOf(body)[0]?.request.type === 'status' ? undefined : sleep(member.clock, 400),
+    );
+  }
+  const beganMs = ring.world.scheduler.nowMs();
+  await increment(ring, 'a', 100);
+  assert.ok(ring.world.scheduler.nowMs() - beganMs > 3 * 3000);
+  assert.equal(ring.probe.counts.get('transaction: in doubt'), undefined);
+});
+
+test('values that exceed a slice are fetched by further requests', async () => {
+  const ring = await startRing();
+  const [send, keys] = [ring.pipeline('n1'), keysOf('a', 90)];
+  await send(...keys.map((key) => `SET ${key} ${'v'.repeat(12_000)}`));
+  const replies = await send('MULTI', ...keys.map((key) => `APPEND ${key} v`), 'EXEC');
+  assert.deepEqual(
+    replies.at(-1),
+    keys.map(() => 12_001),
+  );
+  assert.ok(ring.probe.counts.has('transaction: steps returned'));
+});
+
+test('a batch waits for one locked key, and keeps its other locks', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const [primary, first, second] = ring.findBatchedKeys();
+  const member = ring.leaderOf(primary);
+  ring.hold('resolve', second);
+  await ring.begin(member, ...incrementAll(primary, second));
+  const batched = await ring.begin(member, ...incrementAll(primary, first, second));
+  const later = await ring.begin(member, `INCR ${first}`);
+  await ring.release();
+  assert.deepEqual([batched.text, later.text], ['2 1 2', '2']);
+  assert.equal(member.running.transactions.counts.conflicts, 0);
+});
+
+for (const step of ['acquire', 'prepare', 'resolve'] as const) {
+  test(`a batch of ${step} follows its partitions to their new leaders`, async () => {
+    const ring = await new TransactionRing(1, []).start();
+    const [primary, first, second] = ring.findBatchedKeys();
+    ring.hold(step, second);
+    const pending = await ring.begin(ring.leaderOf(primary), ...incrementAll(primary, first, second));
+    ring.leaderOf(second).crash('process');
+    await ring.release();
+    assert.equal(await ring.replyOf(pending), '1 1 1');
+    assert.equal(await ring.ask(ring.leaderOf(primary), ['MGET', primary, first, second]), '1 1 1');
+  });
+}
