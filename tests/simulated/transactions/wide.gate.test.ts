@@ -107,6 +107,25 @@ test('a batch waits for one locked key, and keeps its other locks', async () => 
   assert.equal(member.running.transactions.counts.conflicts, 0);
 });
 
+for (const place of ['the primary', 'another member']) {
+  test(`a large command frees its keys if a batch at ${place} loses one of its majorities`, async () => {
+    const ring = await new TransactionRing(1, []).start();
+    const [other, first, second] = ring.findBatchedKeys();
+    const isBesideFirst = (key: string): boolean =>
+      ring.replicasOf(key).every((one, at) => one === ring.replicasOf(first)[at]);
+    const primary = place === 'the primary' ? keysOf('a', 100).find(isBesideFirst) : other;
+    const member = ring.leaderOf(other);
+    ring.hold('prepare', second);
+    const commands = [`SET ${primary} ${'v'.repeat(300_000)}`, `INCR ${first}`, `INCR ${second}`];
+    const pending = await ring.begin(member, 'MULTI', ...commands, 'EXEC');
+    await ring.world.pass(200);
+    for (const follower of ring.replicasOf(second).slice(1)) ring.world.network.isolate([follower.host]);
+    await ring.release();
+    assert.match(await ring.replyOf(pending), /^UNAVAILABLE/);
+    assert.equal(await ring.ask(member, `INCR ${first}`), '1');
+  });
+}
+
 for (const step of ['acquire', 'prepare', 'resolve'] as const) {
   test(`a batch of ${step} follows its partitions to their new leaders`, async () => {
     const ring = await new TransactionRing(1, []).start();

@@ -28,7 +28,7 @@ import { RECORD_ENCODING } from './codec.ts';
 import { readAcquiredKeys, readAcquiredPages } from './grant.ts';
 import { limitExceeded, MAX_SLOT_BYTES } from './limits.ts';
 import { refused } from './refusal.ts';
-import { admitChanges, applyChanges, engineKeyOf } from './slot-changes.ts';
+import { admitChanges, applyChanges, changesData, engineKeyOf } from './slot-changes.ts';
 import type { StoredRecord, StoredRecords } from './stored-records.ts';
 
 const OK = { type: 'ok' } as const;
@@ -115,7 +115,7 @@ export class Participant {
     assert(lock.written === undefined, 'a prepared lock has a stored intent');
     const content: Intent = { type: 'intent', transaction: lock.transaction, keys: [...lock.keys], changes };
     requireIntentFits(this.#deps.node.advice, db, content);
-    admitChanges(node, db, changes, needsRoom);
+    if (changesData(changes)) admitChanges(node, db, changes, needsRoom);
     records.put({ slot, partition: lock.partition, content }, records.reserveStamp());
     lock.written = writtenKeysOf(content);
     if (lock.queue.isBusy) lock.queue.update('pending');
@@ -141,7 +141,8 @@ export class Participant {
     if (record?.content.type === 'intent') {
       const { changes, transaction } = record.content;
       const stamp = node.ports.probe.planted('resolve-ranks-now') ? 0 : transaction.stamp;
-      if (isCommitted) applyChanges(node, databaseOfSlot(slot), changes, stamp);
+      const hasEffects = changesData(changes) || changes.events.length > 0;
+      if (isCommitted && hasEffects) applyChanges(node, databaseOfSlot(slot), changes, stamp);
       records.delete(record);
     }
     const lock = this.#locks.table.find(slot, transactionId);

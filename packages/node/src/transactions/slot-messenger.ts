@@ -86,7 +86,7 @@ export class SlotMessenger {
     const flush = async (): Promise<void> => {
       await Promise.resolve();
       const byLeader = groupBy(queued.splice(0), ({ slot }) => this.#leaderOf(slot));
-      await Promise.all([...byLeader].map(([leader, steps]) => this.#sendToLeader(leader, steps, options)));
+      for (const [leader, steps] of byLeader) this.#sendToLeader(leader, steps, options);
     };
     return (slot, request) =>
       new Promise((respond) => {
@@ -99,7 +99,7 @@ export class SlotMessenger {
     return this.createSender({ deadlineMs: () => deadlineMs })(slot, request);
   }
 
-  async #sendToLeader(leader: number | undefined, steps: readonly Step[], options: SendOptions): Promise<void> {
+  #sendToLeader(leader: number | undefined, steps: readonly Step[], options: SendOptions): void {
     const { clock, probe } = this.#deps.node.ports;
     let next = 0;
     const sendSlices = async (): Promise<void> => {
@@ -112,7 +112,9 @@ export class SlotMessenger {
         if (next < steps.length) await sleep(clock, 0);
       }
     };
-    await Promise.all(Array.from({ length: MAX_SLICES_PER_LEADER }, sendSlices));
+    for (let count = 0; count < MAX_SLICES_PER_LEADER; count += 1) {
+      if (next < steps.length) void runInBackground(clock, sendSlices());
+    }
   }
 
   /** Resolves when every step has its response. Without a `leader`, each hash range is routed separately. */
@@ -127,7 +129,6 @@ export class SlotMessenger {
     }
     const older = peers.knownFeatures.lacking(FEATURE_STEP_BATCHES);
     const mayBatch = delivery.mayBatch && (leader === undefined ? older.length === 0 : !older.includes(leader));
-    const requests = groupBy(routed, (step) => (mayBatch ? (leader ?? step.rangeId) : step));
     const exchange = async (sent: readonly RoutedStep[]): Promise<void> => {
       const returned = await this.#request(sent, delivery);
       if (returned.length === 0) return;
@@ -136,6 +137,8 @@ export class SlotMessenger {
       await sleep(node.ports.clock, 0);
       await this.#deliver(undefined, returned, delivery);
     };
+    if (mayBatch && leader !== undefined && routed.length > 0) return exchange(routed);
+    const requests = groupBy(routed, (step) => (mayBatch ? step.rangeId : step));
     await Promise.all([...requests.values()].map(exchange));
   }
 
