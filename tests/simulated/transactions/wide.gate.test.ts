@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { FEATURE_STEP_BATCHES } from '@torc/base/ports/transport';
 import type { ForwardedRequest } from '@torc/node/routing/forwarded-request';
 import { sleep } from '@torc/node/time/sleep';
+import { BATCH_ENCODING } from '@torc/node/transactions/codec';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
 import { stepsOf, TransactionRing } from '@torc/sim/workloads/transaction-ring';
 import { incrementAll } from '@torc/sim/workloads/transaction-scenarios';
@@ -82,16 +83,41 @@ test('a transaction outlasts its deadline while its slices are served', async ()
   assert.equal(ring.probe.counts.get('transaction: in doubt'), undefined);
 });
 
-test('values that exceed a slice are fetched by further requests', async () => {
+test('attempts that get no further gain no time, and release only the slots that they have asked', async () => {
+  const ring = await startRing({ always: ['short-slices'] });
+  const counts = { acquire: 0, resolve: 0 };
+  for (const member of ring.world.members) {
+    intercept(member, (forwarded) => {
+      const steps = stepsOf(forwarded.body);
+      for (const { request } of steps)
+        if (request.type === 'acquire' || request.type === 'resolve') counts[request.type] += 1;
+      if (member.id === 'n2' && steps[0]?.request.type === 'acquire') {
+        const request = { type: 'validate', id: 'ended', token: 'ended' } as const;
+        forwarded.body = BATCH_ENCODING.encode(
+          BATCH_ENCODING.decode(forwarded.body).map((step) => ({ ...step, request })),
+        );
+      }
+      return sleep(member.clock, 40);
+    });
+  }
+  const beganMs = ring.world.scheduler.nowMs();
+  const replies = await ring.pipeline('n1')(...incrementAll(...keysOf('a', 100)));
+  assert.match(String(replies.at(-1)), /^-UNAVAILABLE/);
+  assert.ok(ring.world.scheduler.nowMs() - beganMs < 4000);
+  assert.ok(counts.resolve <= 2 * counts.acquire, JSON.stringify(counts));
+});
+
+test('values that exceed a slice are fetched, prepared and applied by further requests', async () => {
   const ring = await startRing();
   const [send, keys] = [ring.pipeline('n1'), keysOf('a', 90)];
   await send(...keys.map((key) => `SET ${key} ${'v'.repeat(12_000)}`));
+  const sizes = recordSizes(...ring.world.members);
   const replies = await send('MULTI', ...keys.map((key) => `APPEND ${key} v`), 'EXEC');
   assert.deepEqual(
     replies.at(-1),
     keys.map(() => 12_001),
   );
-  assert.ok(ring.probe.counts.has('transaction: steps returned'));
+  assert.equal(sizes.length, 2 * 3 * 3 + 1);
 });
 
 test('a batch waits for one locked key, and keeps its other locks', async () => {

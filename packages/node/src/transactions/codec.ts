@@ -51,6 +51,13 @@ export interface BatchedStep extends AddressedRequest {
   readonly rangeId: number;
 }
 
+export interface BatchResponse {
+  /** A step without a response is returned to its sender. */
+  readonly responses: readonly (TransactionResponse | undefined)[];
+  /** Whether the leader stopped at the size of a slice, so that it should get the returned steps again. */
+  readonly isFull: boolean;
+}
+
 /** The primary's answer to the client's node. It is also the reply that is kept for a retry. */
 export type CommandOutcome =
   | Refused
@@ -217,10 +224,9 @@ export const BATCH_ENCODING: Encoding<readonly BatchedStep[]> = new Encoding(
   BATCH_VERSION,
 );
 
-/** A step without a response is returned to its sender. */
-export const BATCH_RESPONSE_ENCODING: Encoding<readonly (TransactionResponse | undefined)[]> = new Encoding(
+export const BATCH_RESPONSE_ENCODING: Encoding<BatchResponse> = new Encoding(
   'the responses to a batch of steps',
-  list(optional(response)),
+  struct<BatchResponse>({ responses: list(optional(response)), isFull: booleanField }),
   BATCH_VERSION,
 );
 

@@ -11,7 +11,8 @@
  *    admission queue. A moving queue thus causes no timeout, and the waiters of a stuck key fail together.
  * 6. The age counts from the last wait for admission. Otherwise the whole backlog of one node would have precedence
  *    over the commands of other nodes, and over commands within one slot.
- * 7. The short deadline starts anew with each served slice of a wide step, up to the long deadline.
+ * 7. The short deadline grows by twice the time until the furthest progress of a wide command, which allows for one
+ *    more attempt. Attempts that get no further gain no time.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
@@ -82,6 +83,8 @@ export class PrimaryRun {
   readonly #ticket: AdmissionTicket;
   readonly #skipsKeyAdmission: boolean;
   readonly #pending = new Map<RoutedRequest, SlotId>();
+  /** All attempts share it, so that their releases share one limit on slices. */
+  readonly #release: SendToSlot;
   #stamp: number;
   #records: AcquiredRecords | undefined;
   /** The attempt whose connection has closed, so that its sender cannot receive the answer. */
@@ -89,7 +92,9 @@ export class PrimaryRun {
   #beganMs: number;
   /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
   #waitingSinceMs: number | undefined;
-  /** The last time at which a slice of a wide step was served. */
+  /** The steps in served slices: of this attempt, and of the one that got furthest, at `#progressMs`. */
+  #servedSteps = 0;
+  #maxServedSteps = 0;
   #progressMs = -Infinity;
   #reportedMs = -Infinity;
   #isPaused = false;
@@ -101,6 +106,7 @@ export class PrimaryRun {
     this.#deps = deps;
     this.request = request;
     this.#command = command;
+    this.#release = deps.messenger.createSender();
     this.#skipsKeyAdmission = deps.node.ports.probe.planted('aborted-acquires-pile-up');
     const keys = this.#skipsKeyAdmission ? [] : command.keys.slice(0, MAX_ADMITTED_KEYS);
     this.#ticket = deps.admission.createTicket(
@@ -285,10 +291,13 @@ export class PrimaryRun {
     this.#isLarge ||= (this.#records?.sizeBytes ?? 0) > LARGE_BYTES;
     const latestMs = this.#beganMs + DEADLINE_MS.long;
     if (this.#isLarge || this.#command.isLong) return latestMs;
-    return Math.min(latestMs, Math.max(this.#beganMs, this.#progressMs) + DEADLINE_MS.short);
+    return Math.min(latestMs, this.#beganMs + DEADLINE_MS.short + 2 * Math.max(0, this.#progressMs - this.#beganMs));
   }
 
-  #onProgress(): void {
+  #onProgress(stepCount: number): void {
+    this.#servedSteps += stepCount;
+    if (this.#servedSteps <= this.#maxServedSteps && !this.#isLogged) return;
+    this.#maxServedSteps = this.#servedSteps;
     this.#progressMs = this.#deps.node.ports.clock.monotonicMs();
     if (this.#isLogged) this.#waitingSinceMs = undefined;
   }
@@ -299,6 +308,7 @@ export class PrimaryRun {
     const partitions = this.#deps.partitions();
     const [id, primary] = [this.#deps.uniqueId(), partitions.slotAt(db, position)];
     const info = { id, primary, stamp: this.#stamp, request: { node, boot, count } };
+    this.#servedSteps = 0;
     const send = this.#createSender(() => !transaction.isOpen);
     const transaction: Transaction = new Transaction(info, send, this.#deps.node.ports.probe);
     const deps: AcquiredRecordsDeps = {
@@ -312,17 +322,19 @@ export class PrimaryRun {
 
   #createSender(isCancelled: () => boolean): SendToSlot {
     const { messenger } = this.#deps;
-    const release = messenger.createSender();
+    const contacted = new Set<SlotId>();
     const send = messenger.createSender({
       deadlineMs: () => this.#deadlineMs(),
       level: this.request.level,
       pending: this.#pending,
       isCancelled,
       onHeld: (slot) => this.#stallOn(slot),
-      onProgress: () => this.#onProgress(),
+      onSent: (slot) => void contacted.add(slot),
+      onProgress: (stepCount) => this.#onProgress(stepCount),
     });
     return (slot, step) => {
-      if (step.type === 'resolve') return release(slot, step);
+      if (step.type === 'resolve')
+        return contacted.has(slot) ? this.#release(slot, step) : Promise.resolve({ type: 'ok' });
       // The sender's earlier writes to this slot have not reached its leader yet.
       if (this.request.hintedSlots?.some(([first, last]) => slot >= first && slot <= last) === true)
         this.#end('behind');
@@ -362,7 +374,7 @@ export class PrimaryRun {
     counts.committed += 1;
     admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
     node.ports.probe.reached('transaction: committed');
-    if (await resolver.complete(record, () => this.#onProgress())) this.#end('answered', reply);
+    if (await resolver.complete(record, (stepCount) => this.#onProgress(stepCount))) this.#end('answered', reply);
     else this.abandon();
   }
 

@@ -41,7 +41,7 @@ export class Resolver {
   }
 
   /** Resolves to true when the command is applied everywhere, or to false if this node's term ends before that. */
-  async complete(record: StoredRecord, onProgress: () => void = () => {}): Promise<boolean> {
+  async complete(record: StoredRecord, onProgress: (stepCount: number) => void = () => {}): Promise<boolean> {
     const { messenger, node } = this.#deps;
     const send = messenger.createSender({ onProgress, isCancelled: () => !this.#isCurrent(record) });
     const { participants, transaction } = record.content as CommitRecord;
@@ -103,6 +103,7 @@ export class Resolver {
     this.#asked.add(id);
     const response = await send(primary, { type: 'status', id });
     if (response.type === 'status' && (response.state === 'running' || response.state === 'busy')) {
+      // The next check reads the value before it advances it.
       held.silentMs = CHECK_INTERVAL_MS;
       for (const lock of held.locks) {
         if (response.state === 'busy' && lock.written === undefined) lock.queue.update('busy');

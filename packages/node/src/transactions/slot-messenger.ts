@@ -4,7 +4,7 @@
  * 1. The steps that a sender gets from one call stack are grouped by leader, and cut into slices. A leader has few
  *    slices at a time, so a wide transaction fills neither its turns nor this node's window of requests.
  * 2. A slice is one request, which is routed by its first slot. The receiver returns the steps that it cannot serve.
- *    They are sent again by hash range, so that routing finds the leader of each.
+ *    They are queued by hash range, so that routing finds each leader, and a range without one delays no other.
  * 3. A member of release 0.4 gets one request for each step.
  */
 import type { Level } from '@torc/base/consistency-level';
@@ -50,8 +50,9 @@ export interface SendOptions {
   isCancelled?(): boolean;
   /** Called if a request has to wait for a leader. */
   onHeld?(slot: SlotId): void;
-  /** Called when a leader has served a request, if its steps take several slices. */
-  onProgress?(): void;
+  onSent?(slot: SlotId): void;
+  /** Called with the number of steps that a request has completed, if their leader needs several slices. */
+  onProgress?(stepCount: number): void;
 }
 
 interface SlotMessengerDeps extends Pick<TransactionHandlerDeps, 'destinationOf' | 'run'> {
@@ -66,11 +67,13 @@ interface Step extends AddressedRequest {
 
 type RoutedStep = Step & BatchedStep;
 
-/** The state that the requests of one slice share. */
-interface Delivery {
-  readonly options: SendOptions;
-  readonly reportsProgress: boolean;
-  mayBatch: boolean;
+/** The steps of one sender for one node, or for one hash range. It exists while a slice is in progress. */
+interface Lane {
+  readonly name: string;
+  readonly destination: number | undefined;
+  readonly unsent: Step[];
+  sliceCount: number;
+  hasSeveralSlices: boolean;
 }
 
 export class SlotMessenger {
@@ -80,81 +83,117 @@ export class SlotMessenger {
     this.#deps = deps;
   }
 
-  /** Steps are routed after the current call stack has ended, also because their leader may be this node. */
   createSender(options: SendOptions = {}): SendToSlot {
-    const queued: Step[] = [];
-    const flush = async (): Promise<void> => {
-      await Promise.resolve();
-      const byLeader = groupBy(queued.splice(0), ({ slot }) => this.#leaderOf(slot));
-      for (const [leader, steps] of byLeader) this.#sendToLeader(leader, steps, options);
-    };
-    return (slot, request) =>
-      new Promise((respond) => {
-        if (queued.push({ slot, request, respond }) === 1) void runInBackground(this.#deps.node.ports.clock, flush());
-      });
+    const sender = new StepSender(this.#deps, options);
+    return (slot, request) => new Promise((respond) => sender.add({ slot, request, respond }));
   }
 
   /** Sends a step in a request of its own. */
   send(slot: SlotId, request: TransactionRequest, deadlineMs: number): Promise<TransactionResponse> {
     return this.createSender({ deadlineMs: () => deadlineMs })(slot, request);
   }
+}
 
-  #sendToLeader(leader: number | undefined, steps: readonly Step[], options: SendOptions): void {
-    const { clock, probe } = this.#deps.node.ports;
-    let next = 0;
-    const sendSlices = async (): Promise<void> => {
-      while (next < steps.length) {
-        const slice = sliceAt(steps, next, steps.length > 2 && probe.cruel('short-slices') ? 2 : MAX_SLICE_STEPS);
-        next += slice.length;
-        const reportsProgress = slice.length < steps.length;
-        await this.#deliver(leader, slice, { options, reportsProgress, mayBatch: true });
-        // This node answers its own requests within the turn.
-        if (next < steps.length) await sleep(clock, 0);
-      }
-    };
-    for (let count = 0; count < MAX_SLICES_PER_LEADER; count += 1) {
-      if (next < steps.length) void runInBackground(clock, sendSlices());
+class StepSender {
+  readonly #deps: SlotMessengerDeps;
+  readonly #options: SendOptions;
+  readonly #added: Step[] = [];
+  readonly #lanes = new Map<string, Lane>();
+  #wasBatchRefused = false;
+
+  constructor(deps: SlotMessengerDeps, options: SendOptions) {
+    this.#deps = deps;
+    this.#options = options;
+  }
+
+  /** The step is routed after the current call stack has ended, also because its leader may be this node. */
+  add(step: Step): void {
+    if (this.#added.push(step) > 1) return;
+    void runInBackground(
+      this.#deps.node.ports.clock,
+      Promise.resolve().then(() => this.#enqueueAdded()),
+    );
+  }
+
+  #enqueueAdded(): void {
+    for (const [destination, steps] of groupBy(this.#added.splice(0), ({ slot }) => this.#destinationOf(slot))) {
+      if (destination === undefined) this.#enqueueByRange(steps);
+      else this.#enqueue(`node ${destination}`, steps, destination);
     }
   }
 
-  /** Resolves when every step has its response. Without a `leader`, each hash range is routed separately. */
-  async #deliver(leader: number | undefined, steps: readonly Step[], delivery: Delivery): Promise<void> {
-    const { node, peers } = this.#deps;
-    if (delivery.options.isCancelled?.() === true) return respondToAll(steps, { type: 'lock-ended' });
+  #enqueueByRange(steps: readonly Step[]): void {
+    for (const [id, inRange] of groupBy(steps, ({ slot }) => this.#rangeIdOf(slot)))
+      this.#enqueue(`range ${id}`, inRange);
+  }
+
+  #enqueue(name: string, steps: readonly Step[], destination?: number): void {
+    const lane = this.#lanes.get(name) ?? { name, destination, unsent: [], sliceCount: 0, hasSeveralSlices: false };
+    this.#lanes.set(name, lane);
+    for (const step of steps) lane.unsent.push(step);
+    while (lane.unsent.length > 0 && lane.sliceCount < MAX_SLICES_PER_LEADER) {
+      void runInBackground(this.#deps.node.ports.clock, this.#sendSlices(lane));
+    }
+  }
+
+  async #sendSlices(lane: Lane): Promise<void> {
+    const { clock, probe } = this.#deps.node.ports;
+    const { unsent } = lane;
+    lane.sliceCount += 1;
+    while (unsent.length > 0 && this.#options.isCancelled?.() !== true) {
+      const slice = this.#route(
+        takeSlice(unsent, unsent.length > 2 && probe.cruel('short-slices') ? 2 : MAX_SLICE_STEPS),
+      );
+      lane.hasSeveralSlices ||= unsent.length > 0;
+      const returned =
+        slice.length > 1 && this.#mayBatch(lane)
+          ? await this.#request(lane, slice)
+          : (await Promise.all(slice.map((step) => this.#request(lane, [step])))).flat();
+      if (returned.length + unsent.length === 0) break;
+      // End the turn, in which this node answers its own requests, and the responses may abort the transaction.
+      await sleep(clock, 0);
+      if (returned.length > 0) probe.reached('transaction: steps returned');
+      this.#enqueueByRange(returned);
+    }
+    respondToAll(unsent.splice(0), { type: 'lock-ended' });
+    lane.sliceCount -= 1;
+    if (lane.sliceCount === 0) this.#lanes.delete(lane.name);
+  }
+
+  /** Ends the steps whose database does not exist. */
+  #route(steps: readonly Step[]): RoutedStep[] {
     const routed: RoutedStep[] = [];
     for (const { slot, request, respond } of steps) {
       const rangeId = this.#rangeIdOf(slot);
       if (rangeId === undefined) respond(NO_ANSWER);
       else routed.push({ rangeId, slot, request, respond });
     }
-    const older = peers.knownFeatures.lacking(FEATURE_STEP_BATCHES);
-    const mayBatch = delivery.mayBatch && (leader === undefined ? older.length === 0 : !older.includes(leader));
-    const exchange = async (sent: readonly RoutedStep[]): Promise<void> => {
-      const returned = await this.#request(sent, delivery);
-      if (returned.length === 0) return;
-      node.ports.probe.reached('transaction: steps returned');
-      // The other responses may abort the transaction first.
-      await sleep(node.ports.clock, 0);
-      await this.#deliver(undefined, returned, delivery);
-    };
-    if (mayBatch && leader !== undefined && routed.length > 0) return exchange(routed);
-    const requests = groupBy(routed, (step) => (mayBatch ? step.rangeId : step));
-    await Promise.all([...requests.values()].map(exchange));
+    return routed;
   }
 
-  /** Resolves to the steps that must be sent again. */
-  #request(steps: readonly RoutedStep[], delivery: Delivery): Promise<readonly Step[]> {
-    const { options } = delivery;
+  #mayBatch({ destination }: Lane): boolean {
+    const older = this.#deps.peers.knownFeatures.lacking(FEATURE_STEP_BATCHES);
+    return !this.#wasBatchRefused && (destination === undefined ? older.length === 0 : !older.includes(destination));
+  }
+
+  /** Resolves to the steps that must be routed again. */
+  #request(lane: Lane, steps: readonly RoutedStep[]): Promise<readonly Step[]> {
+    const options = this.#options;
     const { level = 'quorum', pending } = options;
     const deadlineMs = options.deadlineMs?.() ?? this.#deps.node.ports.clock.monotonicMs() + DEADLINE_MS.short;
     const first = steps[0] as RoutedStep;
     const writes = steps.some(({ request }) => request.type === 'prepare' || request.type === 'replicate');
     const body = steps.length === 1 ? REQUEST_ENCODING.encode(first) : BATCH_ENCODING.encode(steps);
+    for (const { slot } of steps) options.onSent?.(slot);
     return new Promise((resolve) => {
       const head = { rangeId: first.rangeId, body, writes, level, role: 'transaction-step' } as const;
       const routed: RoutedRequest = new RoutedRequestWithCallback(head, deadlineMs, (outcome) => {
         pending?.delete(routed);
-        resolve(this.#onOutcome(steps, outcome, delivery));
+        resolve(
+          outcome.outcome === 'answered'
+            ? this.#onReply(lane, steps, outcome.reply.view())
+            : this.#onFailure(steps, outcome),
+        );
       });
       pending?.set(routed, first.slot);
       this.#deps.run(routed);
@@ -162,30 +201,38 @@ export class SlotMessenger {
     });
   }
 
-  #onOutcome(steps: readonly RoutedStep[], outcome: RequestOutcome, delivery: Delivery): readonly Step[] {
-    if (outcome.outcome !== 'answered') {
-      const { rangeId, slot } = steps[0] as RoutedStep;
-      if (this.#rangeIdOf(slot) !== rangeId) return steps;
-      respondToAll(steps, outcome.outcome === 'rejected' ? refused(outcome.code, outcome.text) : NO_ANSWER);
-      return [];
-    }
-    const reply = outcome.reply.view();
-    const responses =
-      steps.length === 1
-        ? [tryDecode(() => RESPONSE_ENCODING.decode(reply)) ?? NO_ANSWER]
-        : tryDecode(() => BATCH_RESPONSE_ENCODING.decode(reply));
-    if (responses?.length !== steps.length) {
-      // After a failover, routing has taken the batch to a member of release 0.4, which refuses its version.
-      delivery.mayBatch = false;
-      return steps;
-    }
-    const hasServed = responses.some((response) => response?.type === 'ok' || response?.type === 'granted');
-    if (hasServed && delivery.reportsProgress) delivery.options.onProgress?.();
-    for (const [at, response] of responses.entries()) if (response !== undefined) steps[at]?.respond(response);
-    return steps.filter((_, at) => responses[at] === undefined);
+  #onFailure(steps: readonly RoutedStep[], outcome: RequestOutcome): readonly Step[] {
+    const { rangeId, slot } = steps[0] as RoutedStep;
+    if (this.#rangeIdOf(slot) !== rangeId) return steps;
+    respondToAll(steps, outcome.outcome === 'rejected' ? refused(outcome.code, outcome.text) : NO_ANSWER);
+    return [];
   }
 
-  #leaderOf(slot: SlotId): number | undefined {
+  #onReply(lane: Lane, steps: readonly Step[], reply: Uint8Array): readonly Step[] {
+    const decoded =
+      steps.length === 1
+        ? { responses: [tryDecode(() => RESPONSE_ENCODING.decode(reply)) ?? NO_ANSWER], isFull: false }
+        : tryDecode(() => BATCH_RESPONSE_ENCODING.decode(reply));
+    if (decoded?.responses.length !== steps.length) {
+      // After a failover, routing has taken the batch to a member of release 0.4, which refuses its version.
+      this.#wasBatchRefused = true;
+      return steps;
+    }
+    const returned: Step[] = [];
+    let servedCount = 0;
+    for (const [at, step] of steps.entries()) {
+      const response = decoded.responses[at];
+      if (response !== undefined) step.respond(response);
+      else (decoded.isFull ? lane.unsent : returned).push(step);
+      if (response?.type === 'ok' || response?.type === 'granted') servedCount += 1;
+    }
+    lane.hasSeveralSlices ||= decoded.isFull;
+    if (lane.hasSeveralSlices && servedCount > 0) this.#options.onProgress?.(servedCount);
+    return returned;
+  }
+
+  /** The leader, or a guess if this node has no replica of the slot. */
+  #destinationOf(slot: SlotId): number | undefined {
     const partition = this.#deps.partitions().at(databaseOfSlot(slot), firstPositionOfSlot(slot));
     return partition === undefined ? undefined : this.#deps.destinationOf(partition);
   }
@@ -197,12 +244,12 @@ export class SlotMessenger {
 }
 
 /** A step that exceeds the size of a slice is sent alone. */
-function sliceAt(steps: readonly Step[], start: number, maxSteps: number): Step[] {
-  const slice = steps.slice(start, start + maxSteps);
-  if (slice.length === 1) return slice;
+function takeSlice(steps: Step[], maxSteps: number): Step[] {
   let sizeBytes = 0;
-  const excessAt = slice.findIndex((step) => (sizeBytes += REQUEST_ENCODING.sizeOf(step)) > MAX_SLICE_BYTES);
-  return excessAt < 0 ? slice : slice.slice(0, Math.max(1, excessAt));
+  const excessAt = steps.findIndex(
+    (step, at) => at === maxSteps || (sizeBytes += REQUEST_ENCODING.sizeOf(step)) > MAX_SLICE_BYTES,
+  );
+  return steps.splice(0, excessAt < 0 ? steps.length : Math.max(1, excessAt));
 }
 
 function respondToAll(steps: readonly Step[], response: TransactionResponse): void {
