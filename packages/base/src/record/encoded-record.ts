@@ -35,6 +35,11 @@ export function winningSiblingIsTombstone(bytes: Uint8Array, at: number): boolea
   return ((bytes[at + 1] as number) & FLAG_TOMBSTONE) !== 0;
 }
 
+/** Whether a tombstone is the record's only version. */
+export function isSoleTombstone(bytes: Uint8Array, at: number): boolean {
+  return winningSiblingIsTombstone(bytes, at) && siblingCount(bytes, at) === 1;
+}
+
 export function winningSiblingType(bytes: Uint8Array, at: number): ValueType {
   return ((bytes[at + 1] as number) >>> VALUE_TYPE_SHIFT) as ValueType;
 }

@@ -7,7 +7,7 @@
  * leader could roll back.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
+import { isSoleTombstone, winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { visibleTypeOf } from '@torc/base/record/value-type';
 import { hashRangeIdOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
@@ -142,6 +142,11 @@ function deleteIfExpired({ leaders, node }: KeyScanDeps, walk: RecordWalk): void
     node.engine.withLoaded(() => node.backgroundWriter.expire(partition, key, node.wallMs()));
 }
 
+function mayBeListed(ask: ListKeysRequest, { recordBytes, recordStart }: RecordWalk): boolean {
+  if (isSoleTombstone(recordBytes, recordStart)) return false;
+  return ask.kind === 'list-keys' || ask.type === visibleTypeOf(winningSiblingType(recordBytes, recordStart));
+}
+
 async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { clock, cursors, node } = deps;
   const { bucket, limit, place, ranges } = ask;
@@ -154,6 +159,7 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
   const last = ranges.at(-1)?.to ?? 0;
   let [records, position, emptyBelow] = [0, -1, 0];
   const isFull = (): boolean => page.length >= limit || page.next < END_CURSOR || records >= PAGE_RECORDS;
+  const { keysOnly } = node.engine.parts.blocks;
   const snapshot = node.engine.snapshots.take();
   try {
     for (const { from, to } of ranges) {
@@ -161,7 +167,7 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
       // key is at ring position `emptyBelow`. A range that ends before that position has no keys.
       if (to < emptyBelow) continue;
       emptyBelow = Infinity;
-      const walk = new RecordWalk(node.engine, snapshot, keyRangeOfRingPositions(bucket, from, last));
+      const walk = new RecordWalk(node.engine, snapshot, keyRangeOfRingPositions(bucket, from, last), keysOnly);
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         if (walk.key.position > to) {
           emptyBelow = walk.key.position;
@@ -170,11 +176,8 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
         if (records > 0 && walk.key.position !== position && isFull())
           return listed(firstCursorAtRingPosition(walk.key.position));
         position = walk.key.position;
-        const cursor = cursors.of(walk.key);
-        const hasType =
-          ask.kind === 'list-keys' ||
-          ask.type === visibleTypeOf(winningSiblingType(walk.recordBytes, walk.recordStart));
-        if (cursor >= first && cursor < page.next && hasType) {
+        const cursor = mayBeListed(ask, walk) ? cursors.of(walk.key) : -1;
+        if (cursor >= first && cursor < page.next) {
           if (node.isLive(walk)) page.add(cursor, walk.place().key);
           else if (!ask.fromAnyReplica) deleteIfExpired(deps, walk);
         }

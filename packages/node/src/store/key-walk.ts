@@ -5,7 +5,7 @@
  * starts right after the last key of the previous page. A key that exists during the whole scan is therefore returned
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
-import { winningSiblingType } from '@torc/base/record/encoded-record';
+import { isSoleTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
@@ -59,7 +59,12 @@ export async function walkKeys(
   const { from, to, afterKey, maxKeys } = options;
   const snapshot = engine.snapshots.take();
   try {
-    const walk = new RecordWalk(engine, snapshot, keyRangeOfRingPositions(bucket, from, to));
+    const walk = new RecordWalk(
+      engine,
+      snapshot,
+      keyRangeOfRingPositions(bucket, from, to),
+      engine.parts.blocks.keysOnly,
+    );
     const place = afterKey === undefined ? undefined : { position: from, key: afterKey };
     const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
     let [live, dead] = [0, 0];
@@ -68,7 +73,7 @@ export async function walkKeys(
       const { position } = walk.key;
       if ((live >= maxKeys || dead >= maxDead) && position !== last) return { nextPosition: position };
       last = position;
-      const hasValue = isLive(walk);
+      const hasValue = !isSoleTombstone(walk.recordBytes, walk.recordStart) && isLive(walk);
       if (hasValue) live += 1;
       else dead += 1;
       const wantsNoMore =

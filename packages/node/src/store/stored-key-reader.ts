@@ -3,12 +3,7 @@
  * between calls, so a caller may be abandoned at any time.
  */
 import { compareBytes } from '@torc/base/bytes';
-import {
-  siblingCount,
-  winningSiblingIsLive,
-  winningSiblingIsTombstone,
-  winningSiblingType,
-} from '@torc/base/record/encoded-record';
+import { isSoleTombstone, winningSiblingIsLive, winningSiblingType } from '@torc/base/record/encoded-record';
 import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import {
   CURSOR_AT_END,
@@ -30,6 +25,8 @@ export interface StoredKey {
   /** With `doubtful`, the newest version is expired or deleted, but the record still has a value or has siblings. */
   readonly state: 'live' | 'doubtful' | 'deleted';
   readonly type: ValueType;
+  /** The number of deleted keys that were skipped directly before this one. */
+  readonly skippedCount: number;
 }
 
 export class StoredKeyReader {
@@ -48,11 +45,15 @@ export class StoredKeyReader {
     this.#skipsFrom = skipsFrom;
   }
 
-  /** Returns the next keys, and blocks for disk reads. The list is empty while the memtable is being sorted. */
-  next(maxCount: number, wallMs: number): StoredKey[] {
+  /**
+   * Returns the next keys, and blocks for disk reads. It skips up to `maxSkipped` deleted keys, which is far cheaper
+   * than copying them. The list is empty while the memtable is being sorted.
+   */
+  next(maxCount: number, maxSkipped: number, wallMs: number): StoredKey[] {
     const snapshot = this.#engine.snapshots.takeUncommitted();
     try {
-      const keys = this.#read(snapshot.cursor(keyRangeOfBucket(this.#db)), maxCount, wallMs);
+      const cursor = snapshot.cursor(keyRangeOfBucket(this.#db), this.#engine.parts.blocks.keysOnly);
+      const keys = this.#read(cursor, maxCount, maxSkipped, wallMs);
       this.#from = keys.at(-1)?.key.bytes ?? this.#from;
       this.#skipsFrom ||= keys.length > 0;
       return keys;
@@ -61,16 +62,24 @@ export class StoredKeyReader {
     }
   }
 
-  #read(cursor: Cursor, maxCount: number, wallMs: number): StoredKey[] {
+  #read(cursor: Cursor, maxCount: number, maxSkipped: number, wallMs: number): StoredKey[] {
     const from = this.#from;
     const keys: StoredKey[] = [];
     const next = (): CursorResultCode => cursor.next();
     let code = this.#move(cursor, () => cursor.seek(from, 0, from.length));
     if (code === CURSOR_AT_ENTRY && this.#skipsFrom && isAt(cursor, from)) code = this.#move(cursor, next);
-    for (let bytes = 0; code === CURSOR_AT_ENTRY; code = this.#move(cursor, next)) {
-      keys.push(storedKeyAt(cursor, wallMs));
+    let [bytes, skipped, reported] = [0, 0, 0];
+    for (; code === CURSOR_AT_ENTRY; code = this.#move(cursor, next)) {
       bytes += cursor.keyEnd - cursor.keyStart + cursor.recordEnd - cursor.recordStart;
-      if (keys.length >= maxCount || bytes >= MAX_BATCH_BYTES) break;
+      // The last key is returned even if it is deleted, because the next batch starts after it.
+      const isLast = skipped >= maxSkipped || bytes >= MAX_BATCH_BYTES;
+      if (!isLast && isSoleTombstone(cursor.recordBytes, cursor.recordStart)) {
+        skipped += 1;
+        continue;
+      }
+      keys.push(storedKeyAt(cursor, skipped - reported, wallMs));
+      reported = skipped;
+      if (isLast || keys.length >= maxCount) break;
     }
     this.isAtEnd = code === CURSOR_AT_END;
     return keys;
@@ -90,10 +99,14 @@ function isAt({ keyBytes, keyStart, keyEnd }: Cursor, key: Uint8Array): boolean 
   return compareBytes(keyBytes, keyStart, keyEnd, key, 0, key.length) === 0;
 }
 
-function storedKeyAt({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }: Cursor, wallMs: number): StoredKey {
+function storedKeyAt(
+  { keyBytes, keyStart, keyEnd, recordBytes, recordStart }: Cursor,
+  skippedCount: number,
+  wallMs: number,
+): StoredKey {
   const key = new EngineKey();
   key.pointAtEncoded(new Uint8Array(keyBytes.subarray(keyStart, keyEnd)), 0, keyEnd - keyStart);
-  const isDeleted = winningSiblingIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1;
+  const isDeleted = isSoleTombstone(recordBytes, recordStart);
   const state = isDeleted ? 'deleted' : winningSiblingIsLive(recordBytes, recordStart, wallMs) ? 'live' : 'doubtful';
-  return { key, state, type: visibleTypeOf(winningSiblingType(recordBytes, recordStart)) };
+  return { key, state, skippedCount, type: visibleTypeOf(winningSiblingType(recordBytes, recordStart)) };
 }

@@ -20,8 +20,9 @@ import { KeyReadResultView } from './views.ts';
 
 type Steps<Result = void> = Generator<void, Result, void>;
 
-/** The number of records that are read with one seek. */
+/** The number of records that are read with one seek, and the number of deleted keys that are skipped. */
 const BATCH_RECORDS = 128;
+const BATCH_SKIPPED = 512;
 
 /** The number of keys that are looked up between two yields, and the number that are only compared with a range. */
 const YIELD_EVERY = { lookups: 8, comparisons: 1024 };
@@ -91,10 +92,11 @@ export class TransactionKeyLister {
     start.set(afterKey ?? [], KEY_PREFIX_BYTES);
     const stored = new StoredKeyReader(this.#engine, this.#db, start, afterKey !== undefined);
     const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
-    let [live, dead, last] = [0, 0, from];
+    let [live, dead, examined, last] = [0, 0, 0, from];
     for (let wanted = Math.min(maxKeys + 1, BATCH_RECORDS); ; wanted = BATCH_RECORDS) {
-      for (const one of stored.next(wanted, this.#wallMs)) {
+      for (const one of stored.next(wanted, Math.min(BATCH_SKIPPED, maxDead - dead), this.#wallMs)) {
         const { key } = one;
+        dead += one.skippedCount;
         if ((live >= maxKeys || dead >= maxDead) && key.position !== last) return { nextPosition: key.position };
         last = key.position;
         const type = this.#typeOf(one, onExpired);
@@ -106,7 +108,7 @@ export class TransactionKeyLister {
         ) {
           return { place: { position: last, key: key.bytes.slice(key.start, key.end) } };
         }
-        if ((live + dead) % YIELD_EVERY.lookups === 0) yield;
+        if ((examined += 1) % YIELD_EVERY.lookups === 0) yield;
       }
       if (stored.isAtEnd) return undefined;
       yield;

@@ -80,6 +80,8 @@ export class BlockStore implements BlockSource {
     peek: (owner, handle) =>
       this.peek(owner, handle) ?? (this.mayBlockFor(handle) ? this.#readInto(owner, handle) : undefined),
   };
+  /** A block source for listing keys. Its readers may use only the header of a record that has no siblings. */
+  readonly keysOnly: BlockSource = { allowsStubs: true, peek: (owner, handle) => this.peek(owner, handle) };
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
   readonly #buffers = new BlockReadBuffers();

@@ -23,6 +23,7 @@ import type { KeyRange } from '../key.ts';
 import { BlockCursor } from './block-cursor.ts';
 import { ObsoleteBlockDetector } from './obsolete-block-detector.ts';
 import type { BlockSource } from './block-source.ts';
+import { stubOfBlock } from './block-stub.ts';
 import {
   readBlockHandleSize,
   readBlockHandleOffset,
@@ -203,9 +204,10 @@ export class TableCursor implements Cursor {
     }
     this.#isInHole = this.#holes.hasBlock(index, partition, block);
     if (!this.#isInHole) {
-      const bytes = this.#fetch(index, indexEntryAt(index, count, block), BLOCK_TYPE_DATA);
+      const stub = this.#source.allowsStubs === true ? stubOfBlock(index, count, block, this.#table.seed) : undefined;
+      const bytes = stub ?? this.#fetch(index, indexEntryAt(index, count, block), BLOCK_TYPE_DATA);
       if (bytes === undefined) return false;
-      this.#spare.load(bytes, this.#handle.offset, this.#ownsBlock);
+      this.#spare.load(bytes, this.#handle.offset, stub === undefined && this.#ownsBlock);
     }
     this.#toPartition = partition;
     this.#toBlock = block;

@@ -30,7 +30,7 @@ const SAMPLE_BYTES = 32 * 1024;
 
 export class TableFile {
   readonly #file: DiskFile;
-  readonly #seed: number;
+  readonly seed: number;
   readonly #bufferPool: IoBufferPool;
   /**
    * The write buffer. It normally comes from the buffer pool, but is replaced by a larger array for a block that does
@@ -46,7 +46,7 @@ export class TableFile {
     this.#file = disk.create(path);
     this.#bufferPool = bufferPool;
     this.#buffer = bufferPool.take();
-    this.#seed = encodeTableHeader(id, this.#buffer);
+    this.seed = encodeTableHeader(id, this.#buffer);
     this.#used = TABLE_HEADER_BYTES;
   }
 
@@ -70,7 +70,7 @@ export class TableFile {
     const at = this.#reserve(handle.storedBytes);
     copyBytes(stored, 0, stored.length, this.#buffer, at);
     const trailer = { codec: used, type, rawBytes: payload.length };
-    writeBlockTrailer(this.#buffer, at, at + stored.length, trailer, checksumSeedForOffset(this.#seed, handle.offset));
+    writeBlockTrailer(this.#buffer, at, at + stored.length, trailer, checksumSeedForOffset(this.seed, handle.offset));
     this.#used += handle.storedBytes;
     if (this.#used >= MIN_TABLE_FILE_WRITE_BYTES) this.#write();
     return handle;
@@ -80,7 +80,7 @@ export class TableFile {
   finish(topIndex: BlockHandle, properties: BlockHandle): void {
     const at = this.#reserve(TABLE_FOOTER_BYTES);
     const fileBytes = this.endBytes + TABLE_FOOTER_BYTES;
-    encodeTableFooter({ topIndex, properties, fileBytes }, this.#seed, this.#buffer, at);
+    encodeTableFooter({ topIndex, properties, fileBytes }, this.seed, this.#buffer, at);
     this.#used += TABLE_FOOTER_BYTES;
     this.#write();
     this.#file.syncNow();

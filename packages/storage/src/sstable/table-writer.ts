@@ -8,7 +8,7 @@
  * After a `DiskError`, only `abandon` may be called. The caller renames the file and syncs the directory.
  */
 import { assert } from '@torc/base/assert';
-import { dataViewOf, readU32BigEndian } from '@torc/base/bytes';
+import { compareBytes, dataViewOf, readU32BigEndian } from '@torc/base/bytes';
 import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
@@ -20,6 +20,7 @@ import { engineKeyHash } from '../key-hash.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import type { BlockHandle } from './block-source.ts';
+import { encodeStub, isWorthStub, separatorWithStub } from './block-stub.ts';
 import { DataBlockBuilder } from './data-block.ts';
 import { IndexBlockBuilder, shortSeparatorLength } from './index-block.ts';
 import {
@@ -91,6 +92,8 @@ export class TableWriter {
   #partitionBytes = 0;
   /** The location of the most recently written data block, while that block has not yet been added to the index. */
   #unindexedBlock: BlockHandle | undefined;
+  /** The stub of that block. The last block gets none, because its separator must not reach into the next table. */
+  #stub: Uint8Array | undefined;
   #firstKey = new Uint8Array(0);
   readonly #lastKey = new Uint8Array(MAX_KEY_BYTES);
   readonly #lastKeyWords = dataViewOf(this.#lastKey);
@@ -147,9 +150,12 @@ export class TableWriter {
       'a record must be 32 bytes to 32 MiB long',
     );
     const common = this.#sharedWithLast(keyBytes, keyStart, keyEnd);
+    const isLarge = isWorthStub(recordLength, this.#settings.blockBytes);
+    const stub = isLarge ? encodeStub(keyBytes.subarray(keyStart, keyEnd), recordBytes, recordStart) : undefined;
     // A large record gets its own block, so that reading its neighbours does not read it too.
-    if (recordLength > LARGE_BUFFER_BYTES && this.#data.entries > 0) this.#closeBlock();
+    if ((stub !== undefined || recordLength > LARGE_BUFFER_BYTES) && this.#data.entries > 0) this.#closeBlock();
     if (this.#unindexedBlock !== undefined) this.#indexBlock(keyBytes, keyStart, keyLength, common);
+    this.#stub = stub;
     this.#remember(keyBytes, keyStart, keyLength, common);
     const record = this.#wordsOf(recordBytes);
     this.#data.key(this.#lastKeyWords, keyLength, common, recordLength);
@@ -235,8 +241,14 @@ export class TableWriter {
   #indexBlock(next: Uint8Array, nextStart: number, nextBytes: number, shared: number): void {
     const taken = shortSeparatorLength(this.#lastKeyBytes, shared, nextBytes);
     const due = this.#partitionEntries >= this.#limits.entries || this.#partitionBytes >= this.#limits.dataBytes;
-    if (taken > 0) this.#addIndexEntry(next, nextStart, nextStart + taken, due);
-    else this.#addIndexEntry(this.#lastKey, 0, this.#lastKeyBytes, due);
+    let separator =
+      taken > 0 ? next.subarray(nextStart, nextStart + taken) : this.#lastKey.subarray(0, this.#lastKeyBytes);
+    if (this.#stub !== undefined) {
+      const { offset } = this.#unindexedBlock as BlockHandle;
+      const longer = separatorWithStub(separator, this.#stub, this.#file.seed, offset);
+      if (compareBytes(longer, 0, longer.length, next, nextStart, nextStart + nextBytes) < 0) separator = longer;
+    }
+    this.#addIndexEntry(separator, 0, separator.length, due);
   }
 
   /** Adds the last data block to the index with the given separator, and ends the partition if `partitionDue`. */

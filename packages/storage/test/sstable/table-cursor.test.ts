@@ -1,10 +1,14 @@
 /** Tests the SSTable cursor: which blocks it retains, how often it requests blocks, and edge cases of key search. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeRecord, RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
 import { CURSOR_AT_END, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
+import { TableIntegrityCheck } from '../../src/inspect/table-check.ts';
+import { encodeStub, separatorWithStub } from '../../src/sstable/block-stub.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import {
+  compressor,
   type Entry,
   engineKey,
   find,
@@ -12,6 +16,7 @@ import {
   loadBlock,
   openTable,
   randomEntries,
+  recordOf,
   SETTINGS,
   sortedUnique,
   World,
@@ -111,4 +116,43 @@ test('a lookup of the absent key abc does not match the prefix-compressed key ac
     assert.equal(find(table, source, engineKey(`{t}${name}`)), undefined, name);
   }
   for (const { key } of entries) assert.ok(find(table, source, key));
+});
+
+test('stubs replace large records, except where they would mislead a reader', () => {
+  const recordWith = (length: number): Uint8Array => encodeRecord(recordOf(5, 'x'.repeat(length), 77)).slice();
+  const [medium, large] = [recordWith(600), recordWith(3000)];
+  const siblings = [...recordOf(6).siblings, ...recordOf(5, 'x'.repeat(3000)).siblings];
+  const withSiblings = encodeRecord({ vector: [{ actor: 1, since: 5, upto: 6 }], siblings }).slice();
+  const imitation = separatorWithStub(engineKey('{t}f'), encodeStub(engineKey('other'), large, 0) as Uint8Array, 0, 0);
+  const entries = [
+    { key: engineKey('{t}a'), record: recordWith(1) },
+    { key: engineKey('{t}b'), record: large, hasStub: true },
+    { key: engineKey('{t}c'), record: large },
+    { key: engineKey('{t}c\0'), record: large, hasStub: true },
+    { key: engineKey('{t}d long'), record: withSiblings },
+    { key: engineKey('{t}e'.padEnd(2000)), record: large },
+    { key: imitation, record: medium },
+    { key: engineKey('{t}g'), record: large },
+  ];
+  const world = new World();
+  writeTable(world.disk, entries, SMALL_BLOCKS, { ...LIMITS, entries: 4 });
+  const table = openTable(world.disk);
+  for (const allowsStubs of [true, false]) {
+    const cursor = new TableCursor(table, {
+      allowsStubs,
+      peek: (owner, handle) => loadBlock(table, { owner, handle }),
+    });
+    for (const [first, { key: sought }] of entries.entries()) {
+      cursor.seek(sought, 0, sought.length);
+      for (const { key, record, hasStub } of entries.slice(first)) {
+        assert.deepEqual(cursor.keyBytes.slice(0, cursor.keyEnd), key);
+        const expected = allowsStubs && hasStub === true ? record.slice(0, RECORD_HEADER_BYTES) : record;
+        assert.deepEqual(cursor.recordBytes.slice(cursor.recordStart, cursor.recordEnd), expected);
+        cursor.next();
+      }
+    }
+  }
+  const check = new TableIntegrityCheck(table, compressor, SETTINGS);
+  Array.from(check.steps());
+  assert.deepEqual([check.damaged, check.disagreements()], [[], []]);
 });
