@@ -21,7 +21,7 @@ import type { Command } from './command.ts';
 import type { ScanCursors } from './keys/scan-cursors.ts';
 import type { RingAccess } from './ring-access.ts';
 import type { ForwardedScriptContext } from './routing/script-context.ts';
-import type { UseSize } from './routing/use-size.ts';
+import type { UseMeter } from './routing/use-meter.ts';
 import type { ScriptingState } from './scripting/scripts.ts';
 import { Session } from './session.ts';
 import type { Int64 } from './values/int64.ts';
@@ -83,7 +83,7 @@ class CallOrigin {
   /** Present with `crossSlot`. Counts a script's call, and returns false if an abandoned run has reported it. */
   scriptCalls: { isNew(): boolean } | undefined;
   /** Present in a measured transaction or script, which would cross slots if its database were sharded. */
-  useSize: UseSize | undefined;
+  useMeter: UseMeter | undefined;
   /** Whether a blocking command runs again after its client has waited. */
   isWoken = false;
   /**
@@ -148,7 +148,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   /** Present if this call runs the queued commands of a transaction. */
   transaction: TransactionMode | undefined;
   /** Present while a measured command reads whole values. Each value that it opens is added. */
-  inputSize: UseSize | undefined;
+  inputSize: UseMeter | undefined;
   /** The context in which a script's commands run. It is kept for the next script. */
   scriptCall: Call | undefined;
   /**

@@ -21,6 +21,8 @@ export interface DashboardFeedEvent {
 }
 
 export interface DashboardSnapshot extends ClusterOverview {
+  /** One warning for each database with a contended key. It has the key's prefix if the user may see that. */
+  readonly contention: readonly string[];
   /** These lists are null if the user may not run the command that reports them. */
   readonly hotKeys: readonly HotKey[] | null;
   readonly slowCommands: readonly SlowCommand[] | null;

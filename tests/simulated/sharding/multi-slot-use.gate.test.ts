@@ -144,6 +144,22 @@ test('the busiest minute is kept across restarts until it is cleared, and an exc
   assert.deepEqual(peakOf(world), [1, []]);
 });
 
+test('a key counts once for each use that would lock it, also before a script leaves its slot', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  for (const [perMinute, prefix, ...commands] of [
+    [3, 'hot', 'MULTI', 'INCR own:#', 'INCR hot', 'INCR hot', 'EXEC'],
+    [3, 'hot', "EVAL redis.call('INCR','hot');redis.call('INCR','own:#') 0"],
+    [3, 'hot', 'MULTI', 'INCR own:#', "EVAL redis.call('INCR','hot') 1 hot", 'EXEC'],
+    [3, 'hot', "EVAL redis.call('GET','hot');redis.call('INCR','own:#') 1 hot"],
+    [1, 'own:*', 'COPY own:# copy:#', 'INCR hot', "EVAL redis.call('INCR','hot') 1 hot"],
+  ] as const) {
+    const uses = ['1', '2', '3'].flatMap((n) => commands.map((command) => command.replaceAll('#', n)));
+    await run(world, 'TORC.DB CLEARUSES 0', ...uses);
+    await world.scheduler.settle(world.node.uses.save());
+    assert.deepEqual(world.node.uses.of(0).slower?.busiestKey, { perMinute, prefix }, commands.join('; '));
+  }
+});
+
 test('a use is too large by its keys, its writes, or the values that it reads whole', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   const script = (code: string): string => `EVAL ${code} 2 a b`;

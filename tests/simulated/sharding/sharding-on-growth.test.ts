@@ -5,6 +5,8 @@ import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
 import { parseReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { HOT_KEY_COMMANDS_PER_SECOND } from '@torc/node/contention/hot-key-capacity';
 import { MAX_PEAKS } from '@torc/node/databases/usage-peaks';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
@@ -81,4 +83,43 @@ test('the plan for fewer replicas than members warns that database 0 stays unsha
   const membership = new MembershipApi(ring.node('n1'), ring.sim('n1').clock);
   const plan = await ring.world.settle(membership.plan({ kind: 'replicas', factor: parseReplicationFactor('2') }));
   assert.match(JSON.stringify(plan), /database 0 stays unsharded, so some nodes hold none of its keys/);
+});
+
+/** Serves a burst of requests on a default ring, and adds a fourth node. */
+async function growAfter(request: (n: number) => string[]) {
+  const ring = await SimRing.start({ partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 1), hasFixedLatency: true });
+  const { world } = ring;
+  const burst = Array.from({ length: MAX_PEAKS.perMinute + 100 }, (_, n) => request(n)).flat();
+  const replies = await ring.pipeline(ring.leader('a') as string)(...burst);
+  assert.doesNotMatch(JSON.stringify(replies), /"-/);
+  const growth = new MembershipApi(ring.node('n1'), ring.sim('n1').clock);
+  const add = { kind: 'add', node: { id: 'n4', host: 'n4', address: 'n4', rack: 'r', dc: 'a', weight: 100 } } as const;
+  const plan = JSON.stringify(await world.settle(growth.plan(add)));
+  await world.settle(growth.apply(add));
+  return { ring, plan, layout: shardingLayoutOf(world.topology, 0) };
+}
+
+test('a ring that serves only logins and a cache is sharded by its growth', async () => {
+  const { plan, layout } = await growAfter((n) => [
+    `SET session:old${n} user`,
+    `RENAME session:old${n} session:new${n}`,
+    'SET cache:home page EX 60',
+    `MGET cache:home cache:${n}`,
+  ]);
+  assert.equal(layout, 'sharded');
+  assert.doesNotMatch(plan, /times slower/);
+});
+
+test('a ring with a busy queue is not sharded by its growth, and says why', async () => {
+  const addJob = `EVAL "redis.call('HSET', KEYS[1], 'data', 1) redis.call('LPUSH', KEYS[2], KEYS[1])" 2`;
+  const { ring, plan, layout } = await growAfter((n) => [`${addJob} job:${n} queue:wait`]);
+  const { sharded, unsharded } = HOT_KEY_COMMANDS_PER_SECOND;
+  assert.equal(layout, 'unsharded');
+  assert.match(plan, /stays unsharded.*used the same one of the keys queue:\*: .* hash tag/);
+  assert.ok(plan.includes(`about ${Math.round(unsharded / sharded)} times slower`), plan);
+  const listed = String(
+    (await ring.pipeline('n1')('ACL SETUSER guest on nopass +@all ~public:*', 'AUTH guest x', 'TORC.DB LIST')).at(-1),
+  );
+  assert.match(listed, /busiestKey/);
+  assert.doesNotMatch(listed, /queue:/);
 });

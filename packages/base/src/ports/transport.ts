@@ -178,6 +178,9 @@ export const FEATURE_SENTINEL = 'sentinel';
 /** Feature: the node sends and answers `assume-roles`. */
 export const FEATURE_SENTINEL_ROLES = 'roles';
 
+/** Feature: the node reads version 3 of the record of uses. It has the name of another addition of release 0.5. */
+export const FEATURE_DAILY_PEAKS: typeof FEATURE_SENTINEL_ROLES = 'roles';
+
 /** Feature: the node evicts as a leader, answers `merge-eviction`, and accepts `sizes`. */
 export const FEATURE_EVICTION = 'eviction';
 

@@ -17,14 +17,14 @@ interface Counter {
   readonly missed: number;
 }
 
-export interface WeightedItem {
-  readonly item: string;
+export interface WeightedItem<Item = string> {
+  readonly item: Item;
   readonly weight: number;
 }
 
-export class HeavyHitters {
+export class HeavyHitters<Item = string> {
   readonly #capacity: number;
-  readonly #counters = new Map<string, Counter>();
+  readonly #counters = new Map<Item, Counter>();
   /** An upper bound on the total weight of any item that has no counter in `#counters`. */
   #floor = 0;
 
@@ -37,18 +37,20 @@ export class HeavyHitters {
     return this.#counters.size;
   }
 
-  add(item: string, weight: number): void {
+  /** Returns the item's weight so far. */
+  add(item: Item, weight: number): number {
     const counter = this.#counters.get(item);
     if (counter !== undefined) {
       counter.weight += weight;
-      return;
+      return counter.weight;
     }
     if (this.#counters.size >= 2 * this.#capacity) this.#prune();
     this.#counters.set(item, { weight, missed: this.#floor });
+    return weight;
   }
 
   /** Iterates in no particular order. */
-  *[Symbol.iterator](): Generator<WeightedItem> {
+  *[Symbol.iterator](): Generator<WeightedItem<Item>> {
     for (const [item, { weight }] of this.#counters) yield { item, weight };
   }
 

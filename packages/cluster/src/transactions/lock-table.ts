@@ -86,6 +86,8 @@ export interface SlotLock {
   readonly queue: WaitQueue;
   /** The keys that the transaction writes. Undefined until the lock is prepared. */
   written: ReadonlySet<string> | undefined;
+  /** The monotonic time of the first grant. Used only to report contention. */
+  grantedMs?: number;
 }
 
 /** The locks that one transaction has on this node. */

@@ -18,6 +18,7 @@ import { encodeForwardedCommand } from '../routing/wire-format.ts';
 import { isCommandStillBlockedReply, decodeBlockingRetryArgs } from '../routing/empty-attempt.ts';
 import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
 import { isError } from '../routing/reply-parsing.ts';
+import { routeOfCommand } from '../routing/multi-slot-route.ts';
 import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder } from '../routing/shared-hash-range.ts';
 import type { Session } from '../session.ts';
 import { MultiKeyReplyBuilder } from './multi-key-reply-builder.ts';
@@ -137,7 +138,7 @@ export class BlockedCall {
     }
     const place = new HashRangeOfKeysFinder(ringHost.leaders);
     place.addKeys(call, this.command);
-    if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
+    if (place.problem === CROSS_SLOT && routeOfCommand(this.command, true) === 'each-key') return this.#divide(part);
     const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
     const role = place.roleOf(call, this.command);
     const problem =

@@ -27,6 +27,7 @@ import {
   leaderExecutionTimeUsOf,
 } from './wire-format.ts';
 import { consistencyLevelOf } from './levels.ts';
+import { routeOfCommand } from './multi-slot-route.ts';
 import {
   CROSS_SLOT,
   isCrossSlotProblem,
@@ -159,7 +160,7 @@ function forwardSeveral(
     const settle = (render: ReplyRenderer, tookUs = 0): void => sink.settle(render, tookUs, caller);
     const parts = splitByPartition(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
-      const readsValues = parts === CROSS_SLOT && command.acrossSlots === 'values';
+      const readsValues = parts === CROSS_SLOT && routeOfCommand(command) === 'fetch';
       if (readsValues) return fetchKeysAndRunLocally(call, ringHost, command, settle);
       if (isCrossSlotProblem(parts) && canRunAcrossSlots(call, command))
         return forwardAcrossSlots(call, ringHost, command, sink);

@@ -1,13 +1,14 @@
 /**
  * Finds the commands, transactions and scripts in an unsharded database that would fail, be slower or lose their
  * atomicity if it were sharded, and adds them to the node's record (`@torc/node/databases/multi-slot-usage-record`). It
- * mirrors the rules by which a ring routes them, and runs on the node that executes them.
- * `tests/simulated/sharding/verdicts.gate.test.ts` compares the two for every command.
+ * runs on the node that executes them, and asks `multi-slot-route.ts` how a sharded database would route them.
+ * `tests/simulated/sharding/verdicts.gate.test.ts` compares the result with real execution, for every command.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
-import { keyLengthThroughHashTag, ringPositionOf, slotOf } from '@torc/base/position';
-import type { CommandArgs } from '../args.ts';
+import { slotOf } from '@torc/base/position';
+import { type KeyBytes, quoted } from '@torc/node/contention/key-prefix';
+import type { MultiSlotUsageKind } from '@torc/node/databases/multi-slot-usage-record';
 import { isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
@@ -20,15 +21,35 @@ import {
   singleKeyArgIndex,
 } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
+import {
+  maySplitTransaction,
+  type MultiSlotRoute,
+  routeOfCommand,
+  routeOfTransaction,
+  routeWithAllKeys,
+  runsInSplitTransaction,
+} from './multi-slot-route.ts';
 import { isUnshardedDatabase } from './shared-hash-range.ts';
-import { type KeyBytes, quoted, UseDescription } from './use-description.ts';
-import { UseSize } from './use-size.ts';
+import { haveOneTagPrefix, keyAt, slotAt, SlotComparison } from './slot-comparison.ts';
+import { UseDescription } from './use-description.ts';
+import { UseMeter } from './use-meter.ts';
+
+const EFFECTS: Readonly<Record<MultiSlotRoute, MultiSlotUsageKind>> = {
+  split: 'loses-atomicity',
+  fetch: 'loses-atomicity',
+  'each-key': 'loses-atomicity',
+  'cross-slot': 'slower',
+  refused: 'fails',
+};
 
 /** Building a name for each call would cost more than counting the call. */
 const DISPLAY_NAMES = new WeakMap<Command, string>();
 
 /** Like the blocking commands, these use only a few elements of their collections. */
 const ELEMENT_COMMANDS: ReadonlySet<string> = new Set(['lmove', 'rpoplpush', 'smove', 'lmpop', 'zmpop']);
+
+/** Keeps a transaction with many scripts from visiting all its writes for each of them. */
+const MAX_EARLIER_WRITES = 64;
 
 interface RunningScript {
   readonly program: { readonly sha: string };
@@ -41,31 +62,31 @@ interface RunningScript {
  * Call before a command runs. `ScriptCrossSlotTracker` examines scripts, and EXEC covers its queued commands. Returns
  * the value of `Call.inputSize`.
  */
-export function recordIfKeysSpanSlots(call: Call, command: Command): UseSize | undefined {
+export function recordIfKeysSpanSlots(call: Call, command: Command): UseMeter | undefined {
   if (command.script !== undefined || call.origin.crossSlot !== undefined) return undefined;
   const isNested = call.session.isScript || call.transaction !== undefined;
   if (command.runsQueue === true) {
     recordTransaction(call, call.session.transaction);
     return undefined;
   }
-  const size = isNested ? call.origin.useSize : recordCommand(call, command);
-  if (size === undefined || command.blocking !== undefined || ELEMENT_COMMANDS.has(command.name)) return undefined;
-  return size;
+  const meter = isNested ? call.origin.useMeter : recordCommand(call, command);
+  if (meter === undefined || command.blocking !== undefined || ELEMENT_COMMANDS.has(command.name)) return undefined;
+  return meter;
 }
 
-function recordCommand(call: Call, command: Command): UseSize | undefined {
+function recordCommand(call: Call, command: Command): UseMeter | undefined {
   const { args, db, node } = call;
   // WATCH matters only as part of its transaction.
   if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || call.origin.isWoken) return undefined;
   if (haveOneTagPrefix(command, args) || !isUnshardedDatabase(call, db)) return undefined;
   const { differing } = new SlotComparison().addKeys(command, args);
   if (differing === undefined) return undefined;
-  const isSplit = command.acrossSlots !== undefined || waitsForEachKey(command, args);
-  const kind = isSplit ? 'loses-atomicity' : worksOnAcquiredRecords(command) ? 'slower' : 'fails';
+  const mayBlock = isBlockingCommand(command) && blockingTimeoutMsOf(command, args) !== undefined;
+  const kind = EFFECTS[routeOfCommand(command, mayBlock)];
   node.uses.note(db, kind, new UseDescription(nameOf(command), differing));
-  const size = kind === 'slower' ? UseSize.of(node.uses, db) : undefined;
-  size?.addArguments(args, keyArguments(command, args));
-  return size;
+  const meter = kind === 'slower' ? UseMeter.of(node.uses, db) : undefined;
+  meter?.addArguments(args, keyArguments(command, args));
+  return meter;
 }
 
 /** Records a pattern of SORT that may name keys of other slots. */
@@ -73,17 +94,16 @@ export function recordCrossSlotSortPattern(call: Call, pattern: string): void {
   const { args, db, node } = call;
   const kind = call.transaction?.canCrossSlots === false ? 'fails' : 'slower';
   node.uses.note(db, kind, new UseDescription('SORT', [keyAt(args, 1), ByteRange.of(latin1Bytes(pattern))]));
-  call.inputSize ??= UseSize.of(node.uses, db);
+  call.inputSize ??= UseMeter.of(node.uses, db);
 }
 
 /** Records a command on all keys that is part of a transaction or script. */
 export function recordWholeDatabaseCommandUse(call: Call): void {
   const { db, node, session } = call;
   const name = call.text(0).toUpperCase();
-  const use = new UseDescription(`${name} in a ${session.isScript ? 'script' : 'transaction'}`);
-  if (session.isScript) node.uses.note(db, call.server.table.findByText(name)?.scansRing ? 'slower' : 'fails', use);
-  // A sharded database runs a queued DBSIZE after the rest of its transaction.
-  else node.uses.note(db, name === 'DBSIZE' ? 'loses-atomicity' : 'fails', use);
+  const within = session.isScript ? 'script' : 'transaction';
+  const route = routeWithAllKeys(call.server.table.findByText(name) as Command, within);
+  node.uses.note(db, EFFECTS[route], new UseDescription(`${name} in a ${within}`));
 }
 
 /** Whether a sharded database could run the transaction across slots. It runs commands without keys separately. */
@@ -109,7 +129,7 @@ export class ScriptCrossSlotTracker {
   #slot: number | undefined;
   #isNoted = false;
   /** Present once the script, or its transaction, is known to cross slots. */
-  #size: UseSize | undefined;
+  #meter: UseMeter | undefined;
   #replyBytes = 0;
 
   /** `call` is that of the script. Returns `undefined` if the script need not be examined. */
@@ -120,15 +140,12 @@ export class ScriptCrossSlotTracker {
   private constructor(call: Call, script: RunningScript) {
     this.#outer = call;
     this.#script = script;
-    this.#size = call.origin.useSize;
+    this.#meter = call.origin.useMeter;
     // A transaction is routed before it runs, so its scripts cannot move to the slot of their first key.
     if (script.keyCount === 0) this.#slot = call.transaction?.scriptSlot;
     if (script.needsUnshardedDatabase === true) this.#note(call, 'fails', 'with the flag no-cluster', []);
     const keyCount = Math.min(script.keyCount, MAX_KEYS_EXTRACTED_PER_COMMAND);
     for (let index = 0; index < keyCount; index += 1) this.#addKey(call, FIRST_SCRIPT_KEY_ARG_INDEX + index);
-    const { bytes, starts, ends } = call.args;
-    for (let arg = FIRST_SCRIPT_KEY_ARG_INDEX; arg < FIRST_SCRIPT_KEY_ARG_INDEX + keyCount; arg += 1)
-      this.#size?.addKey(bytes, starts[arg] as number, ends[arg] as number);
   }
 
   /** Call before a command of the script runs. */
@@ -142,15 +159,15 @@ export class ScriptCrossSlotTracker {
     // `recordWholeDatabaseCommandUse` counts a scan, but does not know the script's transaction.
     if (command.scansRing === true && this.#outer.transaction?.canCrossSlots === false)
       this.#note(call, 'fails', 'across slots', []);
-    else if (command.scansRing === true) this.#size ??= UseSize.of(call.node.uses, call.db);
-    call.origin.useSize = this.#size;
-    this.#size?.addArguments(args, keyArguments(command, args));
+    else if (command.scansRing === true) this.#startMeter(call);
+    call.origin.useMeter = this.#meter;
+    this.#meter?.addArguments(args, keyArguments(command, args));
   }
 
   /** Call after that command, with the size of its reply and of all writes so far. */
   addResult(replyBytes: number, writtenBytes: number): void {
     this.#replyBytes += replyBytes;
-    this.#size?.reach(Math.max(this.#replyBytes, writtenBytes));
+    this.#meter?.reach(Math.max(this.#replyBytes, writtenBytes));
   }
 
   #addKey(call: Call, arg: number): void {
@@ -160,7 +177,22 @@ export class ScriptCrossSlotTracker {
     if (slot === this.#slot) return;
     const kind = this.#outer.transaction?.canCrossSlots === false ? 'fails' : 'slower';
     this.#note(call, kind, 'across slots', [keyAt(call.args, arg)]);
-    this.#size ??= UseSize.of(call.node.uses, call.db);
+    this.#startMeter(call);
+  }
+
+  /** The declared keys, and those written before the script left its slot, would be locked too. */
+  #startMeter({ db, keyspace, node }: Call): void {
+    if (this.#meter !== undefined) return;
+    this.#meter = UseMeter.of(node.uses, db);
+    if (this.#meter === undefined) return;
+    const keyCount = Math.min(this.#script.keyCount, MAX_KEYS_EXTRACTED_PER_COMMAND);
+    for (let index = 0; index < keyCount; index += 1)
+      this.#meter.addKey(keyAt(this.#outer.args, FIRST_SCRIPT_KEY_ARG_INDEX + index));
+    const writes = keyspace.pendingBytes > 0 ? keyspace.keyChanges?.writes : undefined;
+    if (writes === undefined) return;
+    const { length } = writes.all;
+    for (let index = Math.max(0, length - MAX_EARLIER_WRITES); index < length; index += 1)
+      this.#meter.addKey(writes.keyAt(index));
   }
 
   /** A script's source is not shown, because programs may build values into it. */
@@ -180,112 +212,39 @@ function recordTransaction(call: Call, transaction: Transaction<Command> | undef
   // On a standalone node, a transaction may use several databases.
   const slots: (SlotComparison | undefined)[] = [];
   for (const { key } of watched) (slots[key.bucket] ??= new SlotComparison()).add(key);
-  let cause = watched.length > 0 ? ' after WATCH' : '';
   let selected = call.db;
   for (const { args, command, db = selected } of queue) {
     selected = command.selects?.(call.nested(args, db)) ?? selected;
-    if (!isRoutedByKeys(command)) continue;
-    (slots[db] ??= new SlotComparison()).addKeys(command, args);
-    if (cause === '' && !runsInSplitTransaction(command, args)) cause = ` of ${nameOf(command)}`;
+    if (isRoutedByKeys(command)) (slots[db] ??= new SlotComparison()).addKeys(command, args);
   }
-  const isSplit = cause === '' && (call.ringHost?.multiOverSlots ?? 'each') === 'each';
   for (let db = 0; db < slots.length; db += 1) {
     const differing = slots[db]?.differing;
-    if (differing === undefined) continue;
-    const kind = isSplit ? 'loses-atomicity' : canCrossSlots(transaction) ? 'slower' : 'fails';
-    call.node.uses.note(db, kind, new UseDescription(`MULTI${cause}`, differing));
-    if (kind === 'slower') transaction.useSize = measureKeys(transaction, UseSize.of(call.node.uses, db));
+    if (differing !== undefined) noteTransaction(call, transaction, db, differing);
   }
 }
 
-function measureKeys({ queue, watched }: Transaction<Command>, size: UseSize | undefined): UseSize | undefined {
-  if (size === undefined) return undefined;
-  for (const { key } of watched) size.addKey(key.bytes, key.start, key.end);
-  for (const { args, command } of queue) size.addArguments(args, keyArguments(command, args));
-  return size;
-}
-
-/** Whether the command may be part of a transaction that each partition runs separately (`forward-exec.ts`). */
-export function runsInSplitTransaction(command: Command, args: CommandArgs): boolean {
-  if (!command.isSeparable(args)) return false;
-  if (command.isSimple || (command.acrossSlots !== undefined && command.acrossSlots !== 'values')) return true;
-  return new SlotComparison().addKeys(command, args).differing === undefined;
+function noteTransaction(
+  { node, ringHost }: Call,
+  transaction: Transaction<Command>,
+  db: number,
+  differing: readonly KeyBytes[],
+): void {
+  const { queue, watched } = transaction;
+  const routed = queue.filter(({ command }) => isRoutedByKeys(command));
+  const route = routeOfTransaction(routed, maySplitTransaction(ringHost, watched.length));
+  const unsplit = route === 'split' ? undefined : routed.find((one) => !runsInSplitTransaction(one));
+  const cause = watched.length > 0 ? ' after WATCH' : unsplit ? ` of ${nameOf(unsplit.command)}` : '';
+  node.uses.note(db, EFFECTS[route], new UseDescription(`MULTI${cause}`, differing));
+  if (route !== 'cross-slot') return;
+  const meter = (transaction.useMeter = UseMeter.of(node.uses, db));
+  if (meter === undefined) return;
+  for (const { key } of watched) meter.addKey(key);
+  for (const { args, command } of queue) meter.addArguments(args, keyArguments(command, args));
 }
 
 /** False for TORC.EXPLAIN too, which has a key, but runs on the client's node. */
 function isRoutedByKeys({ keySpecs, onRing }: Command): boolean {
   return keySpecs.length > 0 && onRing === undefined;
-}
-
-/**
- * Fast path that neither hashes nor allocates: whether all keys are equal up to the end of their hash tags, and so
- * share a slot.
- */
-function haveOneTagPrefix({ keySpecs }: Command, { bytes, starts, ends, count }: CommandArgs): boolean {
-  const spec = keySpecs[0];
-  if (spec === undefined || keySpecs.length > 1 || spec.find !== undefined || spec.countAt !== undefined) return false;
-  const { first, last, step } = spec;
-  const from = starts[first] as number;
-  const length = keyLengthThroughHashTag(bytes, from, ends[first] as number);
-  const lastArg = Math.min(
-    last < 0 ? count + last : first + last,
-    count - 1,
-    first + (MAX_KEYS_EXTRACTED_PER_COMMAND - 1) * step,
-  );
-  for (let arg = first + step; arg <= lastArg; arg += step) {
-    const start = starts[arg] as number;
-    if ((ends[arg] as number) - start < length) return false;
-    for (let at = 0; at < length; at += 1) if (bytes[start + at] !== bytes[from + at]) return false;
-  }
-  return length > 0;
-}
-
-function waitsForEachKey(command: Command, args: CommandArgs): boolean {
-  return (
-    isBlockingCommand(command) &&
-    command.blocking.forKey !== undefined &&
-    blockingTimeoutMsOf(command, args) !== undefined
-  );
-}
-
-/** Looks for a key whose slot differs from that of the first key, among at most `MAX_KEYS_EXTRACTED_PER_COMMAND`. */
-class SlotComparison {
-  /** The two keys, once they are found. */
-  differing: readonly [KeyBytes, KeyBytes] | undefined;
-  #first: KeyBytes | undefined;
-  #slot = 0;
-  #count = 0;
-
-  addKeys(command: Command, args: CommandArgs): this {
-    if (this.#isDone) return this;
-    for (const arg of keyArguments(command, args)) {
-      if (this.#isDone) break;
-      this.add(keyAt(args, arg));
-    }
-    return this;
-  }
-
-  add(key: KeyBytes): void {
-    if (this.#isDone) return;
-    const slot = slotOf(ringPositionOf(key.bytes, key.start, key.end));
-    this.#count += 1;
-    if (this.#first === undefined) {
-      this.#first = key;
-      this.#slot = slot;
-    } else if (slot !== this.#slot) this.differing = [this.#first, key];
-  }
-
-  get #isDone(): boolean {
-    return this.differing !== undefined || this.#count >= MAX_KEYS_EXTRACTED_PER_COMMAND;
-  }
-}
-
-function keyAt({ bytes, starts, ends }: CommandArgs, arg: number): KeyBytes {
-  return { bytes, start: starts[arg] as number, end: ends[arg] as number };
-}
-
-function slotAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
-  return slotOf(ringPositionOf(bytes, starts[arg] as number, ends[arg] as number));
 }
 
 function nameOf(command: Command): string {

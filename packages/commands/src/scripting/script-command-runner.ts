@@ -18,6 +18,7 @@ import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-ke
 import { requireWithinPublishLimit } from '../pubsub/publish.ts';
 import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
+import { routeWithAllKeys } from '../routing/multi-slot-route.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
@@ -206,12 +207,12 @@ export class ScriptCommandRunner {
   }
 
   /** A scan of the ring takes many turns, so only a long script can wait for it. */
-  #requireRingScan({ name, scansRing }: Command): void {
+  #requireRingScan(command: Command): void {
     const { call } = this;
     const mayWait = this.isLongRun || call.slicing.mayRunLong;
-    if (scansRing !== true || !mayWait || !supportsCrossSlotCommands(call, call.db)) {
+    if (routeWithAllKeys(command, 'script') === 'refused' || !mayWait || !supportsCrossSlotCommands(call, call.db)) {
       throw scriptLimitExceededError(
-        `a script cannot run '${name}' here, because that command covers all keys or all nodes: run it in the client`,
+        `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`,
       );
     }
     if (call.origin.crossSlot === undefined) throw new Restart({ kind: 'cross-slot' });

@@ -22,7 +22,7 @@ import type { CommandForwardingContext } from '../command.ts';
 import { EXEC_ABORT, errorReplyOfException } from '../errors.ts';
 import { requirePublishable } from '../pubsub/publish.ts';
 import { canRunAcrossSlots, supportsCrossSlotCommands } from '../cross-slot/support.ts';
-import { runsInSplitTransaction } from '../routing/multi-slot-use.ts';
+import { maySplitTransaction, routeOfTransaction, routeWithAllKeys } from '../routing/multi-slot-route.ts';
 import { runCommand } from '../run-command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
 import {
@@ -148,13 +148,14 @@ class ForwardedExec {
 
   #runsAcrossSlots(): boolean {
     const [steps, watched] = [this.#steps, this.#watched];
-    const isSplit = this.#maySplit() && steps.every(({ call, command }) => runsInSplitTransaction(command, call.args));
-    if (isSplit || !watched.every(({ key }) => supportsCrossSlotCommands(this.#call, key.bucket))) return false;
+    const commands = steps.map(({ call, command }) => ({ command, args: call.args }));
+    if (routeOfTransaction(commands, this.#maySplit()) !== 'cross-slot') return false;
+    if (!watched.every(({ key }) => supportsCrossSlotCommands(this.#call, key.bucket))) return false;
     return steps.every(({ call, command }) => canRunAcrossSlots(call, command));
   }
 
   #maySplit(): boolean {
-    return (this.#ringHost.multiOverSlots ?? 'each') === 'each' && this.#watched.length === 0;
+    return maySplitTransaction(this.#ringHost, this.#watched.length);
   }
 
   #sendSeparately(problem: string): void {
@@ -299,7 +300,9 @@ function runsAtLeader({ call, command }: QueuedTransactionCall): boolean {
 /** Whether the command could be queued only because its database had one leader, and that is no longer true. */
 function lacksLeader({ call, command }: QueuedTransactionCall): boolean {
   return (
-    command.coversDatabase === true && command.begin !== undefined && !canForwardWholeDatabaseCommand(call, call.db)
+    command.coversDatabase === true &&
+    routeWithAllKeys(command, 'transaction') === 'refused' &&
+    !canForwardWholeDatabaseCommand(call, call.db)
   );
 }
 

@@ -3,7 +3,7 @@ import type { CrossSlotActivity } from '../model.ts';
 import { card, figureList, htmlElement, type View } from './elements.ts';
 import { rateText } from './formatting.ts';
 
-export function crossSlotCard(activity: CrossSlotActivity): View {
+export function crossSlotCard(activity: CrossSlotActivity, contention: readonly string[]): View {
   const { perSecond, partitionsInDoubt, oldestIntent } = activity;
   const figures: readonly (readonly [label: string, value: number])[] = [
     ['Committed/s', perSecond.committed],
@@ -23,6 +23,7 @@ export function crossSlotCard(activity: CrossSlotActivity): View {
     'Commands across slots',
     'All nodes',
     figureList(figures.map(([label, value]) => [label, rateText(value)])),
+    ...contention.map((warning) => htmlElement('p', 'footnote', `Warning: ${warning}.`)),
     htmlElement('p', 'footnote muted', oldestIntent ?? 'No intent is waiting for its outcome.'),
   );
 }

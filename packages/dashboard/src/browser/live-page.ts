@@ -49,7 +49,7 @@ export function LiveDashboardPage({ client, action, onDenied }: LiveDashboardPag
         snapshot && historyChartsCard(samples, snapshot.marks),
         snapshot && storageCards(snapshot),
         snapshot && waitingCard(snapshot),
-        snapshot?.crossSlot && crossSlotCard(snapshot.crossSlot),
+        snapshot?.crossSlot && crossSlotCard(snapshot.crossSlot, snapshot.contention),
         snapshot && errorCard(snapshot),
         snapshot && clusterActivityCards(snapshot, locate),
         update && h(KeyBrowser, { client, databases, onLocate: snapshot && locate }),

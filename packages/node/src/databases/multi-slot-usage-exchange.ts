@@ -1,6 +1,7 @@
 /** Keeps a member's record of database uses (`multi-slot-usage-record.ts`) in sync with those of the other members. */
 import {
   FEATURE_MULTI_SLOT_USAGE_TRACKING,
+  FEATURE_DAILY_PEAKS,
   FEATURE_TRANSACTIONS,
   FEATURE_USAGE_COUNTS,
 } from '@torc/base/ports/transport';
@@ -9,6 +10,7 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { MultiSlotUsageRecord } from './multi-slot-usage-record.ts';
+import { isDailyPeak } from './usage-document.ts';
 
 type Deps = PickNodeDependencies<'clock' | 'peers' | 'ring'>;
 
@@ -26,6 +28,7 @@ export class MultiSlotUsageExchange {
     this.#exchange = new SharedDocumentExchange({ clock, peers, others: () => ring.others, replica: record.document });
     record.onChange = () => this.#spreadSoon();
     record.maySaveCounts = () => peers.knownFeatures.lacking(FEATURE_USAGE_COUNTS).length === 0;
+    record.maySaveDailyPeaks = () => this.#maySaveDailyPeaks();
     record.allRunTransactions = () => peers.knownFeatures.lacking(FEATURE_TRANSACTIONS).length === 0;
     peers.handlers.on('reached', () => this.#checkReleases());
     peers.handlers.onRound(() => this.#checkReleases());
@@ -46,6 +49,14 @@ export class MultiSlotUsageExchange {
   close(): void {
     this.#isClosed = true;
     this.#exchange.close();
+  }
+
+  /** A member that has not connected yet may run release 0.4, unless the record shows that all were upgraded. */
+  #maySaveDailyPeaks(): boolean {
+    const { peers, ring } = this.#deps;
+    const { knownFeatures } = peers;
+    if (this.#record.document.value.some(isDailyPeak)) return knownFeatures.lacking(FEATURE_DAILY_PEAKS).length === 0;
+    return ring.others.every((actor) => knownFeatures.has(actor, FEATURE_DAILY_PEAKS));
   }
 
   /** A member that runs an earlier release may lead an unsharded database, and records nothing. */

@@ -5,7 +5,7 @@
  * 1. The first use of each group (`usage-tally.ts`) is saved at once, but no reply waits for that.
  * 2. Later uses are counted in memory, and added to the saved counts within `COUNT_SAVE_INTERVAL_MS`. If two members
  *    add to a count at the same moment, one addition is lost. That is rare, because the database has one leader.
- * 3. A use that makes the `slower` ones too frequent or too large (`usage-peaks.ts`) is saved at once too.
+ * 3. A use that makes the `slower` ones too contended or too large (`usage-peaks.ts`) is saved at once too.
  * 4. Where commands cannot cross slots, `slower` uses are saved and reported as `fails`.
  * 5. If uses may have been missed, the database counts as unknown until an operator clears its record.
  */
@@ -14,6 +14,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
 import { SharedDocument } from '../documents/shared-document.ts';
+import type { KeyBytes } from '../contention/key-prefix.ts';
 import {
   type MultiSlotUsageEntryKind,
   MAX_EXAMPLE_COMMAND_CHARS,
@@ -22,7 +23,14 @@ import {
   entryIdOf,
   usageDocumentOf,
 } from './usage-document.ts';
-import { exceededPeaks, savedPeaks, type UsagePeaks, UsagePeakTally } from './usage-peaks.ts';
+import {
+  dailyPeakEntries,
+  type PeakName,
+  savedPeaks,
+  undatedPeakEntries,
+  type UsagePeaks,
+  UsagePeakTally,
+} from './usage-peaks.ts';
 import { type MultiSlotUse, type TalliedGroup, UsageTally } from './usage-tally.ts';
 
 const USAGE_KINDS = ['fails', 'slower', 'loses-atomicity'] as const;
@@ -36,8 +44,8 @@ export interface MultiSlotCommandExample {
 }
 
 export interface SlowerUses extends MultiSlotCommandExample, UsagePeaks {
-  /** The peaks that are too high for automatic sharding. */
-  readonly exceeded: readonly (keyof UsagePeaks)[];
+  /** The recent peaks that are too high for automatic sharding. `perMinute` means that of the busiest key. */
+  readonly exceeded: readonly PeakName[];
 }
 
 export interface AffectedCommand extends UsageGroup {
@@ -67,6 +75,8 @@ export class MultiSlotUsageRecord {
   onChange: () => void = () => {};
   /** False while a member's release cannot read counts, so that this node could still return to that release. */
   maySaveCounts: () => boolean = () => true;
+  /** The same for daily peaks. */
+  maySaveDailyPeaks: () => boolean = () => true;
   /** False while a member's release cannot run commands across slots. */
   allRunTransactions: () => boolean = () => true;
   /** Whether this node runs with `--multi-over-slots refuse`. */
@@ -98,16 +108,14 @@ export class MultiSlotUsageRecord {
     const canCrossSlots = this.#effectOf(db, 'slower') === 'slower';
     const fails = useOf(saved('fails') ?? (canCrossSlots ? undefined : saved('slower')));
     const slower = canCrossSlots ? useOf(saved('slower')) : null;
-    const [losesAtomicity, unrecorded, peaks] = [
-      useOf(saved('loses-atomicity')),
-      saved('unrecorded'),
-      savedPeaks(saved),
-    ];
+    const [losesAtomicity, unrecorded] = [useOf(saved('loses-atomicity')), saved('unrecorded')];
+    const entries = this.document.value.filter((entry) => entry.db === db);
+    const peaks = savedPeaks(entries, this.#clock.wallMs());
     const mildest = slower ? 'slower' : losesAtomicity ? 'loses-atomicity' : 'safe';
     return {
       verdict: fails ? 'fails' : unrecorded ? 'unknown' : mildest,
       fails,
-      slower: slower && { ...slower, ...peaks, exceeded: exceededPeaks(peaks) },
+      slower: slower && { ...slower, ...peaks },
       losesAtomicity,
       unrecordedBeforeMs: unrecorded?.atMs ?? null,
       commands: USAGE_KINDS.flatMap((kind) => this.#commandsOf(db, kind)),
@@ -116,8 +124,18 @@ export class MultiSlotUsageRecord {
 
   note(db: number, kind: MultiSlotUsageKind, use: MultiSlotUse): void {
     const tally = (this.#tallies[kind][db] ??= new UsageTally(() => this.#clock.wallMs()));
-    const isTooFrequent = kind === 'slower' && (this.#peaks[db] ??= new UsagePeakTally()).addUse();
-    this.#saveSoon(tally.add(use) || isTooFrequent);
+    if (kind === 'slower') (this.#peaks[db] ??= new UsagePeakTally()).addUse(this.#clock.wallMs());
+    this.#saveSoon(tally.add(use));
+  }
+
+  /** The number of `slower` uses that the latest one stands for, or 0 if it need not be measured. */
+  sampleWeight(db: number): number {
+    return this.#peaks[db]?.sampleWeight ?? 1;
+  }
+
+  /** Reports a key of a `slower` use, once for each use. `id` is the result of `keyIdOf`. */
+  noteKey(db: number, key: KeyBytes, id: number, weight: number): void {
+    this.#saveSoon((this.#peaks[db] ??= new UsagePeakTally()).addKey(key, id, weight));
   }
 
   /** Whether the size of the database's `slower` uses can still decide about its automatic sharding. */
@@ -159,9 +177,12 @@ export class MultiSlotUsageRecord {
       this.#tallies[kind].flatMap((tally, db) => this.#entriesOf(db, this.#effectOf(db, kind), tally?.take() ?? [])),
     );
     const peaks = this.#peaks.flatMap((tally, db) => {
-      const wallMs = this.#clock.wallMs();
-      const taken = tally?.take((kind) => this.#find(db, kind), this.#newEntry(db, 'slower', wallMs), wallMs) ?? [];
-      return this.#effectOf(db, 'slower') === 'slower' ? taken : [];
+      const taken = tally?.take();
+      if (taken === undefined || this.#effectOf(db, 'slower') !== 'slower') return [];
+      const [wallMs, clearedMs] = [this.#clock.wallMs(), this.#find(db, 'cleared')?.atMs ?? 0];
+      const next = this.#newEntry(db, 'slower', wallMs);
+      if (!this.maySaveDailyPeaks()) return undatedPeakEntries(taken, next, clearedMs);
+      return dailyPeakEntries(taken, { ...next, atMs: wallMs }, clearedMs);
     });
     return this.document.add([...entries, ...peaks]);
   }
@@ -228,7 +249,7 @@ function useOf(entry: MultiSlotUsageEntry | undefined): MultiSlotCommandExample 
   return entry === undefined ? null : { atMs: entry.atMs, example: entry.example };
 }
 
-/** Returns the verdict if it rules out automatic sharding. `slower` does so only for frequent or large uses. */
+/** Returns the verdict if it rules out automatic sharding. `slower` does so only for contended or large uses. */
 export function obstacleToSharding(use: DatabaseMultiSlotUsage): 'fails' | 'unknown' | 'slower' | undefined {
   const { verdict, slower } = use;
   if (verdict === 'fails' || verdict === 'unknown') return verdict;
@@ -238,10 +259,11 @@ export function obstacleToSharding(use: DatabaseMultiSlotUsage): 'fails' | 'unkn
 /** Removes keys and their prefixes, for a user who may not read all keys of the database. */
 export function usageWithoutKeys(use: DatabaseMultiSlotUsage): DatabaseMultiSlotUsage {
   const { fails, slower = null, losesAtomicity, commands = [] } = use;
+  const busiestKey = slower?.busiestKey && { ...slower.busiestKey, prefix: '' };
   return {
     ...use,
     fails: fails && { ...fails, example: '' },
-    slower: slower && { ...slower, example: '' },
+    slower: slower && { ...slower, example: '', ...(busiestKey && { busiestKey }) },
     losesAtomicity: losesAtomicity && { ...losesAtomicity, example: '' },
     commands: commands.map((command) => ({ ...command, keyPrefixes: [] })),
   };

@@ -1,9 +1,19 @@
 /**
- * Tracks how frequent and how large the `slower` uses of one database are, until the record
- * (`multi-slot-usage-record.ts`) saves that. A database beyond one of `MAX_PEAKS` is not sharded automatically.
+ * Tracks how contended and how large the `slower` uses of one database are, and converts these peaks to and from the
+ * entries of the record (`multi-slot-usage-record.ts`). A database that has exceeded one of `MAX_PEAKS` in the last
+ * `PEAK_DAYS` is not sharded automatically.
  */
 import { MAX_SLOT_BYTES, MAX_TRANSACTION_KEYS } from '../transactions/limits.ts';
-import type { MultiSlotUsageEntry, MultiSlotUsageEntryKind } from './usage-document.ts';
+import { BusiestKey, MINUTE_MS } from '../contention/busiest-key.ts';
+import { HOT_KEY_COMMANDS_PER_SECOND, MAX_KEY_UTILIZATION } from '../contention/hot-key-capacity.ts';
+import type { KeyBytes } from '../contention/key-prefix.ts';
+import { DAY_MS, dayOf, isDailyPeak, type MultiSlotUsageEntry, PEAK_DAYS } from './usage-document.ts';
+
+/** A use is far below a limit of commands across slots if it could grow by this factor. */
+const SIZE_HEADROOM = 16;
+
+/** After the day's first excess, one use in this many is measured. It is prime, because programs run in cycles. */
+const SAMPLING_INTERVAL = 31;
 
 /** The field names are public. */
 export interface UsagePeaks {
@@ -12,75 +22,135 @@ export interface UsagePeaks {
   /** The most keys of one use, and the most bytes that one has read or written. */
   readonly keys: number;
   readonly bytes: number;
+  /** The most uses that would have locked one key in a minute. `prefix` is empty if unknown. Absent before release 0.5. */
+  readonly busiestKey?: { readonly perMinute: number; readonly prefix: string };
 }
 
-/** A use is far below a limit of commands across slots if it could grow by this factor. */
-const HEADROOM = 16;
+const PEAK_NAMES = ['perMinute', 'keys', 'bytes'] as const;
+export type PeakName = (typeof PEAK_NAMES)[number];
 
-/**
- * Ten uses a second are well below what even one contended job queue sustains across slots. Bytes are compared with the
- * lowest of their limits. Published in `docs/using/databases.md`.
- */
-export const MAX_PEAKS: UsagePeaks = {
-  perMinute: 600,
-  keys: MAX_TRANSACTION_KEYS / HEADROOM,
-  bytes: Math.floor(MAX_SLOT_BYTES / HEADROOM),
+/** `perMinute` applies to the busiest key. Bytes are compared with the lowest of their limits. */
+export const MAX_PEAKS: Readonly<Record<PeakName, number>> = {
+  perMinute: Math.round(60 * HOT_KEY_COMMANDS_PER_SECOND.sharded * MAX_KEY_UTILIZATION),
+  keys: MAX_TRANSACTION_KEYS / SIZE_HEADROOM,
+  bytes: Math.floor(MAX_SLOT_BYTES / SIZE_HEADROOM),
 };
 
-const ENTRY_KINDS = { perMinute: 'most-uses', keys: 'most-keys', bytes: 'most-bytes' } as const;
-const PEAKS = ['perMinute', 'keys', 'bytes'] as const;
-const MINUTE_MS = 60_000;
+type Peaks = Required<UsagePeaks>;
 
-/** Finds the saved entry of a kind for the database. */
-type SavedEntries = (kind: MultiSlotUsageEntryKind) => MultiSlotUsageEntry | undefined;
-
-export function savedPeaks(saved: SavedEntries): UsagePeaks {
-  const valueOf = (peak: keyof UsagePeaks): number => saved(ENTRY_KINDS[peak])?.figures?.[0] ?? 0;
-  return { perMinute: valueOf('perMinute'), keys: valueOf('keys'), bytes: valueOf('bytes') };
+function exceededPeaks(peaks: Peaks): PeakName[] {
+  const values = { ...peaks, perMinute: peaks.busiestKey.perMinute };
+  return PEAK_NAMES.filter((name) => values[name] > MAX_PEAKS[name]);
 }
 
-export function exceededPeaks(peaks: UsagePeaks): (keyof UsagePeaks)[] {
-  return PEAKS.filter((peak) => peaks[peak] > MAX_PEAKS[peak]);
+/**
+ * Returns the peaks among the entries of one database. Only recent ones count for `busiestKey` and `exceeded`. Those of
+ * version 2 have no date, and count as long as the last use of that version is recent.
+ */
+export function savedPeaks(entries: readonly MultiSlotUsageEntry[], wallMs: number): Peaks & { exceeded: PeakName[] } {
+  const undatedMs = entries.find(({ kind }) => kind === 'last-minute')?.atMs ?? 0;
+  const recent = highestPeaks(
+    entries.filter((entry) => dayOf(isDailyPeak(entry) ? entry.atMs : undatedMs) >= dayOf(wallMs) - PEAK_DAYS),
+  );
+  return { ...highestPeaks(entries), busiestKey: recent.busiestKey, exceeded: exceededPeaks(recent) };
+}
+
+/** Version 2 does not know the busiest key, so all its uses are assumed to have shared one. */
+function highestPeaks(entries: readonly MultiSlotUsageEntry[]): Peaks {
+  const valueOf = (entry: MultiSlotUsageEntry | undefined): number => entry?.figures?.[0] ?? 0;
+  const highest = (...kinds: MultiSlotUsageEntry['kind'][]): MultiSlotUsageEntry | undefined =>
+    entries.filter(({ kind }) => kinds.includes(kind)).sort((a, b) => valueOf(b) - valueOf(a))[0];
+  const locks = highest('day-locks', 'most-uses');
+  return {
+    perMinute: valueOf(highest('day-uses', 'most-uses')),
+    keys: valueOf(highest('day-keys', 'most-keys')),
+    bytes: valueOf(highest('day-bytes', 'most-bytes')),
+    busiestKey: { perMinute: valueOf(locks), prefix: locks?.example ?? '' },
+  };
+}
+
+/** `next` has the wall time. The peaks of one day since one clearing share a time, so a merge keeps the highest. */
+export function dailyPeakEntries(peaks: Peaks, next: MultiSlotUsageEntry, clearedMs: number): MultiSlotUsageEntry[] {
+  const entry = { ...next, atMs: Math.max(dayOf(next.atMs) * DAY_MS, clearedMs + 1) };
+  return [
+    { ...entry, kind: 'day-uses', figures: [peaks.perMinute] },
+    { ...entry, kind: 'day-keys', figures: [peaks.keys] },
+    { ...entry, kind: 'day-bytes', figures: [peaks.bytes] },
+    { ...entry, kind: 'day-locks', figures: [peaks.busiestKey.perMinute], example: peaks.busiestKey.prefix },
+  ];
+}
+
+/** The same in version 2, with a newly dated `next`. Release 0.4 decides by `most-uses`, which gets the key's rate. */
+export function undatedPeakEntries(peaks: Peaks, next: MultiSlotUsageEntry, clearedMs: number): MultiSlotUsageEntry[] {
+  const entry = { ...next, atMs: clearedMs + 1 };
+  return [
+    { ...entry, kind: 'most-uses', figures: [peaks.busiestKey.perMinute] },
+    { ...entry, kind: 'most-keys', figures: [peaks.keys] },
+    { ...entry, kind: 'most-bytes', figures: [peaks.bytes] },
+    { ...next, kind: 'last-minute', figures: [Math.floor(next.atMs / MINUTE_MS), 0] },
+  ];
+}
+
+interface UnsavedPeaks {
+  uses: number;
+  keys: number;
+  bytes: number;
+  busiest: BusiestKey;
 }
 
 export class UsagePeakTally {
-  /** False once a maximum is exceeded. Further uses cannot change the decision, so their size is not measured. */
+  /** False once a maximum is exceeded. The day's further uses cannot change the decision, so they need no sizes. */
   isWithinMaximum = true;
-  #unsavedCount = 0;
-  /** The number of `slower` uses that all members together have saved for the current minute. */
-  #savedCount = 0;
-  #keys = 0;
-  #bytes = 0;
+  #minute = 0;
+  #useCount = 0;
+  #busiest = new BusiestKey();
+  /** The peaks since the last `take`. */
+  #unsaved: UnsavedPeaks | undefined;
 
-  /** Returns true if this use is the first to exceed the maximum. */
-  addUse(): boolean {
-    this.#unsavedCount += 1;
-    return this.#isFirstExcess(this.#savedCount + this.#unsavedCount > MAX_PEAKS.perMinute);
+  addUse(wallMs: number): void {
+    const minute = Math.floor(wallMs / MINUTE_MS);
+    if (minute !== this.#minute) {
+      this.isWithinMaximum ||= dayOf(wallMs) !== dayOf(this.#minute * MINUTE_MS);
+      this.#minute = minute;
+      this.#useCount = 0;
+      this.#busiest = new BusiestKey();
+    }
+    this.#useCount += 1;
+    this.#peaks.uses = Math.max(this.#peaks.uses, this.#useCount);
   }
 
-  /** Returns true if this size is the first to exceed the maximum. */
+  /** The number of uses that the latest one stands for, or 0 if it need not be measured. */
+  get sampleWeight(): number {
+    if (this.isWithinMaximum) return 1;
+    return this.#useCount % SAMPLING_INTERVAL === 0 ? SAMPLING_INTERVAL : 0;
+  }
+
+  /** Returns true if this key is the day's first excess. */
+  addKey(key: KeyBytes, id: number, weight: number): boolean {
+    const busiest = this.#busiest;
+    busiest.add(key, weight, id);
+    if (busiest.weight > this.#peaks.busiest.weight) this.#peaks.busiest = busiest;
+    return this.#isFirstExcess(busiest.weight > MAX_PEAKS.perMinute);
+  }
+
+  /** Returns true if this size is the day's first excess. */
   addSize(keys: number, bytes: number): boolean {
-    this.#keys = Math.max(this.#keys, keys);
-    this.#bytes = Math.max(this.#bytes, bytes);
+    const peaks = this.#peaks;
+    peaks.keys = Math.max(peaks.keys, keys);
+    peaks.bytes = Math.max(peaks.bytes, bytes);
     return this.#isFirstExcess(keys > MAX_PEAKS.keys || bytes > MAX_PEAKS.bytes);
   }
 
-  /** Returns the entries to save. The unsaved uses count for the minute of `wallMs`. `next` is a newly dated entry. */
-  take(saved: SavedEntries, next: MultiSlotUsageEntry, wallMs: number): MultiSlotUsageEntry[] {
-    const minute = Math.max(0, Math.floor(wallMs / MINUTE_MS));
-    const [lastMinute, lastCount = 0] = saved('last-minute')?.figures ?? [];
-    const perMinute = this.#unsavedCount + (lastMinute === minute ? lastCount : 0);
-    const [before, now] = [savedPeaks(saved), { perMinute, keys: this.#keys, bytes: this.#bytes }];
-    // All peaks since one clearing have the same time, so that a merge keeps the highest.
-    const atMs = (saved('cleared')?.atMs ?? 0) + 1;
-    const entries = PEAKS.filter((peak) => now[peak] > before[peak]).map(
-      (peak): MultiSlotUsageEntry => ({ ...next, kind: ENTRY_KINDS[peak], atMs, figures: [now[peak]] }),
-    );
-    if (this.#unsavedCount > 0) entries.push({ ...next, kind: 'last-minute', figures: [minute, perMinute] });
-    this.#unsavedCount = 0;
-    this.#savedCount = perMinute;
-    this.isWithinMaximum = exceededPeaks(before).length + exceededPeaks(now).length === 0;
-    return entries;
+  /** Returns the peaks since the last call, if there was a use. */
+  take(): Peaks | undefined {
+    if (this.#unsaved === undefined) return undefined;
+    const { uses, keys, bytes, busiest } = this.#unsaved;
+    this.#unsaved = undefined;
+    return { perMinute: uses, keys, bytes, busiestKey: { perMinute: busiest.weight, prefix: busiest.prefix } };
+  }
+
+  get #peaks(): UnsavedPeaks {
+    return (this.#unsaved ??= { uses: 0, keys: 0, bytes: 0, busiest: new BusiestKey() });
   }
 
   #isFirstExcess(isExceeded: boolean): boolean {

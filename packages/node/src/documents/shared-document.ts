@@ -37,12 +37,11 @@ export interface DocumentDefinition<T> {
   readonly wire: DocumentCodec<T>;
   /** The newest format version, which is in a document's first line. Default: 1. */
   readonly formatVersion?: number;
-  /** The encoding for peers that do not announce `feature`. It omits the parts that they cannot read. */
-  readonly olderWire?: {
-    readonly feature: string;
-    /** `isKnownOlder` is false if the peer's features are not known yet. */
-    readonly encode: (value: T, isKnownOlder: boolean) => Uint8Array;
-  };
+  /**
+   * Returns the encoding for a peer of an older release, without the parts that it cannot read, or `undefined` if it
+   * reads them all. `hasFeature` is undefined if the peer's features are not known yet.
+   */
+  readonly olderWire?: (value: T, hasFeature: ((feature: string) => boolean) | undefined) => Uint8Array | undefined;
   /** The file without its final checksum line. Omitted if the file is the wire encoding, which then has that line. */
   readonly fileBody?: DocumentCodec<T>;
   /** Must be commutative, associative and idempotent in the part that `wire` encodes. */
@@ -137,9 +136,7 @@ export class SharedDocument<T> {
 
   /** The wire encoding that a peer can read. `hasFeature` is undefined if its features are not known yet. */
   bytesFor(hasFeature: ((feature: string) => boolean) | undefined): Uint8Array {
-    const { olderWire } = this.#definition;
-    if (olderWire === undefined || hasFeature?.(olderWire.feature) === true) return this.bytes;
-    return olderWire.encode(this.value, hasFeature !== undefined);
+    return this.#definition.olderWire?.(this.value, hasFeature) ?? this.bytes;
   }
 
   /** Whether this node should start no exchange, unless a caller asks for a majority. */

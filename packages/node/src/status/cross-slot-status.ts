@@ -4,8 +4,10 @@
  */
 import { SLOT_COUNT } from '@torc/base/position';
 import { wallMsFromStamp } from '@torc/base/record/dot';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import type { SlotLock } from '@torc/cluster/transactions/lock-table';
 import { databaseOfSlot, firstPositionOfSlot, type TransactionInfo } from '@torc/cluster/transactions/messages';
+import type { ContendedKey } from '../contention/lock-contention.ts';
 import type { RingMember } from '../member.ts';
 import type { TransactionCounts } from '../transactions/primary-run.ts';
 
@@ -60,6 +62,13 @@ export function crossSlotStatus(member: RingMember): CrossSlotStatus {
     partitionsInDoubt: [...unloaded.values()].filter(({ isInDoubt }) => isInDoubt).length,
     oldestIntent: oldest === undefined ? null : describeIntent(member, oldest.transaction),
   };
+}
+
+/** These have key prefixes, and so are not part of `CrossSlotStatus`, which metrics and logs use. */
+export function contendedKeysOf({ ring, transactions }: RingMember): ContendedKey[] {
+  const { node, participant } = transactions.state;
+  const keys = participant.contention.contendedKeys(node.ports.clock.monotonicMs());
+  return keys.filter(({ db }) => shardingLayoutOf(ring.topology, db) === 'sharded');
 }
 
 /** Whether the node has been the primary of a command since it started, or takes part in one now. */

@@ -6,9 +6,10 @@ import { ELECTION_CAUSES } from '@torc/cluster/replication/election/election-cau
 import { type DcOutOfServiceState, outOfServiceDcs, quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
+import type { ContendedKey } from '../contention/lock-contention.ts';
 import type { RingMember } from '../member.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
-import { type CrossSlotStatus, crossSlotStatus, hasCrossSlotActivity } from './cross-slot-status.ts';
+import { contendedKeysOf, type CrossSlotStatus, crossSlotStatus, hasCrossSlotActivity } from './cross-slot-status.ts';
 import { type ShardingLayoutStatus, shardingLayoutStatus } from './database-status.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
@@ -109,6 +110,8 @@ export interface RingStatus {
   readonly databases?: ShardingLayoutStatus;
   /** Absent if the node has nothing to report, and before release 0.4. */
   readonly crossSlot?: CrossSlotStatus;
+  /** At most one for each sharded database. Absent if there are none. */
+  readonly contendedKeys?: readonly ContendedKey[];
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -120,6 +123,7 @@ export function ringStatus(member: RingMember): RingStatus {
     return Array.from({ length: partitions }, (_, partition) => router.leaderOf(first + partition) ?? 0);
   };
   const crossSlot = crossSlotStatus(member);
+  const contendedKeys = contendedKeysOf(member);
   return {
     clusterId,
     epoch,
@@ -140,6 +144,7 @@ export function ringStatus(member: RingMember): RingStatus {
     moves: moveStatus(member),
     databases: shardingLayoutStatus(member),
     ...(hasCrossSlotActivity(crossSlot) && { crossSlot }),
+    ...(contendedKeys.length > 0 && { contendedKeys }),
   };
 }
 

@@ -22,6 +22,7 @@ import {
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { BackupPauses } from './backup-pauses.ts';
+import { LockContention } from '../contention/lock-contention.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { keyNameOf, type SlotLocks } from '../store/slot-locks.ts';
 import { RECORD_ENCODING } from './codec.ts';
@@ -48,6 +49,7 @@ export interface ParticipantDeps {
 }
 
 export class Participant {
+  readonly contention: LockContention = new LockContention();
   readonly #deps: ParticipantDeps;
   readonly #locks: SlotLocks;
   /** The lock of each `acquire` that has had to wait. */
@@ -90,6 +92,7 @@ export class Participant {
     if (obstacle !== undefined) this.#waitingLocks.set(identity, lock);
     if (obstacle?.queue.isBusy === true) return BUSY;
     if (obstacle !== undefined) return obstacle.queue.isInDoubt ? IN_DOUBT : table.wait(lock, obstacle);
+    lock.grantedMs ??= node.ports.clock.monotonicMs();
     const acquired = readAcquiredKeys(node, keys, request);
     const pages = readAcquiredPages(node, db, request);
     for (const key of keys) {
@@ -130,7 +133,7 @@ export class Participant {
     const lock = this.intactLock(slot, transactionId, token);
     if (lock === undefined) return LOCK_ENDED;
     assert(lock.written === undefined, 'a transaction is either validated or prepared');
-    this.#locks.table.end(lock);
+    this.#release(lock);
     return OK;
   }
 
@@ -146,8 +149,15 @@ export class Participant {
       records.delete(record);
     }
     const lock = this.#locks.table.find(slot, transactionId);
-    if (lock !== undefined) this.#locks.table.end(lock);
+    if (lock !== undefined) this.#release(lock);
     return OK;
+  }
+
+  #release(lock: SlotLock): void {
+    const { grantedMs, keys, slot } = lock;
+    const nowMs = this.#deps.node.ports.clock.monotonicMs();
+    if (grantedMs !== undefined) this.contention.addLock(databaseOfSlot(slot), keys, grantedMs, nowMs);
+    this.#locks.table.end(lock);
   }
 
   /** Locks the keys of an intent that an earlier leader has stored. */

@@ -81,9 +81,9 @@ export class TransactionHost implements TransactionHandler {
   }
 
   /** For status reports. `commandCount` includes the commands that wait to start. */
-  get state(): Pick<PrimaryRunDeps, 'node' | 'records'> & { readonly commandCount: number } {
-    const { node, records } = this.#deps;
-    return { node, records, commandCount: this.#runs.size };
+  get state(): Pick<PrimaryRunDeps, 'node' | 'participant' | 'records'> & { readonly commandCount: number } {
+    const { node, participant, records } = this.#deps;
+    return { node, participant, records, commandCount: this.#runs.size };
   }
 
   get heldSnapshots(): HeldSnapshots {

@@ -4,6 +4,7 @@ import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
 import {
+  DAY_MS,
   decodeMultiSlotUsageEntries,
   encodeMultiSlotUsageEntries,
   MAX_GROUPS,
@@ -45,7 +46,24 @@ const figureEntries = fc.array(
   }),
 );
 
-const entries = fc.tuple(mainEntries, groupEntries, figureEntries).map((both) => both.flat());
+const dailyEntries = fc.array(
+  fc.record<MultiSlotUsageEntry>({
+    db: fc.constant(0),
+    kind: fc.constant('day-locks'),
+    atMs: fc.nat(24).map((halfDays) => (halfDays * DAY_MS) / 2),
+    example: fc.constantFrom('', ' ', '1', 'a b:*'),
+    figures: fc.tuple(fc.nat(12)),
+  }),
+);
+
+const entries = fc.tuple(mainEntries, groupEntries, figureEntries, dailyEntries).map((both) => both.flat());
+
+const VERSION_3 = `torc uses 3
+0 day-locks 1735776000000 7 12 a:*
+0 day-locks 1735689600000 900 bull:*
+0 day-uses 1735689600000 1300
+sum a02a80cc
+`;
 
 const VERSION_2 = `torc uses 2
 0 last-minute 1735689600250 28928160 12
@@ -92,6 +110,12 @@ test('a version 2 usage document is decoded with its counts', () => {
   assert.deepEqual([decoded[0]?.figures, decoded[1]?.figures], [[28_928_160, 12], [12]]);
   assert.deepEqual(decoded[3]?.group, { command: 'RENAME', keyPrefixes: ['a:*', 'b'], count: 12 });
   assert.equal(latin1Text(encodeMultiSlotUsageEntries(decoded)), VERSION_2);
+});
+
+test('a version 3 usage document is decoded with a peak for each day', () => {
+  const decoded = mergeMultiSlotUsageEntries(decodeMultiSlotUsageEntries(asciiBytes(VERSION_3)));
+  assert.deepEqual([decoded[0]?.figures, decoded[0]?.example], [[7], '12 a:*']);
+  assert.equal(latin1Text(encodeMultiSlotUsageEntries(decoded)), VERSION_3);
 });
 
 test('a merge keeps the highest peak since the last clearing', () => {

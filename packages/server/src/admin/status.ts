@@ -18,7 +18,9 @@ export const torcStatusCommand: ServerCommandTableRow = {
   complexity: 'O(M) with M members',
   run(call): void {
     const { reply, node, server, ringHost: host } = call;
-    reply.verbatim(JSON.stringify(nodeStatusOf(node, server, host && withTlsPortsIfClientUsesTls(call, host))));
+    const status = nodeStatusOf(node, server, host && withTlsPortsIfClientUsesTls(call, host));
+    const readsAllKeys = (db: number): boolean => call.session.visibleKeys(db) === undefined;
+    reply.verbatim(JSON.stringify(withVisiblePrefixes(status, readsAllKeys)));
   },
 };
 
@@ -73,6 +75,13 @@ export function nodeStatusOf(
   }
   const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
   return { ...status, places, ring, ...(changes.length > 0 && { changes }) };
+}
+
+function withVisiblePrefixes(status: NodeStatus, isVisible: (db: number) => boolean): NodeStatus {
+  const { ring } = status;
+  if (ring?.contendedKeys === undefined) return status;
+  const contendedKeys = ring.contendedKeys.map(({ db, prefix }) => ({ db, prefix: isVisible(db) ? prefix : null }));
+  return { ...status, ring: { ...ring, contendedKeys } };
 }
 
 function crossSlotFieldOf({ clock, stats }: AdminCommandServices): Pick<NodeStatus, 'crossSlotError'> {

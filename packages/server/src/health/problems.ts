@@ -5,6 +5,7 @@ import type { NodeStatus } from '../status.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
+import { contentionWarnings, type PrefixFilter } from './contended-keys.ts';
 import { inDoubtProblems } from './cross-slot-summary.ts';
 import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
 
@@ -75,9 +76,9 @@ export function standaloneProblems(status: NodeStatus): string[] {
 }
 
 /** Like `ringProblems`, for findings that do not change the exit code of `torc status`, on which scripts wait. */
-export function ringWarnings(view: ClusterView): string[] {
+export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = () => true): string[] {
   const slow = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : syncWarnings(node, one)));
-  return [...slow, ...crossSlotWarnings(view)];
+  return [...slow, ...crossSlotWarnings(view), ...contentionWarnings(view.answers.values(), showsPrefixes)];
 }
 
 export function standaloneWarnings(status: NodeStatus): string[] {

@@ -10,6 +10,7 @@ import {
   type DashboardSnapshot,
 } from '@torc/dashboard/model';
 import { parseHotKeyIntoDbAndKey } from '@torc/commands/admin/heat/sampled-keys';
+import { contentionWarnings } from '../../health/contended-keys.ts';
 import type { MemberHealthReportDetails } from '../../health/member-report.ts';
 import { formatBytesQuotedIfNeeded, quoteBytes } from '../../bytes-text.ts';
 
@@ -22,10 +23,12 @@ export function clusterActivityVisibleToUser(
   rights: CompiledAclRights,
   details: HealthReportDetailsByNode,
   databases: readonly number[],
-): Pick<DashboardSnapshot, 'hotKeys' | 'slowCommands' | 'unknownCommands' | 'autoscaler'> {
+): Pick<DashboardSnapshot, 'hotKeys' | 'contention' | 'slowCommands' | 'unknownCommands' | 'autoscaler'> {
   // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
   const readsAllKeys = databases.every((db) => rights.readable(db) === undefined);
+  const statuses = Array.from(details.values(), ({ status }) => status);
   return {
+    contention: contentionWarnings(statuses, (db) => rights.readable(db) === undefined),
     hotKeys: rights.allows('torc.hot') ? hotKeys(details, rights) : null,
     slowCommands: rights.allows('slowlog|get') ? slowCommands(details, readsAllKeys) : null,
     // A broken client may send a key or a value in place of a command's name.

@@ -65,7 +65,8 @@ export class ClusterOverviewBuilder {
       nodes,
       withoutMajority: countWithoutMajority(ring, down),
       leaderlessMs: timeMs - (this.#leaderlessSinceMs ?? timeMs),
-      problems: [...ringProblems({ ...view, ring: { ...ring, members } }), ...ringWarnings(view)],
+      // All users get the same headline, so it names no keys.
+      problems: [...ringProblems({ ...view, ring: { ...ring, members } }), ...ringWarnings(view, () => false)],
       changes: tasks.slice(0, changes.length),
       unchecked: [...missing.keys()].filter((node) => missing.get(node) === 'unsupported'),
     });

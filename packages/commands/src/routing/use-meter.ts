@@ -1,41 +1,50 @@
 /**
- * Estimates how near one `slower` use (`multi-slot-use.ts`) would come to the limits of a command across slots. A
- * database's uses are measured only while they are rare and small, which bounds the cost.
+ * Measures one `slower` use (`multi-slot-use.ts`): which keys it locks, and how near it would come to the limits of a
+ * command across slots. Sizes are measured only while they can still decide about sharding.
  */
-import { hash32 } from '@torc/base/hash';
 import type { Collection } from '@torc/collections/collection';
 import { PagedString } from '@torc/collections/types/paged-string';
+import { keyIdOf } from '@torc/node/contention/busiest-key';
+import type { KeyBytes } from '@torc/node/contention/key-prefix';
 import type { MultiSlotUsageRecord } from '@torc/node/databases/multi-slot-usage-record';
+import { MAX_PEAKS } from '@torc/node/databases/usage-peaks';
 import type { CommandArgs } from '../args.ts';
 
 /** The size of a collection with more pages is extrapolated from this many. */
 const SAMPLED_PAGES = 6;
 
-export class UseSize {
+export class UseMeter {
   readonly #record: MultiSlotUsageRecord;
   readonly #db: number;
-  readonly #keyHashes = new Set<number>();
+  readonly #weight: number;
+  /** Stops growing when the use has too many keys anyway. */
+  readonly #keyIds = new Set<number>();
   #inputBytes = 0;
 
-  /** Returns `undefined` if the size of the database's uses no longer matters. */
-  static of(record: MultiSlotUsageRecord, db: number): UseSize | undefined {
-    return record.needsSizes(db) ? new UseSize(record, db) : undefined;
+  /** Returns `undefined` if the database's latest use need not be measured. */
+  static of(record: MultiSlotUsageRecord, db: number): UseMeter | undefined {
+    return record.sampleWeight(db) > 0 ? new UseMeter(record, db) : undefined;
   }
 
   private constructor(record: MultiSlotUsageRecord, db: number) {
     this.#record = record;
     this.#db = db;
+    this.#weight = record.sampleWeight(db);
   }
 
-  addKey(bytes: Uint8Array, start: number, end: number): void {
-    if (!this.#record.needsSizes(this.#db)) return;
-    this.#keyHashes.add(hash32(bytes, start, end, 0));
+  /** Locks across slots are exclusive, so a key counts even if it is only read, watched or declared. */
+  addKey(key: KeyBytes): void {
+    if (this.#keyIds.size > MAX_PEAKS.keys) return;
+    const id = keyIdOf(key);
+    if (this.#keyIds.has(id)) return;
+    this.#keyIds.add(id);
+    this.#record.noteKey(this.#db, key, id, this.#weight);
     this.reach(0);
   }
 
   /** `keys` has the indexes of the key arguments. */
   addArguments({ bytes, count, starts, ends }: CommandArgs, keys: readonly number[]): void {
-    for (const arg of keys) this.addKey(bytes, starts[arg] as number, ends[arg] as number);
+    for (const arg of keys) this.addKey({ bytes, start: starts[arg] as number, end: ends[arg] as number });
     let sizeBytes = 0;
     for (let arg = 0; arg < count; arg += 1) sizeBytes += (ends[arg] as number) - (starts[arg] as number);
     this.reach(sizeBytes);
@@ -54,7 +63,7 @@ export class UseSize {
 
   /** Reports another total of the use, such as that of its writes or its replies. */
   reach(sizeBytes: number): void {
-    this.#record.noteSize(this.#db, this.#keyHashes.size, sizeBytes);
+    this.#record.noteSize(this.#db, this.#keyIds.size, sizeBytes);
   }
 }
 

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ByteRange } from '@torc/base/byte-range';
+import { asciiBytes, latin1Text } from '@torc/base/bytes';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Disk } from '@torc/base/ports/disk';
+import { FEATURE_DAILY_PEAKS } from '@torc/base/ports/transport';
+import { DEFAULT_BUCKETS } from '../../src/bucket.ts';
+import { keyIdOf } from '../../src/contention/busiest-key.ts';
+import { MultiSlotUsageRecord } from '../../src/databases/multi-slot-usage-record.ts';
+import { DAY_MS, PEAK_DAYS } from '../../src/databases/usage-document.ts';
+import { MAX_PEAKS } from '../../src/databases/usage-peaks.ts';
+
+const USE = { command: 'MULTI', prefixHash: 0, keyPrefixes: () => [], example: () => 'MULTI' };
+const TOO_MANY = MAX_PEAKS.perMinute + 1;
+
+/** A record in memory, whose time the test sets. */
+function open() {
+  const time = { day: 20_000.5 };
+  const clock = { wallMs: () => time.day * DAY_MS, setTimer: () => ({ cancel() {} }) } as unknown as Clock;
+  const record = new MultiSlotUsageRecord({ clock } as { clock: Clock; disk: Disk }, DEFAULT_BUCKETS);
+  const write = (count: number, keyOf: (n: number) => string = () => 'queue:a'): Promise<void> => {
+    for (let n = 0; n < count; n += 1) {
+      const key = ByteRange.of(asciiBytes(keyOf(n)));
+      record.note(0, 'slower', USE);
+      record.noteKey(0, key, keyIdOf(key), record.sampleWeight(0));
+    }
+    return record.save();
+  };
+  return { time, record, write };
+}
+
+test('a busy key is found among a hundred times as many writes of other keys', async () => {
+  const { record, write } = open();
+  await write(100 * TOO_MANY, (n) => (n % 100 === 0 ? 'queue:a' : `session:${n}`));
+  assert.deepEqual(record.of(0).slower?.busiestKey, { perMinute: TOO_MANY, prefix: 'queue:*' });
+});
+
+test('after the first excess, a sample still estimates the rate of the busiest key', async () => {
+  const { record, write } = open();
+  await write(10 * TOO_MANY);
+  assert.ok(Math.abs((record.of(0).slower?.busiestKey?.perMinute ?? 0) - 10 * TOO_MANY) < 50);
+});
+
+for (const version of [2, 3]) {
+  test(`peaks of version ${version} age out although lower ones follow, and the record stays bounded`, async () => {
+    const { time, record, write } = open();
+    record.maySaveDailyPeaks = () => version === 3;
+    record.noteSize(0, MAX_PEAKS.keys + 1, 0);
+    await write(TOO_MANY);
+    assert.ok(latin1Text(record.document.bytes).startsWith(`torc uses ${version}\n`));
+    record.maySaveDailyPeaks = () => true;
+    for (let age = 1; age < 3 * PEAK_DAYS; age += 1) {
+      time.day += 1;
+      await write(2);
+      assert.ok(record.needsSizes(0));
+      assert.deepEqual(record.of(0).slower?.exceeded, age <= PEAK_DAYS ? ['perMinute', 'keys'] : []);
+    }
+    assert.equal(record.of(0).slower?.busiestKey?.perMinute, 2);
+    assert.equal(record.document.value.filter(({ kind }) => kind === 'day-locks').length, 1 + PEAK_DAYS);
+  });
+}
+
+test('a member of release 0.4 is sent version 2', async () => {
+  const { record, write } = open();
+  await write(1);
+  assert.match(
+    latin1Text(record.document.bytesFor((feature) => feature !== FEATURE_DAILY_PEAKS)),
+    /^torc uses 2\n0 slower/,
+  );
+});
