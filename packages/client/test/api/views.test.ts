@@ -75,6 +75,14 @@ it('a transaction whose function returns before its operations have ended writes
   assert.equal(countOf(platform, 'EVAL'), 0);
 });
 
+it('concurrent transactions on one key send one commit at a time', async () => {
+  const [store, platform] = await connected({ EVAL: () => 'SILENCE' });
+  const calls = Promise.allSettled([1, 2, 3].map(() => store.transaction((tx) => tx.increment('k'))));
+  await platform.drive(sleep(platform, 100));
+  assert.equal(countOf(platform, 'EVAL'), 1);
+  await platform.drive(calls);
+});
+
 it('conflicts are retried with backoff until the deadline', async () => {
   const [store, platform] = await connected({ SET: () => '$-1\r\n', EVAL: () => ':0\r\n' });
   const expected = { code: 'timed-out', message: /after \d+ conflicts/ };

@@ -82,7 +82,9 @@ export async function runTransaction<T>(
   const outcome = await first.run(() => work(new Transaction(first)));
   const { read, rewritten } = first.draft.keyNames();
   if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
-    const committed = await first.commit(outcome);
+    // Concurrent first attempts then queue at once, instead of each sending a commit that must fail.
+    const { leave } = calls.queues.join('error' in outcome ? [] : rewritten);
+    const committed = await first.commit(outcome).finally(leave);
     if (committed !== undefined) return committed.result;
   }
   return retries.untilCommitted(read, async (deadline) => {
