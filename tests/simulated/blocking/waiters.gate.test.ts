@@ -77,3 +77,20 @@ test('a client that is blocked at an isolated leader is served by the new leader
   assert.equal(repliesOf(waiter), 'jobs a');
   assert.equal(repliesOf(await send(cluster, follower, `LRANGE ${KEY} 0 -1`, 500)), 'b');
 });
+
+test('a pop across slots checks its keys together, and takes from the first that has an element', async () => {
+  const cluster = await SimRing.start({ unsharded: [], partitionBits: 3, hasFixedLatency: true });
+  const pipeline = cluster.pipeline('n1');
+  const pop = `BLPOP ${Array.from({ length: 70 }, (_, n) => `q${n}`).join(' ')}`;
+  const beganMs = cluster.world.scheduler.nowMs();
+  assert.deepEqual(await pipeline(`${pop} 0.001`), [null]);
+  const virtualMs = cluster.world.scheduler.nowMs() - beganMs;
+  assert.ok(virtualMs < 15, `a round trip takes 2 ms, and the pop took ${virtualMs} ms`);
+  await pipeline('RPUSH q68 c', 'RPUSH q20 b', 'RPUSH q7 a', 'SET q69 text');
+  for (const reply of [/^q7,a$/, /^q20,b$/, /^q68,c$/, /^-WRONGTYPE/])
+    assert.match(String(await pipeline(`${pop} 0.001`)), reply);
+  await pipeline('DEL q69');
+  const waiter = await send(cluster, 'n2', `${pop} 0`);
+  await send(cluster, 'n3', 'RPUSH q40 d');
+  assert.equal(repliesOf(waiter), 'q40 d');
+});

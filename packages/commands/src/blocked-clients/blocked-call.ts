@@ -21,6 +21,8 @@ import { isError } from '../routing/reply-parsing.ts';
 import { routeOfCommand } from '../routing/multi-slot-route.ts';
 import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder } from '../routing/shared-hash-range.ts';
 import type { Session } from '../session.ts';
+import { copyKeyArg } from '../table/keys.ts';
+import { checkKeyAtLeader } from './key-check.ts';
 import { MultiKeyReplyBuilder } from './multi-key-reply-builder.ts';
 import {
   type BlockingAttemptCallback,
@@ -32,6 +34,9 @@ import {
 /** The limits of one call are published in `docs/reference/limits.md`. */
 const MAX_KEYS = 1024;
 const MAX_ARGUMENT_BYTES: number = 1024 * 1024;
+
+/** The number of keys that a pop across slots checks together. A busy client rarely needs more than the first. */
+const CHECKED_KEYS = { first: 4, later: 64 };
 
 const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and ${MAX_ARGUMENT_BYTES} bytes of arguments`;
 const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_BLOCKING_WAITS_MEMORY_BYTES} bytes: wait for fewer keys, or on another node`;
@@ -56,6 +61,8 @@ interface Part {
   wait: ClientWait | undefined;
   /** Whether an attempt is due, because the call is new or the part has been woken. */
   isDue: boolean;
+  /** Set until it is known whether the key exists, which decides whether the first attempt is needed. */
+  check?: 'due' | 'pending' | undefined;
 }
 
 export class BlockedCall {
@@ -122,6 +129,7 @@ export class BlockedCall {
   }
 
   #attempt(part: Part): void {
+    if (part.check === 'pending') return;
     const call = this.#call;
     const { ringHost } = call;
     const pause = (this.hasWaited ? this.#client.pause?.() : undefined) ?? ringHost?.leaders.pauseOf(call.db);
@@ -129,6 +137,7 @@ export class BlockedCall {
       this.#mayRedirect = false;
       return this.#proceedAfter(pause);
     }
+    if (part.check === 'due') return this.#checkKeys();
     const onResult: BlockingAttemptCallback = (result) => this.#onResult(part, result);
     call.args = part.args;
     call.origin.isWoken = this.hasWaited;
@@ -169,12 +178,34 @@ export class BlockedCall {
   #divide({ args, wait }: Part): void {
     const { command } = this;
     if (wait !== undefined) this.#call.node.waits.end(wait);
-    this.#parts = awaitedKeys(command, args).map((arg) => ({
+    const keys = awaitedKeys(command, args);
+    const checksKeys = command.blocking.readsAllKeys !== true && keys.length > CHECKED_KEYS.first;
+    this.#parts = keys.map((arg, index) => ({
       args: copyArgs(argsFromValues(command.blocking.forKey?.(args, arg) ?? [])),
       wait: undefined,
       isDue: true,
+      // A busy client usually finds an element at its first key.
+      check: checksKeys && index > 0 ? 'due' : undefined,
     }));
     this.#proceed();
+  }
+
+  #checkKeys(): void {
+    const count = this.#parts[1]?.check === 'due' ? CHECKED_KEYS.first : CHECKED_KEYS.later;
+    const parts = this.#parts.filter(({ check }) => check === 'due').slice(0, count);
+    for (const part of parts) part.check = 'pending';
+    for (const part of parts) {
+      const key = copyKeyArg(part.args, this.#call.db, awaitedKeys(this.command, part.args)[0] as number);
+      checkKeyAtLeader(this.#call, this.#session, key, (mayExist) => this.#onChecked(part, mayExist));
+    }
+  }
+
+  #onChecked(part: Part, mayExist: boolean): void {
+    if (this.#isSettled) return;
+    part.check = undefined;
+    part.isDue = mayExist;
+    if (!mayExist && this.hasWaited) this.#arm(part);
+    if (!this.#isSettled && !this.#isAttempting) this.#proceed();
   }
 
   #onResult(part: Part, result: BlockingAttemptResult | undefined): void {
