@@ -1,6 +1,8 @@
 /** The command line of `npm run bench`, with one subcommand for each benchmark. */
 import type { Command } from 'commander';
 import { createProgram } from '../cli/command-line.ts';
+import { benchBulk } from './bulk/bulk.ts';
+import { BULK_COMMAND } from './bulk/options.ts';
 import { benchCache } from './cache/cache.ts';
 import { CACHE_COMMAND } from './cache/options.ts';
 import { benchCollections } from './collections/collections.ts';
@@ -46,6 +48,7 @@ export function benchProgram(): Command {
     QUEUE_COMMAND.create(benchQueue),
     LIBRARY_COMMAND.create(benchLibrary),
     CROSS_SLOT_COMMAND.create(benchCrossSlot),
+    BULK_COMMAND.create(benchBulk),
     CACHE_COMMAND.create(benchCache),
     IMPORT_COMMAND.create(benchImport),
     PROFILE_COMMAND.create(benchProfile),

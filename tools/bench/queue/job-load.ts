@@ -8,7 +8,11 @@ export interface BullMq {
   readonly Queue: new (
     name: string,
     options: object,
-  ) => { add(name: string, data: object, options: object): Promise<unknown>; close(): Promise<void> };
+  ) => {
+    add(name: string, data: object, options: object): Promise<unknown>;
+    addBulk(jobs: readonly object[]): Promise<unknown[]>;
+    close(): Promise<void>;
+  };
   readonly Worker: new (
     name: string,
     processor: () => Promise<void>,
