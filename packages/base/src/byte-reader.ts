@@ -32,6 +32,13 @@ export class ByteReader {
     return this.#at === this.#end;
   }
 
+  /** Skips the next byte if it has this value. */
+  accept(byte: number): boolean {
+    const isNext = !this.isDone && this.bytes[this.#at] === byte;
+    if (isNext) this.#at += 1;
+    return isNext;
+  }
+
   u8(): number {
     return this.bytes[this.take(1)] as number;
   }

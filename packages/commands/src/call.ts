@@ -81,7 +81,7 @@ class CallOrigin {
   /** Present if the command runs across slots, on these records. */
   crossSlot: AcquiredRecords | undefined;
   /** Present with `crossSlot`. Counts a script's call, and returns false if an abandoned run has reported it. */
-  scriptCalls: { isNew(): boolean } | undefined;
+  scriptCalls: { isNew(): boolean; savepoint(): () => void } | undefined;
   /** Present in a measured transaction or script, which would cross slots if its database were sharded. */
   useMeter: UseMeter | undefined;
   /** Whether a blocking command runs again after its client has waited. */

@@ -49,18 +49,19 @@ export function countHitOrMiss(call: Call, arg: number, isHit: boolean): void {
 }
 
 /** Records a read for eviction. Does nothing for values that were fetched from their leaders. */
-export function touchKey({ args, db, node, reads }: Call, arg: number): void {
-  if (reads === undefined) node.evictor.noteRead(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+export function touchKey({ args, db, node, origin, reads }: Call, arg: number): void {
+  if (reads === undefined && origin.crossSlot?.isTrial !== true)
+    node.evictor.noteRead(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
 
 /** Records a write for eviction, even if it changes nothing. A hint is recorded when the leader merges it. */
-export function countWrite({ args, keyspace, node, session }: Call, arg: number, db: number): void {
-  if (node.evictor.isActive && !session.noTouch && !keyspace.mayBeStale)
+export function countWrite({ args, keyspace, node, origin, session }: Call, arg: number, db: number): void {
+  if (node.evictor.isActive && !session.noTouch && !keyspace.mayBeStale && origin.crossSlot?.isTrial !== true)
     node.evictor.noteWrite(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
 
 function countLookup(call: Call, arg: number, isHit: boolean): void {
-  if (call.session.isLivePage) return;
+  if (call.session.isLivePage || call.origin.crossSlot?.isTrial === true) return;
   const { stats } = call.server;
   if (isHit) stats.keyspaceHits += 1;
   else {

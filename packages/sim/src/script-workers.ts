@@ -37,8 +37,10 @@ export class SimScriptWorkers implements ScriptWorkers {
   start(invocation: ScriptInvocation): WorkerScriptExecution {
     const replies: Uint8Array[] = [];
     let settle: (step: undefined) => void = () => {};
+    let isStopped = false;
     return {
       next: (reply) => {
+        if (isStopped) return undefined;
         if (reply !== undefined) replies.push(reply.slice());
         const step = this.#replay(invocation, replies);
         const delayMs = this.#random.fraction() * (this.#random.chance(SLOW) ? MAX_SLOW_STEP_MS : MAX_STEP_MS);
@@ -47,7 +49,10 @@ export class SimScriptWorkers implements ScriptWorkers {
           if (step !== undefined) this.#clock.setTimer(delayMs, () => resolve(step));
         });
       },
-      stop: () => settle(undefined),
+      stop: () => {
+        isStopped = true;
+        settle(undefined);
+      },
     };
   }
 

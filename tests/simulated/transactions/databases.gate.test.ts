@@ -91,7 +91,7 @@ test('commands on all keys in a transaction wait for an intent in their database
 test('DBSIZE waits for an intent without ending the locks of other commands', async () => {
   const ring = await startWithPendingMove();
   const { bystander, keys } = ring;
-  const script = "redis.call('SELECT', 1) while true do redis.call('GET', 'n') end";
+  const script = "redis.call('SELECT', 1) redis.call('GET', 'n') while true do end";
   const running = await ring.begin(bystander, ['EVAL', script, '1', keys.x]);
   const count = await ring.begin(bystander, 'SELECT 1', 'DBSIZE');
   await ring.release();

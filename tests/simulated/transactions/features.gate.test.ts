@@ -185,7 +185,7 @@ test('a stopping leader does not release the writes that wait for an intent', as
 
 test('a killed script does not start again because one of its locks has ended', async () => {
   const { ring, world, ask, x, y } = await start();
-  const script = await ring.begin(ring.bystander, ['EVAL', "while true do redis.call('GET', KEYS[2]) end", '2', x, y]);
+  const script = await ring.begin(ring.bystander, ['EVAL', "redis.call('GET', KEYS[2]) while true do end", '2', x, y]);
   await world.pass(200);
   await ring.writeHint(y, 'v');
   await world.pass(200);
@@ -209,7 +209,7 @@ test('the intents of many neighbouring slots all survive a failover', async () =
 test('a long script answers BUSY for the keys that it has locked, and for no others', async () => {
   const { ring, world, ask, x, y, z } = await start();
   for (const { running } of world.members) running.node.keyLocks.busyMs = 300;
-  const script = await ring.begin(ring.bystander, ['EVAL', "while true do redis.call('GET', KEYS[2]) end", '2', x, y]);
+  const script = await ring.begin(ring.bystander, ['EVAL', "redis.call('GET', KEYS[2]) while true do end", '2', x, y]);
   assert.match(await ask(`INCR ${y}`), /^BUSY/);
   assert.match(await ask(`RENAME ${z} ${y}`), /^BUSY/);
   assert.equal(await ask(`INCR ${y}other`), '1');

@@ -97,7 +97,7 @@ test('commands within a slot take no longer beside a lock in their slot', async 
   };
   await measure();
   const alone = await measure();
-  const script = `EVAL "while true do redis.call('MGET', KEYS[1], KEYS[2]) end" 2 {a} {b}\r\n`;
+  const script = `EVAL "redis.call('MGET', KEYS[1], KEYS[2]) while true do end" 2 {a} {b}\r\n`;
   ring.openSocket('n2', () => {}).receive(Buffer.from(script));
   await ring.world.until(() => ring.world.members.some(({ running }) => !running.transactions.isIdle));
   await ring.world.pass(10);

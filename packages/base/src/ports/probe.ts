@@ -151,6 +151,7 @@ export const PLANTED_BUGS = [
   'long-run-survives',
   'merge-ignores-intent',
   'queues-with-locks',
+  'trial-run-replies',
   'flush-ignores-intents',
   'flush-marks-ignore-intents',
   'flush-visible-before-commit',

@@ -196,6 +196,9 @@ export const FEATURE_TRANSACTIONS = 'transactions';
 /** Feature: the node serves batches of transaction steps. The additions of release 0.5 also share one name. */
 export const FEATURE_STEP_BATCHES: string = FEATURE_SENTINEL_ROLES;
 
+/** Feature: the node accepts a list of pages in an `acquire`. */
+export const FEATURE_PAGE_LISTS: string = FEATURE_STEP_BATCHES;
+
 /** Feature: the node stores function libraries. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
 export const FEATURE_LUA_FUNCTIONS = 'functions';
 

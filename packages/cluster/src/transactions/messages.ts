@@ -95,7 +95,9 @@ export interface Wanted {
   /** Whether a script uses the keys, so that client-side caching must learn of them. */
   readonly isForScript: boolean;
   readonly page?: PageAddress | undefined;
-  /** All pages of that page's collection are returned if they fit into this size. */
+  /** As many of these pages are returned as fit into `collectionBytes`. Release 0.4 cannot decode this field. */
+  readonly optionalPages?: readonly PageAddress[] | undefined;
+  /** Without `optionalPages`, all pages of the collection of `page` are returned if they fit into this size. */
   readonly collectionBytes: number;
 }
 

@@ -61,11 +61,8 @@ export interface PageStore {
   editHead(content: ByteRange): UncommittedPageDraft;
   /** Chooses the collection's identity, and creates its owner page. */
   identify(): CollectionIdAndHashSeed;
-  /**
-   * Reports that `read` has thrown, and that the reader needs all these pages, so that they can be fetched together.
-   * `totalBytes` is an upper bound on the size of all pages with the id.
-   */
-  missed?(id: CollectionId, numbers: readonly number[], totalBytes: number): void;
+  /** Reports that `read` has thrown, and that the reader needs all these pages, so that they are fetched together. */
+  missed?(id: CollectionId, numbers: readonly number[]): void;
   /** Reports that a subtree was detached, so that its pages are freed later. */
   detached?(id: CollectionId): void;
 }

@@ -155,7 +155,7 @@ export class PagedString {
     const pageBytes = this.#pageBytes;
     const all = [...pagesInMap(this.#head)];
     const numbers = all.filter((number) => number * pageBytes > from && (number - 1) * pageBytes < to);
-    store.missed?.(identity as CollectionId, numbers, all.length * (PAGE_HEADER_BYTES + pageBytes));
+    store.missed?.(identity as CollectionId, numbers);
   }
 }
 

@@ -29,14 +29,15 @@ export function permissionErrorOf(call: Call, command: Command): string | undefi
 
 /** Checks a call against an account's rules, and records a denial in the ACL log. */
 export function checkAndLogDenial(
-  { args, server, session }: Call,
+  { args, origin, server, session }: Call,
   { rights }: AclUserWithRights,
   command: Command,
   db: number,
 ): PermissionDenial | undefined {
   const needs = new CommandPermissions(command, args, db);
   const denial = rights.denial(needs);
-  if (denial !== undefined) server.onDenied(session, denial.reason, deniedObject(denial, needs), needs.command);
+  if (denial !== undefined && origin.crossSlot?.isTrial !== true)
+    server.onDenied(session, denial.reason, deniedObject(denial, needs), needs.command);
   return denial;
 }
 

@@ -32,9 +32,7 @@ import { longWorkOf } from '../slicing/start-long-running-command.ts';
 import { commandKeys } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
 import { deleteExpiredFields } from './expired-fields.ts';
-
-/** After this many restarts, the command becomes a long run, which repeats only the nested command that has missed. */
-const MAX_INLINE_RESTARTS = 16;
+import { MAX_RESTARTS } from './script-trial.ts';
 
 /** The point at which the command continues after a wait, or the result of its long run. */
 type Step = 'fetch' | 'run' | 'abort' | CommandEffects;
@@ -55,6 +53,7 @@ export class CrossSlotCall implements CrossSlotCommand {
   /** The number of abandoned runs in the current transaction. */
   #restarts = 0;
   #isInterrupted = false;
+  #mayGuess = true;
 
   /** `call` must have its own session and arguments. `encodeResult` encodes its reply and its published messages. */
   constructor(call: Call, command: Command, encodeResult: () => Uint8Array) {
@@ -80,6 +79,7 @@ export class CrossSlotCall implements CrossSlotCommand {
     call.origin.crossSlot = records;
     call.origin.scriptCalls = this.#scriptCalls;
     records.needsRoom = commands.some(({ needsRoom }) => needsRoom);
+    records.mayGuess = this.#mayGuess;
     let effects: CommandEffects | undefined;
     try {
       this.#requireSupported(commands);
@@ -87,6 +87,7 @@ export class CrossSlotCall implements CrossSlotCommand {
       this.#restarts = 0;
       effects = await this.#waiting.wait(waitForRecords(records)).repeat(() => this.#resume(records));
     } catch (error) {
+      if (error === TRANSACTION_ABORTED && this.#mayGuess) this.#retryWithoutGuesses(records);
       const isBlocked = error === TRANSACTION_ABORTED && records.transaction.hasMetBusyScript;
       if (!isBlocked && errorReplyOfException(error) === undefined) throw error;
       this.#isInterrupted ||= isBlocked;
@@ -94,6 +95,16 @@ export class CrossSlotCall implements CrossSlotCommand {
       replyWithDiscarded(call, this.#command, isBlocked ? new CommandAborted(SCRIPT_BUSY_ERROR) : error);
     }
     return { reply: this.#encodeResult(), effects, isInterrupted: this.#isInterrupted };
+  }
+
+  /** A key that only a trial has asked for must not fail the command. */
+  #retryWithoutGuesses(records: AcquiredRecords): void {
+    const { transaction } = records;
+    if (transaction.refusal !== undefined || transaction.hasMetBusyScript) records.giveUpGuesses();
+    if (records.mayGuess) return;
+    this.#mayGuess = false;
+    transaction.refusal = undefined;
+    transaction.hasMetBusyScript = false;
   }
 
   /** The sender has not checked this if only a script or a pattern leaves the slot. */
@@ -123,7 +134,7 @@ export class CrossSlotCall implements CrossSlotCommand {
     session.outbox.truncate(0);
     session.transaction = this.#transaction;
     this.#scriptCalls.restart();
-    this.isLong ||= this.#restarts > MAX_INLINE_RESTARTS && (!this.hasScripts || server.scripts.workers !== undefined);
+    this.isLong ||= this.#restarts > MAX_RESTARTS && (!this.hasScripts || server.scripts.workers !== undefined);
     try {
       return this.isLong ? this.#startLongRun(records) : this.#runInline(records);
     } catch (error) {
@@ -199,6 +210,12 @@ class ScriptCallCounter {
 
   restart(): void {
     this.#made = 0;
+  }
+
+  /** Returns a function that restarts from the current call. */
+  savepoint(): () => void {
+    const made = this.#made;
+    return () => (this.#made = made);
   }
 
   isNew(): boolean {

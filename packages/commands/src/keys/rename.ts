@@ -75,7 +75,7 @@ const copy: CommandTableRow = {
       return reply.error('ERR source and destination objects are the same');
     }
     if (!lookUpKey(call, 1) || (!replaces && readKey(call, 2, db))) return reply.integer(0);
-    call.node.uses.noteTransfer({ from: call.db, to: db });
+    if (call.origin.crossSlot?.isTrial !== true) call.node.uses.noteTransfer({ from: call.db, to: db });
     yield* copyKey(call, { arg: 1, db: call.db }, { arg: 2, db }, false);
     reply.integer(1);
   }),
@@ -127,7 +127,7 @@ const move: CommandTableRow = {
     if (typeof to === 'string') return reply.error(to);
     if (to === db) return reply.error('ERR source and destination objects are the same');
     if (!readKey(call, 1) || readKey(call, 1, to)) return reply.integer(0);
-    call.node.uses.noteTransfer({ from: db, to });
+    if (call.origin.crossSlot?.isTrial !== true) call.node.uses.noteTransfer({ from: db, to });
     yield* copyKey(call, { arg: 1, db }, { arg: 1, db: to }, true);
     reply.integer(1);
   }),
@@ -162,6 +162,7 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
     writeKey(call, to.arg, to.db);
   } else {
     call.node.engine.admit(false);
+    announceCopy(call, source, from);
     if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, to.arg, to.db);
     const template = { type: type as HeadType, emptyHead: ByteRange.of(value), expiresAtMs };
     const [start, end] = [args.starts[to.arg] as number, args.ends[to.arg] as number];
@@ -173,6 +174,14 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
     notifyKeyspaceEvent(call, `${verb}_from`, from.arg, from.db);
     notifyKeyspaceEvent(call, `${verb}_to`, to.arg, to.db);
   } else notifyKeyspaceEvent(call, 'copy_to', to.arg, to.db);
+}
+
+/** Lets a command across slots check the stored size first, unless its transaction has changed the collection. */
+function announceCopy(call: Call, { head }: Collection, { arg, db }: Place): void {
+  const { crossSlot } = call.origin;
+  if (crossSlot === undefined || head.identity === undefined) return;
+  const { bytes, start, end } = argBytes(call, arg);
+  if (!call.keyspace.hasBufferedWrite(db, bytes, start, end)) crossSlot.expectCopy(db, head.identity);
 }
 
 /**

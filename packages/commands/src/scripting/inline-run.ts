@@ -4,8 +4,9 @@
  */
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import { Restart } from '@torc/node/scheduling/restart';
+import { RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
 import type { Call } from '../call.ts';
-import { runNestedCommand } from '../run-command.ts';
+import { needsRecords } from '../cross-slot/script-trial.ts';
 import { countWorkOrRestart, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { scriptInvocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { ScriptCommandRequest, ScriptHost } from './lua/bridge.ts';
@@ -31,6 +32,7 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
     allowance.checkSteps(0);
     runResolved(call, resolveScript(call, command), allowance);
   } catch (error) {
+    if (needsRecords(call, error)) throw RECORDS_MISSING;
     if (!(error instanceof ResourceLimitError)) throw error;
     // A worker has a far larger stack, and can tell live memory from garbage.
     throw (error.limit === 'depth' || error.limit === 'memory') && allowance.mayMove
@@ -98,15 +100,12 @@ class InlineHost implements ScriptHost {
     this.#commandCount += 1;
     if (this.#commandCount === MANY_COMMANDS) commands.call.server.scripts.callingOften.add(this.#script.program);
     this.#allowance.spend(1);
-    const command = commands.begin(request);
-    if (command !== undefined) {
-      runNestedCommand(commands.call, command);
-      commands.end(command);
-    }
+    commands.serve(request);
     return commands.reply.bytes;
   }
 
   checkpoint(steps: number): void {
+    this.#commands.trial?.checkpoint();
     this.#allowance.checkSteps(steps);
     this.#allowance.spend(WORK_UNITS_PER_YIELD);
   }

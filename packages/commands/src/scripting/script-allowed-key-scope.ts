@@ -88,7 +88,7 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
 
 /** Has all keys of a command fetched in one round, as soon as the command misses one of them. */
 function requestKeys(call: Call, command: Command, records: AcquiredRecords): void {
-  records.needsRoom ||= command.needsRoom && !call.session.allowsOom;
+  records.needsRoom ||= command.needsRoom && !call.session.allowsOom && !records.isTrial;
   for (const key of commandKeys(command, call)) {
     if (!supportsCrossSlotCommands(call, key.bucket)) throw new TorcLimitError(CROSS_DATABASE_ERROR);
     if (command.coversDatabase !== true) records.request(key);

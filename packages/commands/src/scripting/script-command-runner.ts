@@ -16,11 +16,13 @@ import { arityFits, subcommandOf } from '../dispatch.ts';
 import { memberNeedsUpgradeError, TorcLimitError, isUnsupportedRedisCommand } from '../errors.ts';
 import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-keys.ts';
 import { requireWithinPublishLimit } from '../pubsub/publish.ts';
+import { ScriptTrial } from '../cross-slot/script-trial.ts';
 import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { routeWithAllKeys } from '../routing/multi-slot-route.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
+import { runNestedCommand } from '../run-command.ts';
 import { Session } from '../session.ts';
 import { keyArguments } from '../table/keys.ts';
 import type { ResolvedScript } from './invocation.ts';
@@ -58,6 +60,8 @@ export class ScriptCommandRunner {
   readonly call: Call;
   /** Holds the reply of the last command. */
   readonly reply: ReplyBuffer;
+  /** Present across slots. */
+  readonly trial: ScriptTrial | undefined;
   isLongRun = false;
   readonly #outer: Call;
   readonly #scope: ScriptAllowedKeyScope | undefined;
@@ -82,12 +86,22 @@ export class ScriptCommandRunner {
     this.reply = call.reply;
     this.#outer = outer;
     this.call = call;
+    this.trial = call.origin.crossSlot && new ScriptTrial(call, call.origin.crossSlot);
     this.#scope = scriptAllowedKeyScopeOf(outer);
     this.#use = ScriptCrossSlotTracker.of(outer, script);
     this.#isReadOnly = script.isReadOnly;
     this.#earlierBytes = outer.keyspace.pendingBytes;
     this.#earlierChangedBytes = outer.keyspace.changedBytes;
     this.#savepoint = outer.keyspace.savepoint;
+  }
+
+  /** Serves a request without pausing, and leaves its reply in `reply`. */
+  serve(request: ScriptCommandRequest): void {
+    const command = this.begin(request);
+    if (command === undefined) return;
+    if (this.trial === undefined) runNestedCommand(this.call, command);
+    else this.trial.run(command);
+    this.end(command);
   }
 
   /**
@@ -97,6 +111,7 @@ export class ScriptCommandRunner {
   begin({ kind, words, protocol }: ScriptCommandRequest): Command | undefined {
     const { call } = this;
     const { reply, server } = call;
+    this.trial?.beforeCommand();
     reply.end = 0;
     reply.protocol = protocol;
     const args = call.args as ScriptArgs;
@@ -124,6 +139,8 @@ export class ScriptCommandRunner {
   end(command: Command): void {
     const { call } = this;
     if (command.writes) this.#requireWithinWriteLimit();
+    if (this.trial?.hasBegun === true) return;
+    this.trial?.keepSample(command);
     const writtenBytes = command.writes ? call.keyspace.pendingBytes - this.#earlierBytes : 0;
     this.#use?.addResult(call.reply.end, writtenBytes);
     // The difference is negative if the script shrinks a collection that its transaction has already changed.
@@ -135,11 +152,12 @@ export class ScriptCommandRunner {
 
   /**
    * Passes the script's messages and keyspace events to its caller, whose reply must be written already. Throws if the
-   * two are too large to deliver.
+   * two are too large to deliver, or if the run was a trial.
    */
   finish(): void {
     const outer = this.#outer;
     const { outbox } = this.call.session;
+    outer.origin.crossSlot?.requireRequested();
     if (outbox.size > 0) {
       requireWithinPublishLimit(outer, outer.session.outbox.messageBytes + outbox.messageBytes);
       outbox.copyTo(outer.session.outbox);
@@ -200,7 +218,7 @@ export class ScriptCommandRunner {
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
     if (outdated !== undefined) throw new TorcLimitError(memberNeedsUpgradeError(command, outdated));
     this.#scope?.require(call, command);
-    this.#use?.add(call, command);
+    if (this.trial?.hasBegun !== true) this.#use?.add(call, command);
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
     const lock = mayWait ? (conflictingFlushLock(call) ?? keyLockBlockingCommandWrites(call, command)) : undefined;
     if (lock !== undefined) throw new Restart({ kind: 'key-lock', lock });
@@ -216,7 +234,9 @@ export class ScriptCommandRunner {
       );
     }
     if (call.origin.crossSlot === undefined) throw new Restart({ kind: 'cross-slot' });
+    call.origin.crossSlot.requireRequested();
     if (!this.isLongRun) throw new Restart({ kind: 'long-run' });
+    call.slicing.restartInWorker?.();
   }
 }
 

@@ -8,7 +8,6 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import type { LongRunningCommandContext } from '../command.ts';
-import { runNestedCommand } from '../run-command.ts';
 import { type TimeSlicedSteps, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { type ResolvedScript, scriptInvocationOf } from './invocation.ts';
 import type { PausingScriptHost, ScriptCommandRequest } from './lua/bridge.ts';
@@ -29,11 +28,10 @@ const STEPS_PER_COMMAND = 2000;
 
 const NEEDS_WORKER = new Error('the script must start again in a worker');
 
-/** Returns false, with all writes dropped, if the script needs a worker. Otherwise its reply has been appended. */
+/** Appends the script's reply. Returns false if it needs a worker; the caller must then drop its writes. */
 export async function tryInSlices(run: LongRunningCommandContext, script: ResolvedScript): Promise<boolean> {
-  const { call, lock } = run;
+  const { call } = run;
   const { node, reply, server } = call;
-  const rollBack = lock.savepoint();
   const commands = new ScriptCommandRunner(call, script);
   const host = new SlicedHost(commands, server.clock, node.probe.cruel('script-pauses-often'));
   commands.isLongRun = true;
@@ -52,8 +50,8 @@ export async function tryInSlices(run: LongRunningCommandContext, script: Resolv
     const isLimit = error instanceof ResourceLimitError;
     if (isLimit && error.limit !== 'depth' && error.limit !== 'memory') throw scriptLimitExceededError(error.message);
     if (!isLimit && error !== NEEDS_WORKER) throw error;
-    run.requireLock();
-    rollBack();
+    // If a trial has become too long, the real run may still fit.
+    call.origin.crossSlot?.requireRequested();
     node.probe.reached('script: gave up slices');
     return false;
   } finally {
@@ -99,16 +97,13 @@ class SlicedHost implements PausingScriptHost {
   serve(request: ScriptCommandRequest): Uint8Array {
     const commands = this.#commands;
     this.#commandCount += 1;
-    const command = commands.begin(request);
-    if (command !== undefined) {
-      runNestedCommand(commands.call, command);
-      commands.end(command);
-    }
+    commands.serve(request);
     this.#spend(this.#pausesOften ? PAUSE_UNITS : 1);
     return commands.reply.bytes;
   }
 
   checkpoint(steps: number): void {
+    this.#commands.trial?.checkpoint();
     if (steps > FREE_STEPS + STEPS_PER_COMMAND * this.#commandCount) throw NEEDS_WORKER;
     this.#spend(PAUSE_UNITS);
   }

@@ -1,6 +1,8 @@
 /** Intersections, unions and differences of sets. They walk one source at a time, and probe the others. */
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { SetCollection } from '@torc/collections/types/set';
+import { isRestartFor } from '@torc/node/scheduling/restart';
+import { RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionsOfInputKeys, replyWithBulkString } from '../collection-access.ts';
@@ -13,6 +15,10 @@ import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { DeduplicatingReplyWriter } from './deduplicating-reply-writer.ts';
 import { lookUpSet, newSet } from './set-access.ts';
+
+/** Across slots, a walk continues past this many probes of missing pages, so that these are fetched together. */
+const MAX_MISSED_PROBES = 65_536;
+const MISSES_PER_MEMBER = 8;
 
 type Sources = readonly (SetCollection | undefined)[];
 type Emit = (member: ByteSpan) => void;
@@ -56,17 +62,33 @@ function* filter(
 ): TimeSlicedSteps {
   const pace = new YieldPacer();
   let left = limit;
+  let misses = 0;
+  // A small limit may be reached soon, so the walk then looks ahead only in proportion to its progress.
+  let maxMisses = limit;
   for (let isAtEntry = map.cursor.seekRank(0); isAtEntry && left > 0; isAtEntry = map.cursor.next()) {
     const member = map.field();
-    let passed = 0;
-    for (; passed < others.length && (others[passed] as SetCollection).has(member) === isIn; passed += 1) {
-      if (pace.shouldYield(member.length)) yield;
+    let passes: boolean | undefined = true;
+    for (let at = 0; at < others.length && passes === true; at += 1) {
+      passes = probe(others[at] as SetCollection, member, isIn);
+      if (passes === true && pace.shouldYield(member.length)) yield;
     }
-    if (passed === others.length) {
-      emit(member);
-      left -= 1;
-    }
+    if (passes === undefined) misses += 1;
+    else if (passes && misses === 0) emit(member);
+    if (passes === true) left -= 1;
+    if (misses === 0) maxMisses += MISSES_PER_MEMBER;
+    else if (misses >= Math.min(maxMisses, MAX_MISSED_PROBES)) break;
     if (pace.shouldYield(member.length)) yield;
+  }
+  if (misses > 0) throw RECORDS_MISSING;
+}
+
+/** Returns `undefined` if a page is missing. The set stays usable, because each lookup starts from its root. */
+function probe(set: SetCollection, member: ByteSpan, isIn: boolean): boolean | undefined {
+  try {
+    return set.has(member) === isIn;
+  } catch (error) {
+    if (!isRestartFor(error, 'records')) throw error;
+    return undefined;
   }
 }
 

@@ -116,7 +116,8 @@ export class LongRunningCommand implements LongRunningCommandContext {
 
   #execute(call: Call, command: Command): Promise<void> {
     const { crossSlot } = call.origin;
-    return crossSlot === undefined ? this.#attempt(call, command) : this.#executeAcrossSlots(call, command, crossSlot);
+    if (crossSlot === undefined || crossSlot.isTrial) return this.#attempt(call, command);
+    return this.#executeAcrossSlots(call, command, crossSlot);
   }
 
   /** Repeats one command until it has all its records. */
@@ -139,7 +140,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
       call.reply.truncate(call.replyBegin);
       outbox.truncate(size);
     }
-    const limit = `fetch at most ${MAX_FETCHES_PER_COMMAND} single pages for one command`;
+    const limit = `fetch pages at most ${MAX_FETCHES_PER_COMMAND} times for one command`;
     throw limitExceeded(call.node.advice, records.db, limit);
   }
 

@@ -240,8 +240,8 @@ export class WriteSet implements PageReader, PageEditor {
     return pending === undefined ? this.#source.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
   }
 
-  missedPages(db: number, id: CollectionId, numbers: readonly number[], totalBytes: number): void {
-    this.#source.pages.missedPages(db, id, numbers, totalBytes);
+  missedPages(db: number, id: CollectionId, numbers: readonly number[]): void {
+    this.#source.pages.missedPages(db, id, numbers);
   }
 
   editPage(db: number, id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {

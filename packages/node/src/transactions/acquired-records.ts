@@ -1,17 +1,24 @@
 /**
  * The records that a transaction has locked, as the source of its command's write set. An access to any other key or
  * page notes it, and abandons the command with `RECORDS_MISSING`. The caller then calls `fetch`, and runs it again.
+ *
+ * 1. A run may continue past a miss, to find further ones. `requireRequested` then throws until the next `fetch`, so
+ *    only a run that had all its records can end.
+ * 2. Keys that only a trial has requested (*guesses*), and pages that were read ahead, do not count towards the
+ *    command's limits. None is requested once the total has reached a limit.
  */
-import { ByteRange } from '@torc/base/byte-range';
+import type { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
+import { STRING } from '@torc/base/record/value-type';
 import {
   type AcquiredKey,
   databaseOfSlot,
-  type PageAddress,
+  type Granted,
   type SlotId,
   type Wanted,
 } from '@torc/cluster/transactions/messages';
 import type { Transaction } from '@torc/cluster/transactions/transaction';
+import { readCollectionId } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
 import { Restart } from '../scheduling/restart.ts';
@@ -23,20 +30,20 @@ import { keyNameOf } from '../store/slot-locks.ts';
 import type { KeyReadResultView, ValueVersionToWrite } from '../store/views.ts';
 import type { WriteSetTotals } from '../store/write-admission.ts';
 import type { WriteSetSource } from '../store/write-set-source.ts';
-import { MAX_UNREQUESTED_BYTES } from './grant.ts';
+import { AcquiredPages } from './acquired-pages.ts';
+import { MAX_UNREQUESTED_BYTES, openAcquiredHead } from './grant.ts';
 import { limitExceeded, MAX_SLOT_BYTES, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_KEYS } from './limits.ts';
+import { type ExtraPages, PageFetch, type WantedPages } from './page-fetch.ts';
 
 /** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */
-const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
+export const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
 
-/**
- * At a collection's 1st, 2nd, 4th … missing page, all its pages are fetched if they take less than this for each miss
- * so far. A fixed number of misses would not do: one ZADD to ten million members looks up 13 pages.
- */
-const BYTES_PER_MISS: number = 64 * 1024;
+/** Wrong guesses lock keys in vain, so their number is limited by that of the keys in real use. */
+const FREE_GUESSES = 64;
+const GUESSES_PER_KEY = 16;
+const MAX_GUESSED_KEY_BYTES = 1024;
 
-/** A read of more pages of a string fetches all of them at once. */
-const MAX_SINGLE_PAGES = 8;
+const NO_PAGES: WantedPages = { collectionBytes: 0 };
 
 /** The approximate size of a record's metadata. */
 const RECORD_BYTES = 64;
@@ -45,15 +52,14 @@ interface Missing {
   readonly keys: Set<string>;
   /** A key whose omitted value is needed. */
   omittedKey?: string;
-  page?: PageAddress;
-  /** Set if all pages with the id of `page` are needed. */
-  collectionBytes?: number;
 }
 
 export interface AcquiredRecordsDeps {
   readonly node: NodeParts;
   /** The layouts at the start of the transaction. A leader with another layout ends it. */
   readonly partitions: Partitions;
+  /** Whether all members understand `Wanted.optionalPages`. */
+  listsPages(): boolean;
   /** Sets the memory that the transaction needs. Throws `TRANSACTION_ABORTED` if it must wait for that. */
   reserve(bytes: number): void;
   /** Called before keys are locked. Throws `TRANSACTION_ABORTED` if the command must wait for its turn on one. */
@@ -68,6 +74,14 @@ export class AcquiredRecords implements WriteSetSource {
   sizeBytes = 0;
   /** Whether the command adds data, so that a full database rejects it. */
   needsRoom = false;
+  /** Whether the run has continued past a miss. Missing keys then appear absent, and nothing may have an effect. */
+  isTrial = false;
+  mayGuess = true;
+  /** The number of keys and pages that the next `fetch` is asked for. */
+  missingCount = 0;
+  /** The number of times that `request` has returned false. */
+  keyMisses = 0;
+  fetchCount = 0;
   readonly admission: WriteSetSource['admission'] = {
     admit: (key, next, pending) => this.#admit(key, next, pending),
     measure: (key, valueBytes, pending) => this.#measure(key, valueBytes, pending),
@@ -75,7 +89,7 @@ export class AcquiredRecords implements WriteSetSource {
   readonly pages: WriteSetSource['pages'] = {
     read: (db, id, number) => this.#readPage(db, id, number),
     sizeOf: (_db, _id, _number, estimateBytes) => estimateBytes,
-    missedPages: (db, id, numbers, totalBytes = 0) => this.#noteMissedPages(db, id, numbers.length, totalBytes),
+    missedPages: (db, id, numbers) => this.#noteMissedPages(db, id, numbers),
   };
   readonly running: WriteSetSource['running'] = { requireRoom: (bytes) => this.#requireRoom(bytes) };
   readonly #deps: AcquiredRecordsDeps;
@@ -83,12 +97,19 @@ export class AcquiredRecords implements WriteSetSource {
   readonly #isForScript: boolean;
   /** The acquired keys, by `qualifiedName`. */
   readonly #keys = new Map<string, AcquiredKey>();
-  readonly #pages = new Map<string, ByteRange | undefined>();
-  readonly #missesByCollection = new Map<number, number>();
+  readonly #guesses = new Set<string>();
+  /** The keys whose values count towards the limit on reads. */
+  readonly #usedValues = new Set<AcquiredKey>();
+  /** An entry for each acquired head that has pages, by `collectionName`. */
+  readonly #collections = new Map<string, AcquiredPages>();
   /** The keys that the command has written in any of its runs, by `qualifiedName`. */
   readonly #written = new Set<string>();
-  #missing = new Map<SlotId, Missing>();
-  #missingKeyCount = 0;
+  readonly #missing = new Map<SlotId, Missing>();
+  readonly #missingPages = new Set<AcquiredPages>();
+  /** The number of acquired and missing keys, with the guesses. */
+  #keyCount = 0;
+  #usedBytes = 0;
+  #isAcquiringGuesses = false;
 
   constructor(deps: AcquiredRecordsDeps, transaction: Transaction, isForScript: boolean) {
     this.#deps = deps;
@@ -111,55 +132,137 @@ export class AcquiredRecords implements WriteSetSource {
     return new KeyLock(deps, { partition, source: this, scratch: recordStore.scratch });
   }
 
-  /** Returns whether the key has been acquired. If not, the next `fetch` acquires it. */
+  /** Aborts a transaction that is stuck or has failed while it acquires guesses, so that it is repeated without any. */
+  giveUpGuesses(): void {
+    if (!this.#isAcquiringGuesses) return;
+    this.mayGuess = false;
+    this.transaction.abort();
+  }
+
+  /** Returns whether the key has been acquired. If not, the next `fetch` acquires it, unless it is a guess too many. */
   request(key: EngineKey): boolean {
     const name = keyNameOf(key);
-    if (this.#keys.has(qualifiedName(key.bucket, name))) return true;
-    this.#node.recordStore.requireSizes(name.length, 0);
-    const { keys } = this.#missingIn(this.slotAt(key.bucket, key.position));
-    if (keys.has(name)) return false;
-    if (this.#keys.size + this.#missingKeyCount >= MAX_TRANSACTION_KEYS) {
-      throw limitExceeded(this.#node.advice, this.db, `use at most ${MAX_TRANSACTION_KEYS} keys`);
+    const qualified = qualifiedName(key.bucket, name);
+    if (this.#keys.has(qualified)) {
+      if (!this.isTrial && this.#guesses.delete(qualified)) this.#useKey(name);
+      return true;
     }
-    keys.add(name);
-    this.#missingKeyCount += 1;
+    this.#node.recordStore.requireSizes(name.length, 0);
+    this.keyMisses += 1;
+    const slot = this.slotAt(key.bucket, key.position);
+    if (this.#missing.get(slot)?.keys.has(name) === true || (this.isTrial && !this.#allowsGuess(key))) return false;
+    this.#keyCount += 1;
+    if (this.isTrial) this.#guesses.add(qualified);
+    else this.#useKey(name);
+    this.#missingIn(slot).keys.add(name);
+    this.missingCount += 1;
     return false;
   }
 
-  /** Throws `RECORDS_MISSING` if `request` has returned false since the last `fetch`. */
-  requireRequested(): void {
-    if (this.#missing.size > 0) throw RECORDS_MISSING;
+  beginTrialIfMissing(): void {
+    this.isTrial = this.missingCount > 0;
   }
 
-  /** Acquires the missing keys and pages in one round. Throws `TRANSACTION_ABORTED` or a `Refusal`. */
+  /** Throws `RECORDS_MISSING` if a record has been missed since the last `fetch`. */
+  requireRequested(): void {
+    if (this.missingCount === 0 || (this.isTrial && this.#node.ports.probe.planted('trial-run-replies'))) return;
+    throw RECORDS_MISSING;
+  }
+
+  /**
+   * Call before a collection is copied. Its first miss then fetches all its pages, or enough of them to show that they
+   * do not fit into an intent. In that case, this throws a `Refusal` in the next run.
+   */
+  expectCopy(db: number, id: CollectionId): void {
+    const pages = this.#collections.get(collectionName(db, id));
+    if (pages === undefined || this.isTrial) return;
+    pages.willBeCopied = true;
+    if (pages.sizeBytes > MAX_SLOT_BYTES)
+      throw limitExceeded(this.#node.advice, db, `change at most ${MAX_SLOT_BYTES} bytes in one slot`);
+  }
+
+  /** Acquires the missing keys and pages. Throws `TRANSACTION_ABORTED`, a `Refusal` or a `DamageError`. */
   async fetch(): Promise<void> {
-    // Values that the command may not need get at most half of what the limit leaves.
-    const valueBytes = Math.floor((MAX_TRANSACTION_BYTES - this.sizeBytes) / 2 / this.#missing.size);
-    const isForScript = this.#isForScript;
-    const wanted = [...this.#missing].map(([slot, missing]) => {
-      const { keys, page, omittedKey } = missing;
-      const needsValue = omittedKey !== undefined;
-      const collectionBytes = page === undefined ? 0 : (missing.collectionBytes ?? this.#countMiss(page.collection));
-      const names = needsValue ? [omittedKey, ...keys] : [...keys];
-      return [slot, { keys: names, needsValue, valueBytes, isForScript, page, collectionBytes }] as const;
-    });
-    this.#missing = new Map();
-    this.#missingKeyCount = 0;
-    for (const [slot, { keys }] of wanted) this.#deps.admitKeys(slot, keys);
-    this.#deps.reserve(wanted.reduce((sum, [, one]) => sum + maxResponseBytes(one), this.sizeBytes));
-    for (const [at, { keys, pages }] of (await this.transaction.acquire(new Map(wanted))).entries()) {
-      const db = databaseOfSlot(wanted[at]?.[0] as SlotId);
-      for (const acquired of keys) {
-        this.#keys.set(qualifiedName(db, acquired.key), acquired);
-        this.sizeBytes += acquired.key.length + (acquired.value?.bytes.length ?? 0);
-      }
-      for (const { collection, number, content } of pages) {
-        this.#pages.set(pageName(db, collection, number), content && ByteRange.of(content));
-        this.sizeBytes += content?.length ?? 0;
-      }
+    this.transaction.requireOpen();
+    if (this.#missing.size + this.#missingPages.size === 0) return;
+    this.#isAcquiringGuesses = this.isTrial && this.#guesses.size > 0;
+    this.isTrial = false;
+    this.missingCount = 0;
+    this.fetchCount += 1;
+    const pageFetch = new PageFetch(this.#missingPages, ({ db, id }) => this.slotAt(db, id.position));
+    for (let wanted = this.#nextRound(pageFetch); wanted.size > 0; wanted = this.#nextRound(pageFetch)) {
+      const slots = [...wanted.keys()];
+      for (const [slot, { keys }] of wanted) this.#deps.admitKeys(slot, keys);
+      this.#deps.reserve([...wanted.values()].reduce((sum, one) => sum + maxResponseBytes(one), this.sizeBytes));
+      const grants = await this.transaction.acquire(wanted);
+      for (const [at, granted] of grants.entries()) this.#add(databaseOfSlot(slots[at] as SlotId), granted);
+      this.#deps.reserve(this.sizeBytes);
     }
-    this.#deps.reserve(this.sizeBytes);
-    if (this.sizeBytes > MAX_TRANSACTION_BYTES)
+    for (const { missed } of this.#missingPages) missed.clear();
+    this.#missingPages.clear();
+    this.#isAcquiringGuesses = false;
+  }
+
+  #nextRound(pageFetch: PageFetch): Map<SlotId, Wanted> {
+    const pagesBySlot = pageFetch.nextRound(this.#extraPages());
+    for (const slot of pagesBySlot.keys()) this.#missingIn(slot);
+    // Values that the command may not need get at most half of what the limit leaves.
+    const valueBytes = Math.floor(Math.max(0, MAX_TRANSACTION_BYTES - this.sizeBytes) / 2 / this.#missing.size);
+    const isForScript = this.#isForScript;
+    const wanted = new Map<SlotId, Wanted>();
+    for (const [slot, { keys: names, omittedKey }] of this.#missing) {
+      const needsValue = omittedKey !== undefined;
+      const keys = needsValue ? [omittedKey, ...names] : [...names];
+      const { page, optionalPages, collectionBytes } = pagesBySlot.get(slot) ?? NO_PAGES;
+      wanted.set(slot, { keys, needsValue, valueBytes, isForScript, page, optionalPages, collectionBytes });
+    }
+    this.#missing.clear();
+    return wanted;
+  }
+
+  #extraPages(): ExtraPages {
+    if (this.sizeBytes > MAX_TRANSACTION_BYTES || this.#node.ports.probe.cruel('single-pages')) return 'none';
+    return this.#deps.listsPages() ? 'listed' : 'whole-collection';
+  }
+
+  #add(db: number, { keys, pages }: Granted): void {
+    for (const acquired of keys) {
+      const { key, value, isOmitted } = acquired;
+      this.#keys.set(qualifiedName(db, key), acquired);
+      this.sizeBytes += key.length + (value?.bytes.length ?? 0);
+      if (value === undefined || value.type === STRING || isOmitted) continue;
+      const id = readCollectionId(value.bytes, 0);
+      if (id === undefined) continue;
+      const collection = new AcquiredPages(db, id, () => openAcquiredHead(this.#node, db, key, value));
+      this.#collections.set(collectionName(db, id), collection);
+    }
+    for (const page of pages) {
+      this.#collections.get(collectionName(db, page.collection))?.add(page);
+      this.sizeBytes += page.content?.length ?? 0;
+    }
+  }
+
+  /** A guess in a slot without a leader would make the command wait for a key that it may not need. */
+  #allowsGuess(key: EngineKey): boolean {
+    const { size } = this.#guesses;
+    return (
+      this.mayGuess &&
+      size < FREE_GUESSES + GUESSES_PER_KEY * (this.#keyCount - size) &&
+      this.#keyCount < MAX_TRANSACTION_KEYS &&
+      key.end - key.start <= MAX_GUESSED_KEY_BYTES &&
+      this.#node.waits.link?.leaderOf([key]) !== undefined
+    );
+  }
+
+  #useKey(name: string): void {
+    if (this.#keyCount - this.#guesses.size > MAX_TRANSACTION_KEYS)
+      throw limitExceeded(this.#node.advice, this.db, `use at most ${MAX_TRANSACTION_KEYS} keys`);
+    this.#useBytes(name.length);
+  }
+
+  #useBytes(bytes: number): void {
+    this.#usedBytes += bytes;
+    if (this.#usedBytes > MAX_TRANSACTION_BYTES)
       throw limitExceeded(this.#node.advice, this.db, `read at most ${MAX_TRANSACTION_BYTES} bytes`);
   }
 
@@ -179,15 +282,25 @@ export class AcquiredRecords implements WriteSetSource {
 
   read(key: EngineKey, into: KeyReadResultView): boolean {
     const { recordStore } = this.#node;
-    const { key: name, value, isOmitted } = this.#find(key);
+    const acquired = this.#find(key);
+    const { key: name, value, isOmitted } = acquired;
     if (value === undefined) return into.show(undefined);
     if (recordStore.hasExpired(value.expiresAtMs)) {
-      recordStore.running.foundExpired(key);
+      if (!this.isTrial) recordStore.running.foundExpired(key);
       return into.show(undefined);
     }
-    if (!isOmitted || !into.needsValue) return into.show({ ...value, value: value.bytes });
-    this.#missingIn(this.slotAt(key.bucket, key.position)).omittedKey = name;
-    throw RECORDS_MISSING;
+    if (into.needsValue && isOmitted) {
+      // A large value is not fetched on a guess.
+      if (this.isTrial) throw RECORDS_MISSING;
+      this.#missingIn(this.slotAt(key.bucket, key.position)).omittedKey = name;
+      this.missingCount += 1;
+      throw RECORDS_MISSING;
+    }
+    if (into.needsValue && !this.isTrial && !this.#usedValues.has(acquired)) {
+      this.#usedValues.add(acquired);
+      this.#useBytes(value.bytes.length);
+    }
+    return into.show({ type: value.type, expiresAtMs: value.expiresAtMs, value: value.bytes });
   }
 
   stampOf(key: EngineKey): number {
@@ -203,22 +316,38 @@ export class AcquiredRecords implements WriteSetSource {
     const acquired = this.#keys.get(qualifiedName(key.bucket, keyNameOf(key)));
     if (acquired !== undefined) return acquired;
     this.request(key);
+    if (this.isTrial) return { key: keyNameOf(key), stamp: 0, isOmitted: false };
     throw RECORDS_MISSING;
   }
 
-  #readPage(db: number, collection: CollectionId, number: number): ByteRange | undefined {
-    const name = pageName(db, collection, number);
+  #readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
     this.#node.recordStore.pages.lookups += 1;
-    if (this.#pages.has(name)) return this.#pages.get(name);
-    this.#missingIn(this.slotAt(db, collection.position)).page = { collection, number };
-    throw RECORDS_MISSING;
+    const pages = this.#collections.get(collectionName(db, id));
+    // The command has created this collection, so all its pages are in the write set.
+    if (pages === undefined) return undefined;
+    const page = pages.read(number);
+    if (page === undefined) {
+      this.#noteMissedPage(pages, number);
+      throw RECORDS_MISSING;
+    }
+    if (!page.isUsed && !this.isTrial) {
+      page.isUsed = true;
+      this.#useBytes(page.content?.length ?? 0);
+    }
+    return page.content;
   }
 
-  #noteMissedPages(db: number, { position }: CollectionId, count: number, totalBytes: number): void {
-    const missing = this.#missing.get(this.slotAt(db, position));
-    // The reply also has each page's address, so allow for twice the size of the pages.
-    if (missing !== undefined && count > MAX_SINGLE_PAGES)
-      missing.collectionBytes = Math.min(2 * totalBytes, MAX_SLOT_BYTES);
+  #noteMissedPages(db: number, id: CollectionId, numbers: readonly number[]): void {
+    const pages = this.#collections.get(collectionName(db, id));
+    if (pages === undefined || pages.missed.size === 0) return;
+    for (const number of numbers) if (pages.read(number) === undefined) this.#noteMissedPage(pages, number);
+  }
+
+  #noteMissedPage(pages: AcquiredPages, number: number): void {
+    if (pages.missed.has(number) || this.missingCount >= 2 * MAX_TRANSACTION_KEYS) return;
+    pages.missed.add(number);
+    this.#missingPages.add(pages);
+    this.missingCount += 1;
   }
 
   #admit(
@@ -231,7 +360,7 @@ export class AcquiredRecords implements WriteSetSource {
   }
 
   #measure(key: EngineKey, valueBytes: number, pending: WriteSetTotals): WriteSetTotals {
-    this.#written.add(qualifiedName(key.bucket, this.#find(key).key));
+    if (!this.isTrial) this.#written.add(qualifiedName(key.bucket, this.#find(key).key));
     const logBytes = pending.logBytes + RECORD_BYTES + key.end - key.start + valueBytes;
     this.#requireRoom(logBytes);
     return { logBytes, highest: 0 };
@@ -248,22 +377,14 @@ export class AcquiredRecords implements WriteSetSource {
     this.#missing.set(slot, missing);
     return missing;
   }
-
-  /** Returns the size up to which the whole collection should be fetched now. */
-  #countMiss({ stamp }: CollectionId): number {
-    const misses = (this.#missesByCollection.get(stamp) ?? 0) + 1;
-    this.#missesByCollection.set(stamp, misses);
-    const bytes = this.#node.ports.probe.cruel('single-pages') ? 0 : misses * BYTES_PER_MISS;
-    return Number.isInteger(Math.log2(misses)) && bytes < 2 * MAX_SLOT_BYTES ? Math.min(bytes, MAX_SLOT_BYTES) : 0;
-  }
 }
 
 function qualifiedName(db: number, name: string): string {
   return `${db}:${name}`;
 }
 
-function pageName(db: number, { actor, stamp }: CollectionId, number: number): string {
-  return `${db}/${actor}/${stamp}/${number}`;
+function collectionName(db: number, { actor, stamp }: CollectionId): string {
+  return `${db}/${actor}/${stamp}`;
 }
 
 function maxResponseBytes({ keys, needsValue, valueBytes, collectionBytes }: Wanted): number {

@@ -114,6 +114,21 @@ function list<T>(item: FieldCodec<T>): FieldCodec<readonly T[]> {
   };
 }
 
+const EXTENSION_MARK = 2;
+
+/** A field that takes no bytes if it is absent. It must precede an `optional` field, whose first byte is 0 or 1. */
+function extension<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
+  return {
+    bytes: (value) => (value === undefined ? 0 : 1 + field.bytes(value)),
+    write(writer, value) {
+      if (value === undefined) return;
+      writer.u8(EXTENSION_MARK);
+      field.write(writer, value);
+    },
+    read: (reader) => (reader.accept(EXTENSION_MARK) ? field.read(reader) : undefined),
+  };
+}
+
 type Fields<T> = { readonly [K in keyof Required<T>]: FieldCodec<T[K]> };
 
 /** A byte with the variant's place in `variants`, from 1, and then its fields. */
@@ -182,6 +197,7 @@ const step = {
       needsValue: booleanField,
       valueBytes: u32,
       isForScript: booleanField,
+      optionalPages: extension(list(struct<PageAddress>(address))),
       page: optional(struct<PageAddress>(address)),
       collectionBytes: u32,
     },

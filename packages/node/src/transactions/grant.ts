@@ -1,4 +1,5 @@
 /** Reads the records that a participant returns with a lock. The functions throw as `Engine.read` does. */
+import { DamageError } from '@torc/base/errors';
 import {
   winningSiblingExpiresAtMs,
   winningSiblingIsTombstone,
@@ -6,14 +7,19 @@ import {
   winningSiblingValueLength,
   winningSiblingValueOffset,
 } from '@torc/base/record/encoded-record';
-import { STRING } from '@torc/base/record/value-type';
-import type { AcquiredKey, Page, PageAddress, Wanted } from '@torc/cluster/transactions/messages';
+import { LIST, SORTED_SET, STREAM, STRING } from '@torc/base/record/value-type';
+import type { AcquiredKey, Page, PageAddress, Value, Wanted } from '@torc/cluster/transactions/messages';
+import type { Collection } from '@torc/collections/collection';
+import { pagesAtEnds } from '@torc/collections/page-references';
+import { readCollectionId } from '@torc/collections/pages/head';
 import { COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
+import { PageKey } from '../store/collections/page-key.ts';
 import { keyNameOf } from '../store/slot-locks.ts';
 import { KeyReadResultView } from '../store/views.ts';
+import { engineKeyOf } from './slot-changes.ts';
 
 /** Values are omitted beyond this size each, or in all, because the command may only overwrite them. */
 export const MAX_UNREQUESTED_BYTES: { readonly each: number; readonly all: number } = {
@@ -22,9 +28,15 @@ export const MAX_UNREQUESTED_BYTES: { readonly each: number; readonly all: numbe
 };
 
 /** The approximate size of a page's address in a message. */
-const PAGE_ADDRESS_BYTES = 32;
+export const PAGE_ADDRESS_BYTES = 32;
 
 const view = new RecordView();
+
+/** The records to load from disk together, once a read for this request has missed the caches. */
+export function keysToLoad(db: number, { keys, optionalPages = [] }: Wanted): EngineKey[] {
+  const pageKeys = optionalPages.map(({ collection, number }) => new PageKey().aim(db, collection, number));
+  return [...keys.map((name) => engineKeyOf(db, name)), ...pageKeys];
+}
 
 export function readAcquiredKeys(node: NodeParts, keys: readonly EngineKey[], wanted: Wanted): AcquiredKey[] {
   let leftBytes = Math.min(wanted.valueBytes, MAX_UNREQUESTED_BYTES.all);
@@ -36,12 +48,67 @@ export function readAcquiredKeys(node: NodeParts, keys: readonly EngineKey[], wa
   });
 }
 
-/** Returns the wanted page, with the rest of its collection if that is small enough. */
-export function readAcquiredPages(node: NodeParts, db: number, { page, collectionBytes }: Wanted): Page[] {
-  if (page === undefined) return [];
-  const wanted = readPage(node, db, page);
-  const leftBytes = collectionBytes - (wanted.content?.length ?? 0);
-  return leftBytes > 0 ? [wanted, ...readOtherPages(node, db, page, leftBytes)] : [wanted];
+/** Returns the wanted pages, and those that a command on the `acquired` keys will probably need. */
+export function readAcquiredPages(
+  node: NodeParts,
+  db: number,
+  wanted: Wanted,
+  acquired: readonly AcquiredKey[],
+): Page[] {
+  const pages = readWantedPages(node, db, wanted);
+  if (!acquired.some(({ value }) => isUsedAtEnds(value)) || node.ports.probe.cruel('single-pages')) return pages;
+  const { each, all } = MAX_UNREQUESTED_BYTES;
+  const maxBytes = Math.min(acquired.length * each, all, wanted.valueBytes);
+  const leftBytes = acquired.reduce((left, { value }) => left - (value?.bytes.length ?? 0), maxBytes);
+  return [...pages, ...readOptionalPages(node, db, endPagesOf(node, db, acquired), leftBytes)];
+}
+
+/** The collection reads its pages from this node's own records. */
+export function openAcquiredHead({ recordStore }: NodeParts, db: number, name: string, value: Value): Collection {
+  const head = new KeyReadResultView();
+  head.show({ ...value, value: value.bytes });
+  return recordStore.collection(engineKeyOf(db, name), head);
+}
+
+function readWantedPages(node: NodeParts, db: number, { page, optionalPages, collectionBytes }: Wanted): Page[] {
+  const required = page === undefined ? [] : [readPage(node, db, page)];
+  if (optionalPages !== undefined) {
+    node.recordStore.warnOfStall(collectionBytes);
+    return [...required, ...readOptionalPages(node, db, optionalPages, collectionBytes)];
+  }
+  const leftBytes = collectionBytes - (required[0]?.content?.length ?? 0);
+  return page !== undefined && leftBytes > 0 ? [...required, ...readOtherPages(node, db, page, leftBytes)] : required;
+}
+
+/** Stops at the first page that does not fit or is damaged. If the command needs that page, it asks again. */
+function readOptionalPages(node: NodeParts, db: number, addresses: Iterable<PageAddress>, maxBytes: number): Page[] {
+  const pages: Page[] = [];
+  let leftBytes = maxBytes;
+  try {
+    for (const address of addresses) {
+      const page = readPage(node, db, address);
+      leftBytes -= PAGE_ADDRESS_BYTES + (page.content?.length ?? 0);
+      if (leftBytes < 0) break;
+      if (page.content !== undefined) pages.push(page);
+    }
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+  }
+  return pages;
+}
+
+/** Queues are made of these types. Each level of their trees would otherwise cost a round while the key is locked. */
+function isUsedAtEnds(value: Value | undefined): value is Value {
+  return value?.type === LIST || value?.type === STREAM || value?.type === SORTED_SET;
+}
+
+function* endPagesOf(node: NodeParts, db: number, acquired: readonly AcquiredKey[]): Generator<PageAddress> {
+  for (const { key, value, isOmitted } of acquired) {
+    if (isOmitted || !isUsedAtEnds(value)) continue;
+    const collection = readCollectionId(value.bytes, 0);
+    if (collection === undefined) continue;
+    for (const number of pagesAtEnds(openAcquiredHead(node, db, key, value))) yield { collection, number };
+  }
 }
 
 /** An expired value is returned too, because the primary's clock decides. */
@@ -65,19 +132,17 @@ function readPage({ recordStore }: NodeParts, db: number, { collection, number }
   return { collection, number, content: recordStore.pages.read(db, collection, number, true)?.view() };
 }
 
-/** Returns no pages if they exceed `maxBytes`. */
+/** Serves rings with members of release 0.4. Returns no pages if they exceed `maxBytes`. */
 function readOtherPages(node: NodeParts, db: number, { collection, number }: PageAddress, maxBytes: number): Page[] {
   const owner = readPage(node, db, { collection, number: COLLECTION_OWNER_KEY_PAGE_NUMBER });
   if (owner.content === undefined) return [];
   const key = new EngineKey().pointAt(db, owner.content, 1, owner.content.length);
   const { value } = readKey(node, key, Infinity);
   if (value === undefined || value.type === STRING) return [];
-  const head = new KeyReadResultView();
-  head.show({ ...value, value: value.bytes });
   node.recordStore.warnOfStall(maxBytes);
   const pages = [owner];
   let sizeBytes = 0;
-  for (const other of node.recordStore.collection(key, head).pages()) {
+  for (const other of openAcquiredHead(node, db, keyNameOf(key), value).pages()) {
     if (other === number) continue;
     const page = readPage(node, db, { collection, number: other });
     sizeBytes += PAGE_ADDRESS_BYTES + (page.content?.length ?? 0);

@@ -94,7 +94,7 @@ export class Participant {
     if (obstacle !== undefined) return obstacle.queue.isInDoubt ? IN_DOUBT : table.wait(lock, obstacle);
     lock.grantedMs ??= node.ports.clock.monotonicMs();
     const acquired = readAcquiredKeys(node, keys, request);
-    const pages = readAcquiredPages(node, db, request);
+    const pages = readAcquiredPages(node, db, request, acquired);
     for (const key of keys) {
       if (node.evictor.isActive) node.evictor.noteRead(db, key.bytes, key.start, key.end);
       if (request.isForScript && node.keyChanges.isActive) node.keyChanges.readByScript(key, transaction.request);

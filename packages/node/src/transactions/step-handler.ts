@@ -26,9 +26,9 @@ import type { Partitions } from '../replication/partitions.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { ReplyCondition, TransactionExecutor } from '../routing/transaction-handler.ts';
 import { type AddressedRequest, BATCH_ENCODING, REQUEST_ENCODING, RESPONSE_ENCODING } from './codec.ts';
+import { keysToLoad } from './grant.ts';
 import type { Participant } from './participant.ts';
 import { refusalOf, refused } from './refusal.ts';
-import { engineKeyOf } from './slot-changes.ts';
 import { type StepAnswer, StepBatch, type StepResult } from './step-batch.ts';
 import type { StoredRecords } from './stored-records.ts';
 
@@ -164,7 +164,7 @@ export class StepHandler {
       if (error !== NEEDS_DISK_ERROR) throw error;
     }
     this.#loaded.add(identity);
-    const keys = request.keys.map((name) => engineKeyOf(databaseOfSlot(slot), name));
+    const keys = keysToLoad(databaseOfSlot(slot), request);
     const page = node.recordStore.pages.takeMissed();
     // If the load fails, the blocking read reports the error.
     return this.#deps.load(page === undefined ? keys : [...keys, page]).catch((error: unknown) => {

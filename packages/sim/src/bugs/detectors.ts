@@ -555,6 +555,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'long-run-survives': acrossSlots('a long run has read a prepared key'),
   'merge-ignores-intent': acrossSlots('a restored replica has a prepared key'),
   'queues-with-locks': acrossSlots('all workers wait for a command that needs one'),
+  'trial-run-replies': acrossSlots('a script continues past a missing key'),
   'flush-ignores-intents': acrossSlots('a database with an intent is flushed'),
   'flush-marks-ignore-intents': flushing('a partition with an intent is flushed'),
   'flush-visible-before-commit': flushing('a flush is rolled back'),

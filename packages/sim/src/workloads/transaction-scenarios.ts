@@ -50,6 +50,7 @@ export type TransactionScenarioName =
   | 'a prepared key is due for eviction'
   | 'a hint replaces a head that an intent renames'
   | 'a restored replica has a prepared key'
+  | 'a script continues past a missing key'
   | 'all workers wait for a command that needs one'
   | 'a database with an intent is flushed';
 
@@ -290,6 +291,12 @@ const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
     await ring.release();
     await world.pass(FAILOVER_MS);
     ring.expect('the result', await ring.read(x, y), '1 1');
+  },
+
+  async 'a script continues past a missing key'(ring, { x, y, z }) {
+    await ring.ask(ring.bystander, `MSET ${y} 1 ${z} 2`);
+    const script = "return {redis.call('GET', ARGV[1]), redis.call('GET', ARGV[2])}";
+    ring.expect('the reply', await ring.ask(ring.bystander, ['EVAL', script, '1', x, y, z]), '1 2');
   },
 
   async 'all workers wait for a command that needs one'(ring, { x, y, z }) {

@@ -28,7 +28,7 @@ export interface PageReader {
   readonly treeSizes: TreeSizeLimits;
   readonly releases: PageMemoryReleaseCounter;
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined;
-  missedPages?(db: number, id: CollectionId, numbers: readonly number[], totalBytes: number): void;
+  missedPages?(db: number, id: CollectionId, numbers: readonly number[]): void;
 }
 
 export interface PageEditor {
@@ -70,8 +70,8 @@ export class CollectionStore implements PageStore, OpenedCollectionRecord {
     return this.#reader.readPage(this.key.bucket, id, number);
   }
 
-  missed(id: CollectionId, numbers: readonly number[], totalBytes: number): void {
-    this.#reader.missedPages?.(this.key.bucket, id, numbers, totalBytes);
+  missed(id: CollectionId, numbers: readonly number[]): void {
+    this.#reader.missedPages?.(this.key.bucket, id, numbers);
   }
 
   edit(id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {

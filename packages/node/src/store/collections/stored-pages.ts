@@ -131,7 +131,7 @@ export class StoredPages {
   }
 
   /** See `PageStore.missed`. */
-  missedPages(db: number, id: CollectionId, numbers: readonly number[], _totalBytes?: number): void {
+  missedPages(db: number, id: CollectionId, numbers: readonly number[]): void {
     this.#missedRange = this.#hasMissed ? { db, id, numbers } : undefined;
   }
 
