@@ -22,7 +22,7 @@ export interface UsagePeaks {
   /** The most keys of one use, and the most bytes that one has read or written. */
   readonly keys: number;
   readonly bytes: number;
-  /** The most uses that would have locked one key in a minute. `prefix` is empty if unknown. Absent before release 0.5. */
+  /** The most uses of one key in a minute. `prefix` is empty if unknown. Absent before release 0.5. */
   readonly busiestKey?: { readonly perMinute: number; readonly prefix: string };
 }
 
