@@ -1,10 +1,15 @@
 /** Catch-up does not wait for a round trip after each piece, and survives faults while pieces are in flight. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertCatchUpBeatsRebuild, keyCountOf, ringAfterAbsence } from './catch-up-time.ts';
+import { assertCatchUpBeatsRebuild, busyTurnsToCopy, keyCountOf, ringAfterAbsence } from './catch-up-time.ts';
 
 test('a distant replica catches up on cold keys no slower than it is rebuilt', () =>
   assertCatchUpBeatsRebuild({ layout: 'unsharded', count: 2000, valueBytes: 1000 }));
+
+test('an overloaded leader with a slow disk does not need a turn for each block of a full copy', async () => {
+  const turns = await busyTurnsToCopy({ layout: 'unsharded', count: 600, valueBytes: 4000 });
+  assert.ok(turns < 150, `the copy took ${turns} turns`);
+});
 
 for (const fault of ['a reset connection', 'a crash of the leader']) {
   test(`the pieces that ${fault} has lost are sent again`, async () => {

@@ -61,6 +61,24 @@ async function returnMs(ring: SimRing): Promise<number> {
   return Math.round(scheduler.nowMs() - beganMs);
 }
 
+/** Interrupts the catch-up, so that the replicas must be compared. Returns the number of long turns that this takes. */
+export async function busyTurnsToCopy(writes: MissedWrites): Promise<number> {
+  const turnMs = 40;
+  const ring = await ringAfterAbsence(writes);
+  const { clock } = ring.sim(ring.leader('key0') as string);
+  await ring.startNode('n3');
+  assert.ok(await ring.world.scheduler.runUntil(() => keyCountOf(ring, 'n3') > 0, 5000));
+  ring.world.network.isolate(['n3']);
+  await ring.stopNode('n3');
+  ring.world.network.heal();
+  const turn = (): void => {
+    clock.compute(turnMs);
+    clock.setTimer(0, turn);
+  };
+  turn();
+  return Math.round((await returnMs(ring)) / turnMs);
+}
+
 export async function assertCatchUpBeatsRebuild(writes: MissedWrites): Promise<void> {
   const ring = await ringAfterAbsence(writes);
   const catchUpMs = await returnMs(ring);

@@ -201,7 +201,7 @@ export class BlockStore implements BlockSource {
   loadNow(want: BlockRequest): Uint8Array {
     const { owner, handle } = want;
     const block = this.#readInto(owner, handle);
-    const cached = this.#keep(owner, handle, block);
+    const cached = this.keep(owner, handle, block);
     if (cached !== undefined || block.length <= LARGE_BUFFER_BYTES) return cached ?? block.slice();
     // A large block has a buffer of its own, whether it was compressed or not.
     this.#buffers.keepLarge();
@@ -229,7 +229,7 @@ export class BlockStore implements BlockSource {
     (owner as Table).requireInside(handle);
     const block = this.#readInto(owner, handle);
     const isKept = handle.type !== BLOCK_TYPE_DATA || this.#cache.admits(owner.number, handle.offset, block.length);
-    if (isKept) this.#keep(owner, handle, block);
+    if (isKept) this.keep(owner, handle, block);
     else this.#count(handle);
     if (block.length > LARGE_BUFFER_BYTES) this.#pinLargeBlock({ owner, handle: { ...handle } }, block);
     return block;
@@ -280,7 +280,7 @@ export class BlockStore implements BlockSource {
     try {
       const block = readBlockSync(fileOf(owner), owner, handle, this.#ports.compressor);
       this.#measure(began, handle);
-      this.#keep(owner, handle, block);
+      this.keep(owner, handle, block);
       return block;
     } catch (error) {
       if (error instanceof DamageError) this.onDamage?.(error);
@@ -314,7 +314,7 @@ export class BlockStore implements BlockSource {
     else await new Promise<void>((start) => this.#poolWaits.push({ slots, start }));
     try {
       const block = await readBlockAsync(fileOf(owner), owner, handle, this.#ports.compressor);
-      this.#keep(owner, handle, block);
+      this.keep(owner, handle, block);
       return block;
     } catch (error) {
       if (error instanceof DamageError) this.onDamage?.(error);
@@ -356,7 +356,7 @@ export class BlockStore implements BlockSource {
   }
 
   /** Caches a copy of the block and returns the copy, which is valid until the end of the event-loop turn. */
-  #keep(owner: TableIdentity, handle: BlockHandle, block: Uint8Array): Uint8Array | undefined {
+  keep(owner: TableIdentity, handle: BlockHandle, block: Uint8Array): Uint8Array | undefined {
     this.#watchTurn();
     this.#count(handle);
     return this.#cache.put(owner.number, handle.offset, block);

@@ -1,7 +1,7 @@
 /**
  * A block source for a long scan on the event loop. Where the scan reads consecutive blocks of a table, it fetches a
  * large window on the thread pool, which saves a system call per block and never waits for the disk. Other blocks come
- * from `BlockStore.uncached`. Nothing is cached, and a returned block is valid only until the next `peek`.
+ * from `BlockStore.uncached`. By default nothing is cached. A returned block is valid only until the next `peek`.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
@@ -28,37 +28,54 @@ interface Window {
   nextOffset: number;
 }
 
+export interface ScanOptions {
+  /** Uses windows only while the disk is slow, or the turn's read budget is spent. */
+  readonly prefersInline?: boolean;
+  /** Caches the blocks that the scan uses, because they will be read again. */
+  readonly fillsCache?: boolean;
+}
+
 export class ScanBlockSource implements BlockSource {
   readonly #store: BlockStore;
   readonly #compressor: Compressor;
-  readonly #prefersInline: boolean;
+  readonly #options: ScanOptions;
   /** The least recently filled comes first. */
   readonly #windows = new Map<TableIdentity, Window>();
   #scratch: Uint8Array | undefined;
 
-  /** With `prefersInline`, windows are used only while the disk is slow, or the turn's read budget is spent. */
-  constructor(
-    store: BlockStore,
-    compressor: Compressor,
-    { prefersInline = false }: { readonly prefersInline?: boolean } = {},
-  ) {
-    this.#prefersInline = prefersInline;
+  constructor(store: BlockStore, compressor: Compressor, options: ScanOptions = {}) {
+    this.#options = options;
     this.#store = store;
     this.#compressor = compressor;
   }
 
   peek(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array | undefined {
-    if (!fitsWindow(handle)) return this.#store.uncached.peek(owner, handle);
+    const { fillsCache = false, prefersInline = false } = this.#options;
+    const store = this.#store;
+    const singleBlocks = fillsCache ? store : store.uncached;
+    if (!fitsWindow(handle)) return singleBlocks.peek(owner, handle);
     const window = this.#windowOf(owner);
     const { bytes, start, end, nextOffset } = window;
     const blockEnd = handle.offset + handle.storedBytes;
     const isInside = bytes !== undefined && handle.offset >= start && blockEnd <= end;
-    if (!isInside && handle.offset === nextOffset && !(this.#prefersInline && this.#store.mayBlock)) return undefined;
+    const cached = fillsCache ? store.peek(owner, handle) : undefined;
+    const needsWindow = cached === undefined && !isInside && handle.offset === nextOffset;
+    if (needsWindow && !(prefersInline && store.mayBlock)) return undefined;
     window.nextOffset = blockEnd;
-    if (!isInside) return this.#store.uncached.peek(owner, handle);
+    if (cached !== undefined || !isInside) return cached ?? singleBlocks.peek(owner, handle);
     try {
-      this.#scratch ??= new Uint8Array(ROOM_BYTES);
-      return checkBlock(bytes, handle.offset - start, blockEnd - start, owner, handle, this.#compressor, this.#scratch);
+      const scratch = (this.#scratch ??= new Uint8Array(ROOM_BYTES));
+      const block = checkBlock(
+        bytes,
+        handle.offset - start,
+        blockEnd - start,
+        owner,
+        handle,
+        this.#compressor,
+        scratch,
+      );
+      if (fillsCache) store.keep(owner, handle, block);
+      return block;
     } catch (error) {
       if (error instanceof DamageError) this.#store.onDamage?.(error);
       throw error;

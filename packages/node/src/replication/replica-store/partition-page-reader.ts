@@ -10,6 +10,7 @@ import { isAbsent } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
 import { type Cursor, CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
+import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import { isCursorKeyBelowUpperBound } from '../../store/ranges.ts';
 import { ChangeListWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
@@ -59,14 +60,17 @@ export class PartitionPageReader {
     const snapshot = this.#engine.snapshots.take().withHiddenRecords();
     try {
       let sizeBytes = 0;
-      const cursor = snapshot.cursor();
+      const { blocks, compressor } = this.#engine.parts;
+      // Each read on the thread pool takes a turn, and the turns of an overloaded node are long.
+      const readAhead = new ScanBlockSource(blocks, compressor, { fillsCache: true });
+      const cursor = snapshot.cursor(undefined, readAhead);
       for (const range of this.#ranges) {
         let isFirst = true;
         while (sizeBytes < PARTITION_SCAN_PAGE_BYTES) {
           const code = isFirst ? cursor.seek(range.from, 0, range.from.length) : cursor.next();
           if (code === CURSOR_AT_END) break;
           if (code === CURSOR_NEEDS_DISK_READ) {
-            await this.#engine.provide(cursor);
+            if (cursor.wants === undefined || !(await readAhead.load(cursor.wants))) await this.#engine.provide(cursor);
             continue;
           }
           if (!isCursorKeyBelowUpperBound(cursor, range.to)) break;
