@@ -1,7 +1,7 @@
 /** Sentinel's queries and events on a simulated ring, while nodes fail, are cut off and leave. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_SENTINEL, FEATURE_SENTINEL_ROLES } from '@torc/base/ports/transport';
+import { FEATURE_SENTINEL, FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { type Pipeline, type PlainReply, SimRing } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ONE_PARTITION, drain, quiesce } from '../../support/sharded-ring.ts';
@@ -134,7 +134,7 @@ test('members that were cut off or have restarted learn that a client has asked 
 test('ROLE says slave while a member runs 0.4, which lists the replicas without telling them', async () => {
   const ring = await SimRing.start(ONE_PARTITION);
   await ring.stopNode('n2');
-  await ring.startNode('n2', [FEATURE_SENTINEL_ROLES]);
+  await ring.startNode('n2', [FEATURE_RELEASE_0_5]);
   await ring.world.pass(2000);
   assert.match(await roleAt(ring.pipeline('n3')), /^slave n1/);
   await ring.stopNode('n2');
@@ -219,7 +219,7 @@ test('while a member runs 0.3, the others name the leader as it does, and answer
   const n3 = ring.pipeline('n3');
   await listAt(n3, 'replicas');
   await ring.stopNode('n1');
-  await ring.startNode('n1', [FEATURE_SENTINEL, FEATURE_SENTINEL_ROLES]);
+  await ring.startNode('n1', [FEATURE_SENTINEL, FEATURE_RELEASE_0_5]);
   await ring.world.pass(30_000);
   assert.deepEqual([await leaderAt(n3), await describeMaster(n3), await roleAt(n3)], ['n1', 'n1 master', 'master 0']);
   await ring.stopNode('n1');

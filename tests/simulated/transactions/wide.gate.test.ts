@@ -1,7 +1,7 @@
 /** Transactions on many slots: their requests, slices and deadlines. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_STEP_BATCHES } from '@torc/base/ports/transport';
+import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import type { ForwardedRequest } from '@torc/node/routing/forwarded-request';
 import { sleep } from '@torc/node/time/sleep';
 import { BATCH_ENCODING } from '@torc/node/transactions/codec';
@@ -55,7 +55,7 @@ test('a step takes one request for each leader and slice', async () => {
 });
 
 test('a member of release 0.4 gets single steps', async () => {
-  const ring = await startRing({ lacks: [FEATURE_STEP_BATCHES] });
+  const ring = await startRing({ lacks: [FEATURE_RELEASE_0_5] });
   const sizes = recordSizes(...ring.world.members.filter(({ id }) => id !== ring.leader('a0')));
   await increment(ring, 'a', 30);
   assert.equal(Math.max(...sizes), 1);

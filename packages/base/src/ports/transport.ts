@@ -175,12 +175,6 @@ export const FEATURE_TRACKING = 'tracking';
 /** Feature: the node takes part in electing the master for Sentinel clients, and answers `report-master`. */
 export const FEATURE_SENTINEL = 'sentinel';
 
-/** Feature: the node sends and answers `assume-roles`. */
-export const FEATURE_SENTINEL_ROLES = 'roles';
-
-/** Feature: the node reads version 3 of the record of uses. It has the name of another addition of release 0.5. */
-export const FEATURE_DAILY_PEAKS: typeof FEATURE_SENTINEL_ROLES = 'roles';
-
 /** Feature: the node evicts as a leader, answers `merge-eviction`, and accepts `sizes`. */
 export const FEATURE_EVICTION = 'eviction';
 
@@ -193,11 +187,11 @@ export const FEATURE_REPLICATION_CHANGES = 'replication-changes';
  */
 export const FEATURE_TRANSACTIONS = 'transactions';
 
-/** Feature: the node serves batches of transaction steps. The additions of release 0.5 also share one name. */
-export const FEATURE_STEP_BATCHES: string = FEATURE_SENTINEL_ROLES;
-
-/** Feature: the node accepts a list of pages in an `acquire`. */
-export const FEATURE_PAGE_LISTS: string = FEATURE_STEP_BATCHES;
+/**
+ * Feature: all additions of release 0.5, for the same reason. The node accepts `assume-roles`, batches of transaction
+ * steps, a list of pages in an `acquire`, and version 3 of the record of uses.
+ */
+export const FEATURE_RELEASE_0_5 = 'roles';
 
 /** Feature: the node stores function libraries. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
 export const FEATURE_LUA_FUNCTIONS = 'functions';
@@ -240,7 +234,7 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_PIPELINED_FORWARDING,
   FEATURE_TRACKING,
   FEATURE_SENTINEL,
-  FEATURE_SENTINEL_ROLES,
+  FEATURE_RELEASE_0_5,
   FEATURE_EVICTION,
   FEATURE_REPLICATION_CHANGES,
   FEATURE_TRANSACTIONS,

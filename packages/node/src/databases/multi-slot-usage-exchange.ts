@@ -1,7 +1,7 @@
 /** Keeps a member's record of database uses (`multi-slot-usage-record.ts`) in sync with those of the other members. */
 import {
   FEATURE_MULTI_SLOT_USAGE_TRACKING,
-  FEATURE_DAILY_PEAKS,
+  FEATURE_RELEASE_0_5,
   FEATURE_TRANSACTIONS,
   FEATURE_USAGE_COUNTS,
 } from '@torc/base/ports/transport';
@@ -55,8 +55,8 @@ export class MultiSlotUsageExchange {
   #maySaveDailyPeaks(): boolean {
     const { peers, ring } = this.#deps;
     const { knownFeatures } = peers;
-    if (this.#record.document.value.some(isDailyPeak)) return knownFeatures.lacking(FEATURE_DAILY_PEAKS).length === 0;
-    return ring.others.every((actor) => knownFeatures.has(actor, FEATURE_DAILY_PEAKS));
+    if (this.#record.document.value.some(isDailyPeak)) return knownFeatures.lacking(FEATURE_RELEASE_0_5).length === 0;
+    return ring.others.every((actor) => knownFeatures.has(actor, FEATURE_RELEASE_0_5));
   }
 
   /** A member that runs an earlier release may lead an unsharded database, and records nothing. */

@@ -9,7 +9,7 @@
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { groupBy } from '@torc/base/group-by';
-import { FEATURE_DAILY_PEAKS, FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
+import { FEATURE_RELEASE_0_5, FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
 import type { DocumentDefinition } from '../documents/shared-document.ts';
 import { withChecksum } from '../membership/small-file.ts';
 
@@ -83,7 +83,7 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
         const converted = hasFeature === undefined ? entries : entries.map(withSlowerAsFails);
         return encodeMultiSlotUsageEntries(kept(converted.filter(isOfVersion1)));
       }
-      if (hasFeature(FEATURE_DAILY_PEAKS)) return undefined;
+      if (hasFeature(FEATURE_RELEASE_0_5)) return undefined;
       return encodeMultiSlotUsageEntries(entries.filter((entry) => !isDailyPeak(entry)));
     },
     merge: (own, other) => kept([...own, ...other]),

@@ -6,7 +6,7 @@
  * 2. Every member that knows tells each peer once per connection, so a restarted member learns it again.
  * 3. Nothing is stored. If all members restart together, the next query restores the state.
  */
-import { FEATURE_SENTINEL, FEATURE_SENTINEL_ROLES } from '@torc/base/ports/transport';
+import { FEATURE_SENTINEL, FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
 /** A hung member delays the list for this long, until the failure detector notices it. */
@@ -35,7 +35,7 @@ export class SentinelRoles {
   /** Whether a client may have the list of replicas. A member of 0.4 gives it out without telling the others. */
   get areInUse(): boolean {
     const { peers } = this.#deps;
-    const older = peers.knownFeatures.lacking(FEATURE_SENTINEL_ROLES);
+    const older = peers.knownFeatures.lacking(FEATURE_RELEASE_0_5);
     return this.#wereRequested || older.some((peer) => peers.hasFeature(peer, FEATURE_SENTINEL));
   }
 
@@ -49,7 +49,7 @@ export class SentinelRoles {
     const { peers, ring } = this.#deps;
     if (!this.#wereRequested) return [];
     return ring.topology.members
-      .filter(({ actor }) => peers.hasFeature(actor, FEATURE_SENTINEL_ROLES) && !peers.isDown(actor))
+      .filter(({ actor }) => peers.hasFeature(actor, FEATURE_RELEASE_0_5) && !peers.isDown(actor))
       .map(({ actor }) => this.#requests.get(actor) ?? this.#tell(actor));
   }
 

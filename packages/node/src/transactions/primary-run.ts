@@ -16,7 +16,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { FEATURE_PAGE_LISTS } from '@torc/base/ports/transport';
+import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { databaseOfSlot, type Refused, type SlotId } from '@torc/cluster/transactions/messages';
 import { type SendToSlot, Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
 import type { DataFormatUpgrade } from '../membership/data-format-upgrade.ts';
@@ -316,7 +316,7 @@ export class PrimaryRun {
     const deps: AcquiredRecordsDeps = {
       node: this.#deps.node,
       partitions,
-      listsPages: () => this.#deps.peers.knownFeatures.lacking(FEATURE_PAGE_LISTS).length === 0,
+      listsPages: () => this.#deps.peers.knownFeatures.lacking(FEATURE_RELEASE_0_5).length === 0,
       reserve: (bytes) => this.#reserve(transaction, bytes),
       admitKeys: (slot, names) => this.#admitKeys(transaction, slot, names),
     };

@@ -9,7 +9,7 @@
  */
 import type { Level } from '@torc/base/consistency-level';
 import { groupBy } from '@torc/base/group-by';
-import { FEATURE_STEP_BATCHES } from '@torc/base/ports/transport';
+import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import {
   databaseOfSlot,
   firstPositionOfSlot,
@@ -172,7 +172,7 @@ class StepSender {
   }
 
   #mayBatch({ destination }: Lane): boolean {
-    const older = this.#deps.peers.knownFeatures.lacking(FEATURE_STEP_BATCHES);
+    const older = this.#deps.peers.knownFeatures.lacking(FEATURE_RELEASE_0_5);
     return !this.#wasBatchRefused && (destination === undefined ? older.length === 0 : !older.includes(destination));
   }
 

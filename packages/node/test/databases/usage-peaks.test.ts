@@ -4,7 +4,7 @@ import { ByteRange } from '@torc/base/byte-range';
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import { FEATURE_DAILY_PEAKS } from '@torc/base/ports/transport';
+import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { DEFAULT_BUCKETS } from '../../src/bucket.ts';
 import { keyIdOf } from '../../src/contention/busiest-key.ts';
 import { MultiSlotUsageRecord } from '../../src/databases/multi-slot-usage-record.ts';
@@ -65,7 +65,7 @@ test('a member of release 0.4 is sent version 2', async () => {
   const { record, write } = open();
   await write(1);
   assert.match(
-    latin1Text(record.document.bytesFor((feature) => feature !== FEATURE_DAILY_PEAKS)),
+    latin1Text(record.document.bytesFor((feature) => feature !== FEATURE_RELEASE_0_5)),
     /^torc uses 2\n0 slower/,
   );
 });
