@@ -72,7 +72,7 @@ async function measure(ring: Cluster, workload: Workload, round: Round): Promise
   const [beganCpuMs, beganMs, ended] = [totalCpuMs(ring.servers), performance.now(), new AbortController()];
   const errors: string[] = [];
   const writing = writeUntil(ended.signal, other, workload.sharedSet?.(round) ?? 'bystander');
-  const count = await workload.run(round).catch((error: Error) => void errors.push(error.message));
+  const count = await workload.run(round).catch((error: unknown) => void errors.push((error as Error).message));
   const elapsedMs = performance.now() - beganMs;
   ended.abort();
   const [bystander] = await Promise.all([writing, sleep(SETTLE_MS)]);

@@ -77,7 +77,11 @@ export const WORKLOADS: Readonly<Record<(typeof BULK_ROWS)[number], Workload>> =
       const { Queue } = requirePackage('bullmq') as BullMq;
       const queue = new Queue('bulk', { connection: { host: '127.0.0.1', port: round.port } });
       const jobs = names('job', 1000, round).map((name) => ({ name, data: {} }));
-      return (await queue.addBulk(jobs).finally(() => queue.close())).length;
+      try {
+        return (await queue.addBulk(jobs)).length;
+      } finally {
+        await queue.close();
+      }
     },
   },
   counter: {
@@ -85,7 +89,11 @@ export const WORKLOADS: Readonly<Record<(typeof BULK_ROWS)[number], Workload>> =
       const store = await connect({ nodes: [`127.0.0.1:${round.port}`] });
       const order = (key: string): Promise<void> =>
         store.transaction(async (tx) => tx.put(key, String(await tx.increment('orders'))));
-      return countSuccesses(names('order:', 200, round).map(order)).finally(() => store.close());
+      try {
+        return await countSuccesses(names('order:', 200, round).map(order));
+      } finally {
+        await store.close();
+      }
     },
   },
   sintercard: {
