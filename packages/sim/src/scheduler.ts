@@ -69,16 +69,17 @@ export class Scheduler {
     this.#nowMs = Math.max(this.#nowMs, endMs);
   }
 
-  /** Runs until `work` settles, and returns its result. Throws `SimulationStuckError` if the events run out first. */
+  /** Runs until `work` settles, and returns its result. Throws `SimulationStuckError` if events or turns run out. */
   async settle<T>(work: Promise<T>): Promise<T> {
     let settled = false;
     const mark = (): void => {
       settled = true;
     };
     work.then(mark, mark);
-    if (!(await this.runUntil(() => settled)))
-      throw new SimulationStuckError('the promise is still pending, but no events are left');
-    return work;
+    const hasEvents = await this.#run(() => settled, Number.POSITIVE_INFINITY, MAX_TURNS);
+    if (settled) return work;
+    const reason = hasEvents ? `${MAX_TURNS} turns have passed` : 'no events are left';
+    throw new SimulationStuckError(`the promise is still pending at ${this.#nowMs} ms, but ${reason}`);
   }
 
   /**
