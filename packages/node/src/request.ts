@@ -98,6 +98,10 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   attempt = 0;
   /** The number of attempts that a leader has returned because it could not start them in time. */
   lateCount = 0;
+  /** Whether the current leader has reported the request as running. */
+  hasLeaderReported = false;
+  /** The number of successive leaders that have done so. */
+  reportingLeaderCount = 0;
   /**
    * Set once the request has been sent to a leader that may have executed it. It is this node's hybrid logical clock
    * timestamp at the first such send.

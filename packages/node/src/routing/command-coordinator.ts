@@ -88,6 +88,9 @@ const MAX_HOPS = 3;
  */
 const EXTENSION_MS = 3000;
 
+/** Reports renew a command at this many successive leaders. Its own run may be what makes each of them fail. */
+const MAX_REPORTING_LEADERS = 3;
+
 /** A long turn that ended this recently may still delay commands, because its writes have yet to be committed. */
 const RECENTLY_BUSY_MS = 1000;
 
@@ -311,6 +314,7 @@ export class CommandCoordinator {
       case 'short':
         return this.#onTooFewReplicas(request);
       case 'elsewhere':
+        request.hasLeaderReported &&= leader === node;
         if (leader === node && this.#deps.clock.monotonicMs() >= request.beginByMs) this.#onLate(request);
         this.#deps.routes.heard(partition, leader, node);
         this.#hold(request);
@@ -416,7 +420,10 @@ export class CommandCoordinator {
     if (this.#behindHints.size === 0) return;
     const partitions = [...this.#behindHints];
     this.#behindHints.clear();
-    for (const partition of partitions) this.retryHeld(partition);
+    for (const partition of partitions) {
+      // Each attempt causes another turn, so a request that keeps being returned must wait for the next tick.
+      if (this.held.get(partition)?.every(({ attempt }) => attempt <= MAX_HOPS) === true) this.retryHeld(partition);
+    }
   }
 
   /** If a whole backlog became hints in one turn, this node and the other holders would look dead, and cause more. */
@@ -670,6 +677,9 @@ export class CommandCoordinator {
   #onStillRunning(request: RoutedRequest): void {
     this.#setStalled(request, true);
     request.sentMs = this.#leaderTimeout.awakeMs;
+    if (!request.hasLeaderReported && request.role === 'command') request.reportingLeaderCount += 1;
+    request.hasLeaderReported = true;
+    if (request.reportingLeaderCount > MAX_REPORTING_LEADERS) return;
     this.#renew(request, this.#deps.clock.monotonicMs(), EXTENSION_MS);
   }
 
@@ -743,6 +753,7 @@ export class CommandCoordinator {
   /** Makes a request wait whose last attempt may have run, and with it those that were sent behind it. */
   #holdForRetry(request: RoutedRequest): void {
     request.isRetry = true;
+    request.hasLeaderReported = false;
     for (let later = request.next; later?.at !== undefined; later = later.next) {
       later.isRetry = true;
       if (later.writes) later.inFlightUntilMs = later.beginByMs;

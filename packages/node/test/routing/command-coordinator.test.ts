@@ -6,7 +6,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
-import { CommandCoordinator } from '../../src/routing/command-coordinator.ts';
+import { CommandCoordinator, type CommandCoordinatorDeps } from '../../src/routing/command-coordinator.ts';
 import { RoutedRequestWithCallback, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
 import { Deadlines } from '../../src/time/deadlines.ts';
 import { RequestCounts } from '../../src/routing/request-counts.ts';
@@ -42,7 +42,7 @@ interface World {
   ask(text: string, writes?: boolean, withinMs?: number): void;
 }
 
-function world(): World {
+function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const here: SentCommand[] = [];
@@ -78,7 +78,7 @@ function world(): World {
         replicasOf: () => [1, 2, 3],
         demandOf: (_, level) => quorumRequirementsOf(level, REPLICAS, 'a'),
       },
-      hints: NO_HINTS,
+      hints,
       memory: { isLarge: () => false, waiterCount: 0 },
       probe: NO_OP_PROBE,
       runner: () => assert.fail('no command is decoded'),
@@ -280,3 +280,38 @@ test('a write that was late at its leader is sent again, with twice the time to 
   await tickFor(ring, 1500);
   assert.deepEqual([ring.ends, ring.sent.map(({ withinMs }) => Math.round(withinMs / 1000))], [[], [1, 2]]);
 });
+
+test('a returned request is not sent again in every turn while another waits for hints', () => {
+  const ring = world({ ...NO_HINTS, isStuck: () => true, blocks: ({ count }) => count === 1 });
+  ring.leader = 1;
+  ring.ask('behind a hint');
+  ring.ask('returned');
+  for (let turn = 0; turn < 100; turn += 1) {
+    ring.commands.endTurn(0);
+    ring.commands.onResult(1, { count: 2, attempt: ring.here.length, kind: 'short', reply: REPLY, leader: 0 });
+  }
+  assert.equal(ring.here.length, 4);
+  ring.commands.tick(0);
+  assert.equal(ring.here.length, 5);
+});
+
+for (const [title, kind, leader, expected] of [
+  ['times out if its leaders keep stepping down', 'elsewhere', 0, ['a unknown']],
+  ['times out if its leaders keep failing to commit it', 'left', 0, ['a unknown']],
+  ['keeps waiting if its leader only asks for retries', 'elsewhere', 2, []],
+] as const) {
+  test(`a long run ${title}`, async () => {
+    const ring = world();
+    ring.leader = 2;
+    ring.ask('a');
+    for (let attempt = 1; attempt <= 10; attempt += 1) {
+      for (let report = 0; report < 5; report += 1) {
+        ring.commands.onResult(2, { count: 1, attempt, kind: 'running', reply: REPLY, leader: 0 });
+        await ring.scheduler.runFor(900);
+      }
+      assert.deepEqual(ring.ends, attempt <= 3 ? [] : expected);
+      ring.commands.onResult(2, { count: 1, attempt, kind, reply: REPLY, leader });
+      ring.commands.retryHeld(7);
+    }
+  });
+}
