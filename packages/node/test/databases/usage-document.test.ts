@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
@@ -58,12 +59,7 @@ const dailyEntries = fc.array(
 
 const entries = fc.tuple(mainEntries, groupEntries, figureEntries, dailyEntries).map((both) => both.flat());
 
-const VERSION_3 = `torc uses 3
-0 day-locks 1735776000000 7 12 a:*
-0 day-locks 1735689600000 900 bull:*
-0 day-uses 1735689600000 1300
-sum a02a80cc
-`;
+const VERSION_3 = readFileSync(new URL('../fixtures/uses-3', import.meta.url), 'latin1');
 
 const VERSION_2 = `torc uses 2
 0 last-minute 1735689600250 28928160 12

@@ -35,6 +35,7 @@ export function keyText(key: Uint8Array): string {
   // A key this short is an index separator with no user key, only a full or partial ring position. Show that position
   // in hex.
   if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${encodeHex(key.subarray(2))}`;
+  if (hasStub(key)) return `${bucket}:@${encodeHex(key.subarray(2, KEY_PREFIX_BYTES))}`;
   const end = Math.min(key.length, KEY_PREFIX_BYTES + SHOWN_BYTES);
   return `${bucket}:"${printableText(key, KEY_PREFIX_BYTES, end)}"${end < key.length ? '…' : ''}`;
 }
@@ -45,6 +46,12 @@ export function keyText(key: Uint8Array): string {
  */
 function isEmptyKey(key: Uint8Array): boolean {
   return key.length === KEY_PREFIX_BYTES && readU32BigEndian(key, 2) === ringPositionOf(key, 0, 0);
+}
+
+/** A separator with a stub (`../sstable/block-stub.ts`) has a run of zeros, and a position that is not its hash. */
+function hasStub(key: Uint8Array): boolean {
+  const hasZeros = encodeHex(key.subarray(KEY_PREFIX_BYTES)).includes('00'.repeat(KEY_PREFIX_BYTES));
+  return hasZeros && readU32BigEndian(key, 2) !== ringPositionOf(key, KEY_PREFIX_BYTES, key.length);
 }
 
 /** A key of another length is a bound of a range, and is shown in hex. */

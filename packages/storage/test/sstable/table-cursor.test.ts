@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { encodeRecord, RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
 import { CURSOR_AT_END, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
+import { keyText } from '../../src/inspect/key-text.ts';
 import { TableIntegrityCheck } from '../../src/inspect/table-check.ts';
 import { encodeStub, separatorWithStub } from '../../src/sstable/block-stub.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
@@ -155,4 +156,10 @@ test('stubs replace large records, except where they would mislead a reader', ()
   const check = new TableIntegrityCheck(table, compressor, SETTINGS);
   Array.from(check.steps());
   assert.deepEqual([check.damaged, check.disagreements()], [[], []]);
+});
+
+test('a separator with a stub is displayed as a position', () => {
+  const key = engineKey('large');
+  const stub = encodeStub(key, encodeRecord(recordOf(5, 'x')), 0) as Uint8Array;
+  assert.match(keyText(separatorWithStub(key.subarray(0, 4), stub, 0, 0)), /^0:@[0-9a-f]{4}0000$/);
 });
