@@ -17,6 +17,8 @@
  *    them, because commands wait for earlier hints to be delivered.
  * 8. A leader ignores a hint that it cannot merge yet. After a timeout the holder sends only two hints until one is
  *    confirmed: the oldest, and each of the others in turn, so that a hint which must wait does not block them.
+ * 9. A timeout may also mean that the leader is slow, and still has the hints queued. So the holder then resends those
+ *    that the leader has skipped, but only two others for each confirmation, as in TCP's slow start.
  */
 import { HYBRID_CLOCK_STAMPS_PER_MS } from '@torc/base/record/dot';
 import { byteRangeOfRecordChanges } from '../replication/changes.ts';
@@ -83,8 +85,10 @@ class HintQueue {
   sentSerial = 0;
   /** The time at which unconfirmed hints are resent. */
   resendAtMs: number = Number.POSITIVE_INFINITY;
-  /** Whether the leader has confirmed no hint since the last timeout. */
-  isProbing = false;
+  /** The number of hints confirmed since the last timeout, or `Infinity` if this leader has had no timeout. */
+  confirmedCount: number = Number.POSITIVE_INFINITY;
+  /** The highest sequence number among them. The leader has skipped the open hints below it. */
+  confirmedSerial = 0;
   /** Total size of the encoded writes in this queue's hints. */
   bytes = 0;
   /** A new iterator would skip all deleted entries again, which makes draining a long queue quadratic. */
@@ -277,7 +281,7 @@ export class HintedHandoff {
    */
   deliver(): void {
     if (this.#due.size > 0) this.#deliverDue();
-    if (this.#unmerged.isEmpty) return;
+    if (this.#unmerged.isEmpty) return this.#unmerged.forgetOutcomes();
     this.#unmerged.drain((from, hint) => this.#merge(from, hint), this.#context.hasTimeToMerge);
     this.#context.flushSoon();
   }
@@ -310,17 +314,20 @@ export class HintedHandoff {
     const hasTimedOut = queue.sentTo === to && nowMs >= queue.resendAtMs;
     if (queue.sentTo !== to || hasTimedOut) {
       if (this.#context.flaws.hintsDroppedAtError && hasTimedOut) this.#dropOldest(queue);
-      queue.isProbing = hasTimedOut;
+      queue.confirmedCount = hasTimedOut ? 0 : Number.POSITIVE_INFINITY;
+      queue.confirmedSerial = 0;
       queue.sentTo = to;
       queue.sentSerial = 0;
     }
-    let leftCount = queue.isProbing ? 1 : Math.max(WINDOW.count / this.#queues.size, WINDOW.minCount);
+    let slowStartCount = Math.max(1, 2 * queue.confirmedCount);
+    let leftCount = Math.max(WINDOW.count / this.#queues.size, WINDOW.minCount);
     let [leftBytes, bytes] = [WINDOW.bytes / this.#queues.size, 0];
     for (const held of queue.open) {
-      if (leftCount < 1 || leftBytes <= 0 || bytes >= roomBytes) break;
+      if (leftCount < 1 || slowStartCount < 1 || leftBytes <= 0 || bytes >= roomBytes) break;
       const { hint, serial } = held;
       leftCount = hint.changes.length > LARGE_HINT_BYTES ? 0 : leftCount - 1;
       leftBytes -= hint.changes.length;
+      if (serial > queue.confirmedSerial) slowStartCount -= 1;
       if (serial <= queue.sentSerial) continue;
       // Restart the resend timer only when sending the oldest hint in the queue. If every send restarted the timer, a
       // steady arrival of new hints would postpone the resend forever.
@@ -357,7 +364,8 @@ export class HintedHandoff {
     if (held === queue.oldest) queue.resendAtMs = this.#context.nowMs + this.#context.options.leaseMs;
     queue.open.delete(held);
     queue.taken.set(held, at);
-    queue.isProbing = false;
+    queue.confirmedCount += 1;
+    queue.confirmedSerial = Math.max(queue.confirmedSerial, held.serial);
     this.#due.add(held.hint.partition);
   }
 
@@ -407,8 +415,10 @@ export class HintedHandoff {
     // delivered, and merging it again could resurrect a deleted key whose tombstone has been dropped.
     const horizon = this.#context.flaws.horizonIgnored ? 0 : tombstonePurgeHorizonOf(state.replica.copy);
     const isIn = hint.stamp < horizon || state.replica.requests.find(id, 0).was === 'done';
-    const changes = isIn ? 'had' : store.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
-    if (changes === 'loading') return;
+    const isKnown = isIn || this.#unmerged.outcomeOf(hint) === state.term;
+    const changes = isKnown ? 'had' : store.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
+    if (changes === 'loading') return this.#unmerged.setOutcome(hint, 'skipped');
+    if (changes === 'had' && !isKnown) this.#unmerged.setOutcome(hint, state.term);
     if (!isIn) this.merged.set(from, (this.merged.get(from) ?? 0) + 1);
     // Choose the log index that must be committed before the hint is acknowledged. Normally it is the index of the
     // entry appended here. If the leader already had this write or a newer one, nothing is appended. The write that it

@@ -4,15 +4,29 @@
  */
 import type { Hint } from '../replication/messages.ts';
 import { requestIdText } from '../replication/request-log.ts';
+import type { Term } from '../replication/term.ts';
 
+/**
+ * Why a hint added no log entry: it could not be merged yet, or in this term the leader already had its write or a
+ * newer one. The request log lacks such hints, so the copy of each holder would otherwise be merged again.
+ */
+type MergeOutcome = 'skipped' | Term;
+
+/** The windows of several holders. Forgetting an outcome only costs time. */
+const MAX_OUTCOMES = 8192;
+
+/** Never empty. */
 interface Lane {
   readonly holder: number;
-  /** Keyed by id, because a holder sends its hints again after a timeout. Never empty. */
+  /** Keyed by id, because a holder sends its hints again after a timeout. */
   readonly hints: Map<string, Hint>;
+  /** Hints that were skipped and sent again. They go first, because the holder's commands wait for its oldest hint. */
+  readonly retries: Map<string, Hint>;
 }
 
 export class MergeQueue {
   readonly #lanes = new Map<string, Lane>();
+  readonly #outcomes = new Map<string, MergeOutcome>();
 
   get isEmpty(): boolean {
     return this.#lanes.size === 0;
@@ -20,24 +34,41 @@ export class MergeQueue {
 
   add(holder: number, hint: Hint): void {
     const name = `${holder} ${hint.partition}`;
-    const lane = this.#lanes.get(name) ?? { holder, hints: new Map() };
-    lane.hints.set(requestIdText(hint.id), hint);
+    const lane = this.#lanes.get(name) ?? { holder, hints: new Map(), retries: new Map() };
+    const id = requestIdText(hint.id);
+    const isRetry = this.#outcomes.get(id) === 'skipped' && !lane.hints.has(id);
+    (isRetry || lane.retries.has(id) ? lane.retries : lane.hints).set(id, hint);
     this.#lanes.set(name, lane);
   }
 
   /** Passes hints to `merge` for as long as `hasTime` returns true, but at least one. */
   drain(merge: (holder: number, hint: Hint) => void, hasTime: () => boolean): void {
     for (const [name, lane] of this.#lanes) {
-      const [id, hint] = lane.hints.entries().next().value as [string, Hint];
-      lane.hints.delete(id);
+      const hints = lane.retries.size > 0 ? lane.retries : lane.hints;
+      const [id, hint] = hints.entries().next().value as [string, Hint];
+      hints.delete(id);
       this.#lanes.delete(name);
-      if (lane.hints.size > 0) this.#lanes.set(name, lane);
+      if (lane.hints.size + lane.retries.size > 0) this.#lanes.set(name, lane);
       merge(lane.holder, hint);
       if (!hasTime()) return;
     }
   }
 
+  outcomeOf({ id }: Hint): MergeOutcome | undefined {
+    return this.#outcomes.get(requestIdText(id));
+  }
+
+  setOutcome({ id }: Hint, outcome: MergeOutcome): void {
+    if (this.#outcomes.size >= MAX_OUTCOMES) this.forgetOutcomes();
+    this.#outcomes.set(requestIdText(id), outcome);
+  }
+
+  forgetOutcomes(): void {
+    if (this.#outcomes.size > 0) this.#outcomes.clear();
+  }
+
   clear(): void {
+    this.forgetOutcomes();
     this.#lanes.clear();
   }
 }
