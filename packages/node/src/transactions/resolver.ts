@@ -8,7 +8,7 @@
  * 3. A lock whose primary does not answer is dropped. An intent never is: its keys are in doubt instead.
  */
 import { groupBy } from '@torc/base/group-by';
-import type { TransactionLocks } from '@torc/cluster/transactions/lock-table';
+import type { SlotLock, TransactionLocks } from '@torc/cluster/transactions/lock-table';
 import type { CommitRecord } from '@torc/cluster/transactions/messages';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
@@ -21,6 +21,9 @@ import type { StoredRecord, StoredRecords } from './stored-records.ts';
 /** The times without news of a transaction after which its primary is asked, and after which it counts as silent. */
 const ASK_AFTER_MS = 100;
 const SILENT_AFTER_MS = 1000;
+
+/** A transaction that delays nobody is asked about later. Polling a hot key's whole queue would slow its leader. */
+const UNAWAITED_SLOWDOWN = 10;
 
 export interface ResolverDeps {
   readonly node: NodeParts;
@@ -73,7 +76,8 @@ export class Resolver {
     for (const held of table.transactions) {
       const { locks, silentMs, transaction } = held;
       // Counted in checks, so that a stall of this node does not count.
-      held.silentMs += CHECK_INTERVAL_MS;
+      const isUrgent = silentMs === 0 || silentMs >= ASK_AFTER_MS || [...locks].some(mayDelayOthers);
+      held.silentMs += isUrgent ? CHECK_INTERVAL_MS : CHECK_INTERVAL_MS / UNAWAITED_SLOWDOWN;
       if (ports.probe.planted('nobody-asks') && [...locks].some(({ written }) => written !== undefined)) continue;
       if (silentMs >= ASK_AFTER_MS && !this.#asked.has(transaction.id))
         void runInBackground(ports.clock, this.#ask(held));
@@ -132,4 +136,8 @@ export class Resolver {
     const isLoaded = !node.recordStore.slotLocks.unloaded.has(record.partition);
     return isLoaded && records.find(record.slot, record.content.transaction.id) === record;
   }
+}
+
+function mayDelayOthers({ queue, written }: SlotLock): boolean {
+  return written !== undefined || !queue.isEmpty;
 }
