@@ -73,10 +73,13 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     await sendCommands(port, ...arrayOf(ACCOUNTS, (account) => ['SET', keysOf(account)[0], String(TOTAL)]));
 
     // The node to kill leads database 1, which takes several batches. The clients use another one.
-    const { databases } = JSON.parse((await place.sh('torc db --json', port)).text) as {
-      databases: { leader: string }[];
-    };
-    const victim = source.node(Number(databases[1]?.leader.slice(1)));
+    let leader = '';
+    await until('database 1 is not between two leaders', 60_000, async () => {
+      const { text } = await place.sh('torc db --json', port);
+      leader = (JSON.parse(text) as { databases: { leader: string | null }[] }).databases[1]?.leader ?? '';
+      return leader !== '';
+    });
+    const victim = source.node(Number(leader.slice(1)));
     const entry = source.ports.find((one) => one !== victim.port) ?? 0;
     const load = new Transfers(entry);
     await until('every account has transfers', 60_000, async () => load.counts.every((count) => count > 5));
