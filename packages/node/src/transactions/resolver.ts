@@ -22,7 +22,7 @@ import type { StoredRecord, StoredRecords } from './stored-records.ts';
 const ASK_AFTER_MS = 100;
 const SILENT_AFTER_MS = 1000;
 
-/** A transaction that delays nobody is asked about later. Polling a hot key's whole queue would slow its leader. */
+/** A transaction that blocks no command is polled later. Polling a hot key's whole queue would slow its leader. */
 const UNAWAITED_SLOWDOWN = 10;
 
 export interface ResolverDeps {

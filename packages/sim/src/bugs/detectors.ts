@@ -571,7 +571,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
     run: runTransactionUpgradeWorkload,
   },
   'routed-requests-unlimited': overloading({ ...WRITE_OVERLOAD, cutMs: 2500 }),
-  'aborted-acquires-pile-up': overloading(HOT_KEY_OVERLOAD),
+  'aborted-acquires-pile-up': overloading({ ...HOT_KEY_OVERLOAD, connections: 900 }),
   'resolve-ranks-now': acrossSlots('a later hint arrives after the intent'),
   'hint-leaves-write': acrossSlots('a later hint meets an intent'),
   'old-hint-cancels': acrossSlots('an earlier hint meets an intent'),
