@@ -14,7 +14,7 @@ import type { Command } from '../command.ts';
 import { errorReplyOfException } from '../errors.ts';
 import { runNestedCommand } from '../run-command.ts';
 
-/** After this many restarts for missing records, a command moves to where it can wait for them. */
+/** Maximum restarts for missing records before a command becomes a long run, or a script moves to a worker. */
 export const MAX_RESTARTS = 16;
 
 /** The work that a trial may do without finding a missing record. A command is one unit. */

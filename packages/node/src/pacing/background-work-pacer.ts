@@ -265,7 +265,7 @@ export class BackgroundWorkPacer {
     if (lane.waiting.length > 0) this.#clock.onTurnEnd(() => this.#next(lane));
   }
 
-  /** Ends a wait, and grants the minimum share of the time by which it has outlasted the pause. */
+  /** Compensates catch-up for a late slice: its minimum share of the delay is granted as extra slices. */
   #grantExtraSlices(lane: Lane, nowMs: number): void {
     const overdueMs = Math.min(nowMs - Math.max(lane.restEndMs, lane.waitingSinceMs), LATENCY_WINDOW_MS);
     lane.waitingSinceMs = lane.waiting.length > 0 ? nowMs : Number.POSITIVE_INFINITY;

@@ -31,7 +31,7 @@ export class AcquiredPages {
   readonly id: CollectionId;
   /** The size of the fetched pages with their addresses. A copy takes at least that much in an intent. */
   sizeBytes = 0;
-  /** Whether the command will read all pages, to store them in one slot. */
+  /** Whether the command copies the whole collection into one slot, as RENAME and COPY do. */
   willBeCopied = false;
   /** The pages that the command has missed since the last fetch. */
   readonly missed: Set<number> = new Set();

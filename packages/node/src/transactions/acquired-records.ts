@@ -38,7 +38,7 @@ import { type ExtraPages, PageFetch, type WantedPages } from './page-fetch.ts';
 /** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */
 export const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
 
-/** Wrong guesses lock keys in vain, so their number is limited by that of the keys in real use. */
+/** Limits speculative locks in proportion to the number of keys that the command has actually used. */
 const FREE_GUESSES = 64;
 const GUESSES_PER_KEY = 16;
 const MAX_GUESSED_KEY_BYTES = 1024;

@@ -23,7 +23,7 @@ export class PageFetch {
   readonly #requested = new Map<AcquiredPages, number>();
   #isFirstRound = true;
 
-  /** `collections` are in the order of their first misses. */
+  /** `collections` is ordered by when the run first missed a page of each collection. */
   constructor(collections: Iterable<AcquiredPages>, slotOf: (pages: AcquiredPages) => SlotId) {
     this.#slotOf = slotOf;
     this.#queue = [...collections];

@@ -46,7 +46,7 @@ export interface SendOptions {
   readonly level?: Level;
   /** Contains each routed request and its first slot while it is in progress. */
   readonly pending?: Map<RoutedRequest, SlotId>;
-  /** Once it returns true, the unsent steps end with `lock-ended`. */
+  /** Checked before each slice. After a cancellation, unsent steps get the response `lock-ended`. */
   isCancelled?(): boolean;
   /** Called if a request has to wait for a leader. */
   onHeld?(slot: SlotId): void;
