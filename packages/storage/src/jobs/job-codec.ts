@@ -2,7 +2,7 @@
  * The messages between the engine and its worker. They are ASCII JSON with keys in hexadecimal, which is readable in
  * traces and fast enough for a few jobs a minute.
  */
-import { asciiBytes } from '@torc/base/bytes';
+import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { decodeHex, encodeHex } from '@torc/base/hex';
 import type { DamagedBlock } from '../inspect/table-check.ts';
 import type { KeyHashSeed } from '../key-hash.ts';
@@ -164,9 +164,7 @@ export function encodeJob(job: unknown): Uint8Array {
 }
 
 export function decodeJob<T>(bytes: Uint8Array): T {
-  let text = '';
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return JSON.parse(text, (_, value: unknown) => (isHex(value) ? decodeHex(value.hex) : value)) as T;
+  return JSON.parse(latin1Text(bytes), (_, value: unknown) => (isHex(value) ? decodeHex(value.hex) : value)) as T;
 }
 
 function isHex(value: unknown): value is { readonly hex: string } {
