@@ -100,7 +100,7 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   lateCount = 0;
   /** Whether the current leader has reported the request as running. */
   hasLeaderReported = false;
-  /** The number of successive leaders that have done so. */
+  /** The number of successive leaders that have reported it as running. */
   reportingLeaderCount = 0;
   /**
    * Set once the request has been sent to a leader that may have executed it. It is this node's hybrid logical clock

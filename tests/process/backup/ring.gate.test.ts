@@ -74,7 +74,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
 
     // The node to kill leads database 1, which takes several batches. The clients use another one.
     let leader = '';
-    await until('database 1 is not between two leaders', 60_000, async () => {
+    await until('database 1 has a leader', 60_000, async () => {
       const { text } = await place.sh('torc db --json', port);
       leader = (JSON.parse(text) as { databases: { leader: string | null }[] }).databases[1]?.leader ?? '';
       return leader !== '';

@@ -1,10 +1,10 @@
-/** Tests that the transactions in a hot key's queue leave its leader's time to the one that holds the key. */
+/** Tests that status requests for the transactions queued on a hot key do not slow the one that holds the key. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { stepsOf, TransactionRing } from '@torc/sim/workloads/transaction-ring';
 import { incrementAll } from '@torc/sim/workloads/transaction-scenarios';
 
-it('the status of a transaction that delays nobody is requested only twice a second', async (t) => {
+it('the status of a transaction that blocks no command is requested only twice a second', async (t) => {
   const ring = await new TransactionRing(1, []).start();
   const { x, y, z } = ring.keys;
   ring.hold('prepare', y);

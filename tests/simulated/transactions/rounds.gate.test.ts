@@ -45,7 +45,7 @@ async function totalOf(ring: SimRing, field: RegExp): Promise<number> {
 for (const [place, always] of Object.entries(PLACES)) {
   const maxRounds = place === 'in a worker' ? 34 : 7;
 
-  test(`a script ${place} fetches the keys of a set together, also if it fails on an absent key`, async (t) => {
+  test(`a script ${place} fetches the keys of a set together, even if it fails on an absent key`, async (t) => {
     const { ring, pipeline, expect } = await start(t, { always });
     const keys = names(60);
     await pipeline(`MSET ${keys.join(' 2 ')} 2`, `SADD tag ${keys.join(' ')}`);
@@ -92,7 +92,7 @@ test('a wrong guess of a key that a long script has locked does not fail the com
   await pipeline('SCRIPT KILL');
 });
 
-test('the ends of a queue arrive with its lock', async (t) => {
+test('the first and last pages of a list arrive with its lock', async (t) => {
   const { pipeline, expect } = await start(t);
   await pipeline(`RPUSH from ${names(500).join(' ')}`, `RPUSH to ${names(500).join(' ')}`);
   await expect('LMOVE from to LEFT RIGHT', 'k0', 1);

@@ -45,7 +45,7 @@ function recordSizes(...members: readonly SimMember[]): number[] {
   return sizes;
 }
 
-test('a step takes one request for each leader and slice', async () => {
+test('each phase of a transaction takes one request per leader and slice', async () => {
   const ring = await startRing();
   const sizes = recordSizes(...ring.world.members);
   await increment(ring, 'a', 100);
@@ -83,7 +83,7 @@ test('a transaction outlasts its deadline while its slices are served', async ()
   assert.equal(ring.probe.counts.get('transaction: in doubt'), undefined);
 });
 
-test('attempts that get no further gain no time, and release only the slots that they have asked', async () => {
+test('attempts without progress do not extend the deadline, and release only the slots they contacted', async () => {
   const ring = await startRing({ always: ['short-slices'] });
   const counts = { acquire: 0, resolve: 0 };
   for (const member of ring.world.members) {

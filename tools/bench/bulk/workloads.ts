@@ -19,7 +19,7 @@ export interface Round {
 export interface Workload {
   /** The set to which the bystander writes. */
   readonly sharedSet?: (round: Round) => string;
-  /** Is not measured. */
+  /** Runs before the measurement starts. */
   readonly prepare?: (round: Round) => Promise<void>;
   /** Resolves to the number of keys, jobs or calls. */
   readonly run: (round: Round) => Promise<number>;
@@ -61,7 +61,7 @@ export const WORKLOADS: Readonly<Record<(typeof BULK_ROWS)[number], Workload>> =
     async run(round) {
       const [queues, calls] = [names('queue:', 30, round), Math.ceil(round.seconds)];
       const work = async (worker: number): Promise<void> => {
-        // Real workers do not time out in the same turn, in which they would share their messages.
+        // Stagger the workers. If all timed out in the same turn, they would share messages, unlike real workers.
         await sleep((worker * 1000) / WORKERS);
         using client = await RawRespClient.connect(round.port);
         for (let call = 0; call < calls; call += 1) await send(client, [['BRPOP', ...queues, '1']]);

@@ -188,8 +188,8 @@ export const FEATURE_REPLICATION_CHANGES = 'replication-changes';
 export const FEATURE_TRANSACTIONS = 'transactions';
 
 /**
- * Feature: all additions of release 0.5, for the same reason. The node accepts `assume-roles`, batches of transaction
- * steps, a list of pages in an `acquire`, and version 3 of the record of uses.
+ * Feature: all additions of release 0.5, which share one name because the number of features is limited. The node
+ * accepts `assume-roles`, batches of transaction steps, page lists in an `acquire`, and version 3 of the usage record.
  */
 export const FEATURE_RELEASE_0_5 = 'roles';
 

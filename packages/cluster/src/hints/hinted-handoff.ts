@@ -85,7 +85,7 @@ class HintQueue {
   sentSerial = 0;
   /** The time at which unconfirmed hints are resent. */
   resendAtMs: number = Number.POSITIVE_INFINITY;
-  /** The number of hints confirmed since the last timeout, or `Infinity` if this leader has had no timeout. */
+  /** The number of hints confirmed since the last timeout, or `Infinity` if none has occurred with this leader. */
   confirmedCount: number = Number.POSITIVE_INFINITY;
   /** The highest sequence number among them. The leader has skipped the open hints below it. */
   confirmedSerial = 0;

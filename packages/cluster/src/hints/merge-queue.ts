@@ -8,11 +8,11 @@ import type { Term } from '../replication/term.ts';
 
 /**
  * Why a hint added no log entry: it could not be merged yet, or in this term the leader already had its write or a
- * newer one. The request log lacks such hints, so the copy of each holder would otherwise be merged again.
+ * newer one. Such hints are not in the request log, so each holder's copy would otherwise be merged again.
  */
 type MergeOutcome = 'skipped' | Term;
 
-/** The windows of several holders. Forgetting an outcome only costs time. */
+/** Enough for the send windows of several holders. A forgotten outcome only causes a redundant merge. */
 const MAX_OUTCOMES = 8192;
 
 /** Never empty. */

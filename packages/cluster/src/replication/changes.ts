@@ -154,7 +154,7 @@ export interface ReplicaStore {
    * reports their progress to the protocol by calling `Leadership.durable`.
    */
   readonly batch: number;
-  /** Whether a command is running, so that the records may have changes whose log entry is still to come. */
+  /** Whether a command is running, so the records may have changes that are not in a log entry yet. */
   readonly isMidCommand: boolean;
   /**
    * Applies changes. The log position `at` is stored with them, so that the list of recently changed keys can be
@@ -163,7 +163,7 @@ export interface ReplicaStore {
   put(partition: number, changes: EncodedRecordChanges, at: LogPosition): void;
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
   putAll(entries: PackedLogEntries, positionIn: (partition: number) => LogPosition): void;
-  /** Call when a follower with arbitrary records begins to receive entries. */
+  /** Call when a follower begins to receive a full copy, because it may lack the base of any patch. */
   resetPatchBases(): void;
   /**
    * Returns the changes that a command has just made, with a complete record in place of each patch, unless an earlier

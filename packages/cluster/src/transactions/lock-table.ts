@@ -94,7 +94,7 @@ export interface SlotLock {
 export interface TransactionLocks {
   readonly transaction: TransactionInfo;
   readonly locks: Set<SlotLock>;
-  /** The time without news of the transaction. The caller advances it, and the end of an intent resets it. */
+  /** The time since the transaction was last heard from. The caller advances it, and resolving an intent resets it. */
   silentMs: number;
 }
 

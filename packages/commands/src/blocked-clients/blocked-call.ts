@@ -35,7 +35,7 @@ import {
 const MAX_KEYS = 1024;
 const MAX_ARGUMENT_BYTES: number = 1024 * 1024;
 
-/** The number of keys that a pop across slots checks together. A busy client rarely needs more than the first. */
+/** Batch sizes for the key checks of a pop across slots. A busy client rarely needs more than the first batch. */
 const CHECKED_KEYS = { first: 4, later: 64 };
 
 const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and ${MAX_ARGUMENT_BYTES} bytes of arguments`;

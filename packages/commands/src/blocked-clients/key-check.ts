@@ -1,6 +1,6 @@
 /**
- * Asks a key's leader whether the key exists, which spares a blocking pop its attempts on empty keys. A check takes
- * nothing, so many can be in progress, and those of one turn share a message to each leader.
+ * Asks a key's leader whether the key exists, so that a blocking pop can skip empty keys. A check removes no element,
+ * so many can run concurrently, and those of one turn share a message to each leader.
  */
 import { RoutedRequestWithCallback, type RequestOutcome } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
@@ -11,7 +11,7 @@ import { elementsOf, firstLineOf, isError } from '../routing/reply-parsing.ts';
 import { encodeForwardedCommand } from '../routing/wire-format.ts';
 import type { Session } from '../session.ts';
 
-/** `onResult` may be called at once. If the check fails, the key may exist, and its attempt reports the error. */
+/** `onResult` may be called synchronously. A failed check yields true, so that the pop itself reports the error. */
 export function checkKeyAtLeader(
   { node, ringHost }: Call,
   { writeLevel }: Session,

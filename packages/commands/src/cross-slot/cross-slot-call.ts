@@ -212,7 +212,7 @@ class ScriptCallCounter {
     this.#made = 0;
   }
 
-  /** Returns a function that restarts from the current call. */
+  /** Returns a function that rewinds the count to its current value. */
   savepoint(): () => void {
     const made = this.#made;
     return () => (this.#made = made);

@@ -1,6 +1,6 @@
 /**
  * Lets a script across slots continue past a missing record, so that its other missing records are fetched in the same
- * round. From that point the run is a *trial*, and its commands get made-up replies.
+ * round. From that point the run is a *trial*, and its commands may get made-up replies.
  *
  * 1. A trial always ends with `RECORDS_MISSING`, whether the script returns or fails. Its writes, messages and reply
  *    are dropped, and its commands are neither counted nor logged.
@@ -23,7 +23,7 @@ const CHECKPOINT_UNITS = 16;
 
 /**
  * At first, missing keys count as absent. A script that needs more fetches than this probably loops over keys, and may
- * fail on an absent one. A command then gets the last real reply to a command of the same name.
+ * fail on an absent one. A command then gets a *sample*: the last real reply to a command of the same name.
  */
 const FETCHES_WITHOUT_SAMPLES = 3;
 const MAX_SAMPLE_BYTES: number = 64 * 1024;

@@ -176,7 +176,7 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
   } else notifyKeyspaceEvent(call, 'copy_to', to.arg, to.db);
 }
 
-/** Lets a command across slots check the stored size first, unless its transaction has changed the collection. */
+/** Across slots, checks early that the stored collection fits an intent, unless the transaction has changed it. */
 function announceCopy(call: Call, { head }: Collection, { arg, db }: Place): void {
   const { crossSlot } = call.origin;
   if (crossSlot === undefined || head.identity === undefined) return;

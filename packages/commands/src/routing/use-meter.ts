@@ -1,6 +1,6 @@
 /**
  * Measures one `slower` use (`multi-slot-use.ts`): which keys it locks, and how near it would come to the limits of a
- * command across slots. Sizes are measured only while they can still decide about sharding.
+ * command across slots. Sizes are measured only while they can still affect automatic sharding.
  */
 import type { Collection } from '@torc/collections/collection';
 import { PagedString } from '@torc/collections/types/paged-string';
@@ -17,7 +17,7 @@ export class UseMeter {
   readonly #record: MultiSlotUsageRecord;
   readonly #db: number;
   readonly #weight: number;
-  /** Stops growing when the use has too many keys anyway. */
+  /** Stops growing once it exceeds `MAX_PEAKS.keys`. */
   readonly #keyIds = new Set<number>();
   #inputBytes = 0;
 

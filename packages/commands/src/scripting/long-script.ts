@@ -18,7 +18,7 @@ import { tryInSlices } from './sliced-run.ts';
  */
 const WAITS_BEFORE_TRIAL = 32;
 
-/** The main thread cannot count the steps of a worker. Published in `docs/reference/limits.md`. */
+/** A time limit, because the main thread cannot count a worker's steps. Published in `docs/reference/limits.md`. */
 const MAX_WORKER_TRIAL_MS = 1000;
 
 /**

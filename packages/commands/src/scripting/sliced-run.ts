@@ -50,7 +50,7 @@ export async function tryInSlices(run: LongRunningCommandContext, script: Resolv
     const isLimit = error instanceof ResourceLimitError;
     if (isLimit && error.limit !== 'depth' && error.limit !== 'memory') throw scriptLimitExceededError(error.message);
     if (!isLimit && error !== NEEDS_WORKER) throw error;
-    // If a trial has become too long, the real run may still fit.
+    // If only a trial has hit the limit, fetch and retry: the real run may not need a worker.
     call.origin.crossSlot?.requireRequested();
     node.probe.reached('script: gave up slices');
     return false;

@@ -16,7 +16,7 @@ import { clampToSafeInteger } from '../values/int64.ts';
 import { DeduplicatingReplyWriter } from './deduplicating-reply-writer.ts';
 import { lookUpSet, newSet } from './set-access.ts';
 
-/** Across slots, a walk continues past this many probes of missing pages, so that these are fetched together. */
+/** Across slots, a walk continues past up to this many probes of missing pages, which are then fetched together. */
 const MAX_MISSED_PROBES = 65_536;
 const MISSES_PER_MEMBER = 8;
 

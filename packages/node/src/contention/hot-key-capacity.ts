@@ -1,4 +1,4 @@
-/** How many commands across slots one key sustains. */
+/** The throughput of commands across slots that share one key. */
 
 /**
  * The measured capacity for commands that cross slots and all write one key, in each layout: the scripts of the job

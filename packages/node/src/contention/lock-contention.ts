@@ -7,7 +7,7 @@ import { latin1Bytes } from '@torc/base/bytes';
 import { BusiestKey, MINUTE_MS } from './busiest-key.ts';
 import { MAX_KEY_UTILIZATION } from './hot-key-capacity.ts';
 
-/** Twice the limit for automatic sharding, so that an unchanged load causes no warning after it. */
+/** Twice the threshold for automatic sharding, so that the same load causes no warning once it is sharded. */
 const CONTENDED_MS = 2 * MAX_KEY_UTILIZATION * MINUTE_MS;
 
 /** A lock counts for at most this long, so that a few large commands or a failover do not look like contention. */
@@ -23,7 +23,7 @@ export interface ContendedKey {
   readonly prefix: string | null;
 }
 
-/** Each database's minute starts with its first lock after the previous one. */
+/** A database's measurement window. It starts when the first lock is reported after the previous window. */
 interface Minute {
   readonly endMs: number;
   readonly busiest: BusiestKey;

@@ -75,7 +75,7 @@ export class MultiSlotUsageRecord {
   onChange: () => void = () => {};
   /** False while a member's release cannot read counts, so that this node could still return to that release. */
   maySaveCounts: () => boolean = () => true;
-  /** The same for daily peaks. */
+  /** Like `maySaveCounts`, for daily peaks. */
   maySaveDailyPeaks: () => boolean = () => true;
   /** False while a member's release cannot run commands across slots. */
   allRunTransactions: () => boolean = () => true;

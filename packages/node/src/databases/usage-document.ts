@@ -44,7 +44,7 @@ export interface MultiSlotUsageEntry {
   readonly kind: MultiSlotUsageEntryKind;
   /** Wall-clock time, in ms since 1970. */
   readonly atMs: number;
-  /** Printable ASCII, at most `MAX_EXAMPLE_COMMAND_CHARS` long. A use in a main entry, or a peak's key prefix. */
+  /** An example use in a main entry, or a peak's key prefix. Printable ASCII, up to `MAX_EXAMPLE_COMMAND_CHARS`. */
   readonly example: string;
   /** Absent in a main entry. */
   readonly group?: UsageGroup;

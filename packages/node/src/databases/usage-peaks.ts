@@ -12,7 +12,7 @@ import { DAY_MS, dayOf, isDailyPeak, type MultiSlotUsageEntry, PEAK_DAYS } from 
 /** A use is far below a limit of commands across slots if it could grow by this factor. */
 const SIZE_HEADROOM = 16;
 
-/** After the day's first excess, one use in this many is measured. It is prime, because programs run in cycles. */
+/** Sampling interval once a maximum has been exceeded that day. It is prime, to avoid aliasing with periodic uses. */
 const SAMPLING_INTERVAL = 31;
 
 /** The field names are public. */
@@ -69,7 +69,10 @@ function highestPeaks(entries: readonly MultiSlotUsageEntry[]): Peaks {
   };
 }
 
-/** `next` has the wall time. The peaks of one day since one clearing share a time, so a merge keeps the highest. */
+/**
+ * `next.atMs` must be the wall-clock time. All peaks of one day since the last clearing get the same timestamp, so that
+ * a merge keeps the highest.
+ */
 export function dailyPeakEntries(peaks: Peaks, next: MultiSlotUsageEntry, clearedMs: number): MultiSlotUsageEntry[] {
   const entry = { ...next, atMs: Math.max(dayOf(next.atMs) * DAY_MS, clearedMs + 1) };
   return [
@@ -80,7 +83,10 @@ export function dailyPeakEntries(peaks: Peaks, next: MultiSlotUsageEntry, cleare
   ];
 }
 
-/** The same in version 2, with a newly dated `next`. Release 0.4 decides by `most-uses`, which gets the key's rate. */
+/**
+ * Like `dailyPeakEntries`, in version 2. `next` must be dated after the existing entries. Release 0.4 decides by
+ * `most-uses`, so that entry gets the rate of the busiest key.
+ */
 export function undatedPeakEntries(peaks: Peaks, next: MultiSlotUsageEntry, clearedMs: number): MultiSlotUsageEntry[] {
   const entry = { ...next, atMs: clearedMs + 1 };
   return [
@@ -125,7 +131,7 @@ export class UsagePeakTally {
     return this.#useCount % SAMPLING_INTERVAL === 0 ? SAMPLING_INTERVAL : 0;
   }
 
-  /** Returns true if this key is the day's first excess. */
+  /** Returns true if this key is the first to exceed a maximum today. */
   addKey(key: KeyBytes, id: number, weight: number): boolean {
     const busiest = this.#busiest;
     busiest.add(key, weight, id);
@@ -133,7 +139,7 @@ export class UsagePeakTally {
     return this.#isFirstExcess(busiest.weight > MAX_PEAKS.perMinute);
   }
 
-  /** Returns true if this size is the day's first excess. */
+  /** Returns true if this size is the first to exceed a maximum today. */
   addSize(keys: number, bytes: number): boolean {
     const peaks = this.#peaks;
     peaks.keys = Math.max(peaks.keys, keys);

@@ -88,7 +88,7 @@ const MAX_HOPS = 3;
  */
 const EXTENSION_MS = 3000;
 
-/** Reports renew a command at this many successive leaders. Its own run may be what makes each of them fail. */
+/** Maximum successive leaders whose reports extend a command's deadline. The command may be causing their failures. */
 const MAX_REPORTING_LEADERS = 3;
 
 /** A long turn that ended this recently may still delay commands, because its writes have yet to be committed. */

@@ -1,8 +1,8 @@
 /**
  * The pages that a transaction has fetched from one collection, and the choice of those to fetch next.
  *
- * A miss repeats the command, so the read-ahead is proportional to the reads that are repeated. A scan thus needs a
- * logarithmic number of runs, and a lookup in a huge collection fetches little.
+ * Each miss restarts the command, so the read-ahead grows with the bytes that the abandoned run has read. A scan thus
+ * needs a logarithmic number of runs, and a lookup in a huge collection fetches little.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import type { Page } from '@torc/cluster/transactions/messages';
@@ -13,7 +13,7 @@ import { MAX_UNREQUESTED_BYTES, PAGE_ADDRESS_BYTES } from './grant.ts';
 import { LARGE_BYTES, MAX_SLOT_BYTES } from './limits.ts';
 import { PageTree } from './page-tree.ts';
 
-/** Reading this much costs about as much as a round. */
+/** Reading this much costs about as much as a round trip. */
 export const MIN_READ_AHEAD_BYTES: number = 32 * 1024;
 const READ_AHEAD_FACTOR = 4;
 const TYPICAL_PAGE_BYTES = 768;
@@ -99,8 +99,8 @@ export class AcquiredPages {
   }
 
   /**
-   * The `Wanted.collectionBytes` for a leader of release 0.4, which returns one page or all. The size doubles at the
-   * 1st, 2nd, 4th … fetch.
+   * The `Wanted.collectionBytes` for a leader of release 0.4, which returns one page or all. It is nonzero only at the
+   * 1st, 2nd, 4th … fetch, and grows with the number of misses.
    */
   get wholeBytes(): number {
     const misses = Number.isInteger(Math.log2(this.#fetchCount)) ? this.#fetchCount + this.missed.size - 1 : 0;

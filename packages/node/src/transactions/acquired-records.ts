@@ -5,7 +5,7 @@
  * 1. A run may continue past a miss, to find further ones. `requireRequested` then throws until the next `fetch`, so
  *    only a run that had all its records can end.
  * 2. Keys that only a trial has requested (*guesses*), and pages that were read ahead, do not count towards the
- *    command's limits. None is requested once the total has reached a limit.
+ *    command's limits. They are no longer requested once the total including them has reached a limit.
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
@@ -77,7 +77,7 @@ export class AcquiredRecords implements WriteSetSource {
   /** Whether the run has continued past a miss. Missing keys then appear absent, and nothing may have an effect. */
   isTrial = false;
   mayGuess = true;
-  /** The number of keys and pages that the next `fetch` is asked for. */
+  /** The number of keys and pages that have been missed since the last `fetch`. */
   missingCount = 0;
   /** The number of times that `request` has returned false. */
   keyMisses = 0;
@@ -106,7 +106,7 @@ export class AcquiredRecords implements WriteSetSource {
   readonly #written = new Set<string>();
   readonly #missing = new Map<SlotId, Missing>();
   readonly #missingPages = new Set<AcquiredPages>();
-  /** The number of acquired and missing keys, with the guesses. */
+  /** The number of acquired and missing keys, including guesses. */
   #keyCount = 0;
   #usedBytes = 0;
   #isAcquiringGuesses = false;
@@ -139,7 +139,7 @@ export class AcquiredRecords implements WriteSetSource {
     this.transaction.abort();
   }
 
-  /** Returns whether the key has been acquired. If not, the next `fetch` acquires it, unless it is a guess too many. */
+  /** Returns whether the key has been acquired. If not, the next `fetch` acquires it, unless it is a rejected guess. */
   request(key: EngineKey): boolean {
     const name = keyNameOf(key);
     const qualified = qualifiedName(key.bucket, name);

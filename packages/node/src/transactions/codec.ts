@@ -54,7 +54,7 @@ export interface BatchedStep extends AddressedRequest {
 export interface BatchResponse {
   /** A step without a response is returned to its sender. */
   readonly responses: readonly (TransactionResponse | undefined)[];
-  /** Whether the leader stopped at the size of a slice, so that it should get the returned steps again. */
+  /** Whether the leader stopped at `MAX_SLICE_BYTES`. The returned steps should then be resent to the same leader. */
   readonly isFull: boolean;
 }
 

@@ -97,7 +97,7 @@ function readOptionalPages(node: NodeParts, db: number, addresses: Iterable<Page
   return pages;
 }
 
-/** Queues are made of these types. Each level of their trees would otherwise cost a round while the key is locked. */
+/** Queues use these types. Without their end pages, each tree level would cost a round trip while the key is locked. */
 function isUsedAtEnds(value: Value | undefined): value is Value {
   return value?.type === LIST || value?.type === STREAM || value?.type === SORTED_SET;
 }
@@ -132,7 +132,7 @@ function readPage({ recordStore }: NodeParts, db: number, { collection, number }
   return { collection, number, content: recordStore.pages.read(db, collection, number, true)?.view() };
 }
 
-/** Serves rings with members of release 0.4. Returns no pages if they exceed `maxBytes`. */
+/** Used only while a member runs release 0.4. Returns no pages if they exceed `maxBytes`. */
 function readOtherPages(node: NodeParts, db: number, { collection, number }: PageAddress, maxBytes: number): Page[] {
   const owner = readPage(node, db, { collection, number: COLLECTION_OWNER_KEY_PAGE_NUMBER });
   if (owner.content === undefined) return [];

@@ -31,7 +31,7 @@ export const MAX_WAITERS = 32_768;
 /** A command with more data than this gets the long deadline, and counts as work memory. */
 export const LARGE_BYTES: number = 256 * 1024;
 
-/** Slices of steps keep a leader's turns short. With two, one is served while the other is being committed. */
+/** Small slices keep a leader's turns short. With two in flight, one is served while the other is being committed. */
 export const MAX_SLICE_STEPS = 256;
 export const MAX_SLICE_BYTES: number = 256 * 1024;
 export const MAX_SLICES_PER_LEADER = 2;

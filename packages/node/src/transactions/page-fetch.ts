@@ -13,7 +13,7 @@ const COLLECTIONS_PER_ROUND: number = ROUND_BYTES / MIN_READ_AHEAD_BYTES;
 
 export type WantedPages = Pick<Wanted, 'page' | 'optionalPages' | 'collectionBytes'>;
 
-/** What to request besides the required page. Release 0.4 understands no list. */
+/** The pages to request besides the required one. Release 0.4 does not support `listed`. */
 export type ExtraPages = 'listed' | 'whole-collection' | 'none';
 
 export class PageFetch {

@@ -11,8 +11,8 @@
  *    admission queue. A moving queue thus causes no timeout, and the waiters of a stuck key fail together.
  * 6. The age counts from the last wait for admission. Otherwise the whole backlog of one node would have precedence
  *    over the commands of other nodes, and over commands within one slot.
- * 7. The short deadline grows by twice the time until the furthest progress of a wide command, which allows for one
- *    more attempt. Attempts that get no further gain no time.
+ * 7. If a command needs several slices of steps, the short deadline is extended by twice the time that it took to reach
+ *    its furthest step, which allows for one more attempt. An attempt that gets no further does not extend it.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
@@ -84,7 +84,7 @@ export class PrimaryRun {
   readonly #ticket: AdmissionTicket;
   readonly #skipsKeyAdmission: boolean;
   readonly #pending = new Map<RoutedRequest, SlotId>();
-  /** All attempts share it, so that their releases share one limit on slices. */
+  /** Releases the locks of all attempts, so that one limit on slices in flight applies to them together. */
   readonly #release: SendToSlot;
   #stamp: number;
   #records: AcquiredRecords | undefined;
@@ -93,7 +93,7 @@ export class PrimaryRun {
   #beganMs: number;
   /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
   #waitingSinceMs: number | undefined;
-  /** The steps in served slices: of this attempt, and of the one that got furthest, at `#progressMs`. */
+  /** The steps served in this attempt, the maximum over all attempts, and the time of the last progress (rule 7). */
   #servedSteps = 0;
   #maxServedSteps = 0;
   #progressMs = -Infinity;

@@ -1,10 +1,10 @@
 /**
  * Sends the steps of transactions to the leaders of their slots, as forwarded commands.
  *
- * 1. The steps that a sender gets from one call stack are grouped by leader, and cut into slices. A leader has few
- *    slices at a time, so a wide transaction fills neither its turns nor this node's window of requests.
+ * 1. Steps that are added in one synchronous run are grouped by leader, and cut into slices. Few slices are in flight
+ *    to each leader, so a transaction on many slots fills neither the leader's turns nor this node's request window.
  * 2. A slice is one request, which is routed by its first slot. The receiver returns the steps that it cannot serve.
- *    They are queued by hash range, so that routing finds each leader, and a range without one delays no other.
+ *    They are queued by hash range, so that routing finds each leader, and a leaderless range delays no other.
  * 3. A member of release 0.4 gets one request for each step.
  */
 import type { Level } from '@torc/base/consistency-level';
@@ -40,7 +40,7 @@ import { refused } from './refusal.ts';
 const NO_ANSWER = refused('unavailable', 'the leader of one of the keys did not answer in time; nothing was written');
 
 export interface SendOptions {
-  /** Called for each request, so a slice's time can start when it is sent. Default: the short deadline. */
+  /** Called for each request, so a slice's timeout can start when it is sent. Default: the short deadline. */
   deadlineMs?(): number;
   /** Default: `quorum`. */
   readonly level?: Level;
@@ -150,7 +150,7 @@ class StepSender {
           ? await this.#request(lane, slice)
           : (await Promise.all(slice.map((step) => this.#request(lane, [step])))).flat();
       if (returned.length + unsent.length === 0) break;
-      // End the turn, in which this node answers its own requests, and the responses may abort the transaction.
+      // Yield, because this node answers its own requests within the turn, and a response may abort the transaction.
       await sleep(clock, 0);
       if (returned.length > 0) probe.reached('transaction: steps returned');
       this.#enqueueByRange(returned);
@@ -160,7 +160,7 @@ class StepSender {
     if (lane.sliceCount === 0) this.#lanes.delete(lane.name);
   }
 
-  /** Ends the steps whose database does not exist. */
+  /** Adds the hash range of each step, and fails the steps whose database does not exist. */
   #route(steps: readonly Step[]): RoutedStep[] {
     const routed: RoutedStep[] = [];
     for (const { slot, request, respond } of steps) {

@@ -36,7 +36,7 @@ test('a busy key is found among a hundred times as many writes of other keys', a
   assert.deepEqual(record.of(0).slower?.busiestKey, { perMinute: TOO_MANY, prefix: 'queue:*' });
 });
 
-test('after the first excess, a sample still estimates the rate of the busiest key', async () => {
+test('after the maximum is exceeded, sampling still estimates the rate of the busiest key', async () => {
   const { record, write } = open();
   await write(10 * TOO_MANY);
   assert.ok(Math.abs((record.of(0).slower?.busiestKey?.perMinute ?? 0) - 10 * TOO_MANY) < 50);

@@ -126,7 +126,7 @@ test('the latency caused by work on other nodes does not become the baseline whi
 });
 
 for (const method of ['slice', 'attempt']) {
-  test(`catch-up by ${method} keeps its minimum share while clients' turns take 100 ms`, async () => {
+  test(`catch-up that calls ${method}() keeps its minimum share while clients' turns take 100 ms`, async () => {
     const world = new World();
     const { clock, pacer } = world;
     const work = (): void => clock.compute(BACKGROUND_SLICE_MS);

@@ -105,8 +105,8 @@ export class TransactionRing {
   }
 
   /**
-   * Returns a primary key, and two keys that share another leader. If that leader is cut from the followers of the
-   * second, it still reaches the primary and a majority for the first.
+   * Returns a primary key, and two keys that share another leader. If that leader is cut off from the followers of
+   * the second, it still reaches the primary and a majority for the first.
    */
   findBatchedKeys(): readonly [primary: string, first: string, second: string] {
     for (const second of KEY_NAMES) {

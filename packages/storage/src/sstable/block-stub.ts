@@ -7,7 +7,7 @@
  *     separator | 6 zeros | stub | length of the stub (u16) | CRC of the stub
  *
  * The zeros keep the separator's bucket and position. The CRC is seeded like that of the block, and so with the table's
- * random nonce. It tells a stub from the end of a client's key.
+ * random nonce. It distinguishes a stub from a client's key that ends in similar bytes.
  */
 import { readU16, readU32, writeU16, writeU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';

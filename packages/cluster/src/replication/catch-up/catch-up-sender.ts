@@ -148,7 +148,7 @@ export class CatchUpSender implements CatchUpDriver {
   advance(stream: OutgoingStream): void {
     const half = this.#context.options.messageBytes / 2;
     const { lagging } = stream;
-    // A command can force a sync, and so a flush. Its patches would not apply to records that already include them.
+    // A running command can force a sync, which calls this. Records sent now would already include its patches.
     if (lagging.length === 0 || this.#context.store.isMidCommand) return;
     if (stream.sizeBytes > half) this.#leader.sendAppend();
     const sent = (this.#unacknowledged.get(stream) ?? []).filter(({ number }) => number > stream.acked);
@@ -261,7 +261,10 @@ export class CatchUpSender implements CatchUpDriver {
     this.#beginFullCopy(stream, state, inPlace, inventory);
   }
 
-  /** Becomes false in time for a returning follower to replace a stalled one, before the leader would step down. */
+  /**
+   * Whether the other followers are still committing. It gives up halfway to the leader's step-down, so that a
+   * returning follower can replace a stalled one in time.
+   */
   #commitsAdvance(state: LeaderState): boolean {
     const { nowMs, options, timeouts } = this.#context;
     const waitedMs = nowMs - Math.max(state.waitingSinceMs, state.group?.advancedMs ?? 0);

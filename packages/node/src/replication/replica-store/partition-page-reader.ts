@@ -61,7 +61,7 @@ export class PartitionPageReader {
     try {
       let sizeBytes = 0;
       const { blocks, compressor } = this.#engine.parts;
-      // Each read on the thread pool takes a turn, and the turns of an overloaded node are long.
+      // Read ahead, because each read on the thread pool takes a turn, and an overloaded node's turns are long.
       const readAhead = new ScanBlockSource(blocks, compressor, { fillsCache: true });
       const cursor = snapshot.cursor(undefined, readAhead);
       for (const range of this.#ranges) {

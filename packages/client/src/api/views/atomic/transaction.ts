@@ -82,7 +82,7 @@ export async function runTransaction<T>(
   const outcome = await first.run(() => work(new Transaction(first)));
   const { read, rewritten } = first.draft.keyNames();
   if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
-    // Concurrent first attempts then queue at once, instead of each sending a commit that must fail.
+    // Mark the keys as busy, so that concurrent first attempts queue instead of sending commits that would conflict.
     const { leave } = calls.queues.join('error' in outcome ? [] : rewritten);
     const committed = await first.commit(outcome).finally(leave);
     if (committed !== undefined) return committed.result;
