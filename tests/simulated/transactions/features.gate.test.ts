@@ -46,6 +46,16 @@ test("a command waits for its node's undelivered hints in the slots that it uses
   assert.equal(await ring.replyOf(transaction), '2 11');
 });
 
+test('a script does not wait for undelivered hints in a slot that only its trial uses', async (t) => {
+  const { ring, x, y, z } = await start();
+  const client = ring.followerOf(y);
+  await ring.ask(client, `SET ${z}flag 1`);
+  t.mock.method(client.running.leaders.leadership?.hints ?? assert.fail(), 'deliver', () => {});
+  await ring.writeHint(y, '10');
+  const script = `return redis.call('GET', '${z}flag') or redis.call('GET', '${y}')`;
+  assert.equal(await ring.ask(client, ['EVAL', script, '2', x, z]), '1');
+});
+
 test('a command that waits for undelivered hints times out, although its attempts report progress', async () => {
   const { ring, world, x, y } = await start();
   const client = ring.followerOf(y);

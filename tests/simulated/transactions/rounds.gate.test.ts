@@ -92,6 +92,20 @@ test('a wrong guess of a key that a long script has locked does not fail the com
   await pipeline('SCRIPT KILL');
 });
 
+test('a wrong guess does not wait for admission to a contended key', async (t) => {
+  const { ring, pipeline, expect } = await start(t);
+  await pipeline('SET flag 1');
+  // The other commands have the same primary, and wait for the script's lock on `held`.
+  for (const command of [`EVAL "while true do end" 2 a held`, ...names(4).map((key) => `RENAME {a}${key} held`)]) {
+    ring.openSocket('n2', () => {}).receive(Buffer.from(`${command}\r\n`));
+    await ring.world.pass(100);
+  }
+  const beganMs = ring.world.scheduler.nowMs();
+  await expect(`EVAL "return redis.call('GET', 'flag') or redis.call('GET', 'held')" 2 {a}own b`, '1', 2);
+  assert.ok(ring.world.scheduler.nowMs() - beganMs < 100);
+  await pipeline('SCRIPT KILL');
+});
+
 test('the first and last pages of a list arrive with its lock', async (t) => {
   const { pipeline, expect } = await start(t);
   await pipeline(`RPUSH from ${names(500).join(' ')}`, `RPUSH to ${names(500).join(' ')}`);

@@ -64,6 +64,8 @@ export interface AcquiredRecordsDeps {
   reserve(bytes: number): void;
   /** Called before keys are locked. Throws `TRANSACTION_ABORTED` if the command must wait for its turn on one. */
   admitKeys(slot: SlotId, names: readonly string[]): void;
+  /** Whether locking the key would make the command wait for admission, or for its sender's undelivered hints. */
+  wouldWaitFor(slot: SlotId, name: string): boolean;
 }
 
 export class AcquiredRecords implements WriteSetSource {
@@ -150,7 +152,8 @@ export class AcquiredRecords implements WriteSetSource {
     this.#node.recordStore.requireSizes(name.length, 0);
     this.keyMisses += 1;
     const slot = this.slotAt(key.bucket, key.position);
-    if (this.#missing.get(slot)?.keys.has(name) === true || (this.isTrial && !this.#allowsGuess(key))) return false;
+    if (this.#missing.get(slot)?.keys.has(name) === true) return false;
+    if (this.isTrial && !this.#allowsGuess(key, slot, name)) return false;
     this.#keyCount += 1;
     if (this.isTrial) this.#guesses.add(qualified);
     else this.#useKey(name);
@@ -242,15 +245,16 @@ export class AcquiredRecords implements WriteSetSource {
     }
   }
 
-  /** A guess in a slot without a leader would make the command wait for a key that it may not need. */
-  #allowsGuess(key: EngineKey): boolean {
+  /** A guess must not make the command wait for a leader, admission or hints, because it may not need the key. */
+  #allowsGuess(key: EngineKey, slot: SlotId, name: string): boolean {
     const { size } = this.#guesses;
     return (
       this.mayGuess &&
       size < FREE_GUESSES + GUESSES_PER_KEY * (this.#keyCount - size) &&
       this.#keyCount < MAX_TRANSACTION_KEYS &&
       key.end - key.start <= MAX_GUESSED_KEY_BYTES &&
-      this.#node.waits.link?.leaderOf([key]) !== undefined
+      this.#node.waits.link?.leaderOf([key]) !== undefined &&
+      !this.#deps.wouldWaitFor(slot, name)
     );
   }
 

@@ -102,12 +102,17 @@ export class AdmissionQueue {
 
   /** Takes a place on a key that the command has not declared. Returns false if it must enter again. */
   addKey(ticket: AdmissionTicket, key: string): boolean {
-    if (ticket.state !== 'admitted' || ticket.keys.has(key) || ticket.keys.size >= MAX_ADMITTED_KEYS) return true;
+    if (!needsPlace(ticket, key)) return true;
+    const hasRoom = this.hasRoomFor(ticket, key);
     ticket.keys.add(key);
+    if (hasRoom) this.#takePlace(ticket, key);
+    return hasRoom;
+  }
+
+  /** Whether `addKey` would succeed now. */
+  hasRoomFor(ticket: AdmissionTicket, key: string): boolean {
     const resource = this.#keys.get(key);
-    if (resource !== undefined && this.#blocks(resource, ticket)) return false;
-    this.#takePlace(ticket, key);
-    return true;
+    return resource === undefined || !needsPlace(ticket, key) || !this.#blocks(resource, ticket);
   }
 
   /** Sets the memory of a running command. Returns false if it must enter again. */
@@ -238,4 +243,8 @@ export class AdmissionQueue {
     this.waitingCount -= 1;
     return wait;
   }
+}
+
+function needsPlace({ keys, state }: AdmissionTicket, key: string): boolean {
+  return state === 'admitted' && !keys.has(key) && keys.size < MAX_ADMITTED_KEYS;
 }

@@ -319,6 +319,8 @@ export class PrimaryRun {
       listsPages: () => this.#deps.peers.knownFeatures.lacking(FEATURE_RELEASE_0_5).length === 0,
       reserve: (bytes) => this.#reserve(transaction, bytes),
       admitKeys: (slot, names) => this.#admitKeys(transaction, slot, names),
+      wouldWaitFor: (slot, name) =>
+        this.#isBehindHints(slot) || !this.#deps.admission.hasRoomFor(this.#ticket, admissionKey(slot, name)),
     };
     return (this.#records = new AcquiredRecords(deps, transaction, hasScripts));
   }
@@ -338,11 +340,14 @@ export class PrimaryRun {
     return (slot, step) => {
       if (step.type === 'resolve')
         return contacted.has(slot) ? this.#release(slot, step) : Promise.resolve({ type: 'ok' });
-      // The sender's earlier writes to this slot have not reached its leader yet.
-      if (this.request.hintedSlots?.some(([first, last]) => slot >= first && slot <= last) === true)
-        this.#end('behind');
+      if (this.#isBehindHints(slot)) this.#end('behind');
       return send(slot, step);
     };
+  }
+
+  /** Whether the sender's earlier writes to the slot have not reached its leader yet. */
+  #isBehindHints(slot: SlotId): boolean {
+    return this.request.hintedSlots?.some(([first, last]) => slot >= first && slot <= last) === true;
   }
 
   async #attempt(records: AcquiredRecords): Promise<void> {
