@@ -24,7 +24,7 @@ const CALM_MS = 700;
 export async function benchFailover(options: FailoverBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
-  const programs = await ringNodeCommands(dataRoot, mainFileOf(), options);
+  const programs = await ringNodeCommands(dataRoot, options.torc ?? mainFileOf(), options);
   const nodes = await Promise.all(programs.map((program) => startServer(program)));
   const ports = nodes.map(({ port }) => port);
   await runTransfers(ports, options.transfers);

@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- failover`. */
 import { defineCommand, flag, type OptionsOf } from '../../cli/command-line.ts';
 import { integer } from '../../cli/flag-parsers.ts';
-import { outputFlags, SHARDED_FLAG } from '../shared-flags.ts';
+import { outputFlags, SHARDED_FLAG, TORC_FLAG } from '../shared-flags.ts';
 
 export const FAILOVER_COMMAND = defineCommand({
   name: 'failover',
@@ -15,6 +15,7 @@ export const FAILOVER_COMMAND = defineCommand({
     clients: flag('--clients <n>', 'number of clients', integer(1, 1000), '12'),
     transfers: flag('--transfers <n>', 'commands across slots to run before the first kill', integer(0), '0'),
     sharded: SHARDED_FLAG,
+    torc: TORC_FLAG,
     ...outputFlags('failover'),
   },
 });

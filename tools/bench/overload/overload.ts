@@ -54,7 +54,7 @@ async function measureGrownCapacity(
   { add, grownCapacity, torc }: OverloadBenchOptions,
 ): Promise<number | undefined> {
   if (add === undefined || !grownCapacity) return undefined;
-  await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), mainFileOf(torc));
+  await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), torc ?? mainFileOf());
   const target = await ring.start(ringPlan.sharded, add);
   const scenario = new OverloadScenario(target, ringPlan);
   // The decision to shard depends on the commands that the ring has served.
@@ -85,7 +85,7 @@ async function runOnRing(
   plans: OverloadPlan[],
   { add = 0, torc }: OverloadBenchOptions,
 ): Promise<RunResult[]> {
-  await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), mainFileOf(torc));
+  await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), torc ?? mainFileOf());
   const scenario = new OverloadScenario(await ring.start(ringPlan.sharded, add), ringPlan);
   const capacityPerSecond = await scenario.measureCapacity();
   print(
