@@ -18,6 +18,12 @@ export const OVERLOAD_COMMAND = defineCommand({
     workloads: flag('--workload <list>', OVERLOAD_WORKLOADS.join(', '), subsetOf(OVERLOAD_WORKLOADS), 'writes'),
     factors: flag('--factor <list>', 'offered loads, as multiples of the capacity', listOf(decimal(1, 100)), '2'),
     seconds: flag('--seconds <n>', 'duration of each overload; 0 for only --restart and --add', integer(0, 3600), '60'),
+    warmSeconds: flag(
+      '--warm <s>',
+      'duration of the warm-up; cold code understates the capacity',
+      integer(1, 600),
+      '20',
+    ),
     connections: flag('--connections <n>', 'connections, spread over the nodes', integer(12, 20_000), '1000'),
     restart: optionalFlag(
       '--restart <node>',

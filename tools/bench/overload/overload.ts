@@ -51,7 +51,7 @@ export async function benchOverload(options: OverloadBenchOptions): Promise<void
 async function measureGrownCapacity(
   dataRoot: string,
   ringPlan: RingPlan,
-  { add, grownCapacity, torc }: OverloadBenchOptions,
+  { add, grownCapacity, torc, warmSeconds }: OverloadBenchOptions,
 ): Promise<number | undefined> {
   if (add === undefined || !grownCapacity) return undefined;
   await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), torc ?? mainFileOf());
@@ -61,7 +61,7 @@ async function measureGrownCapacity(
   await scenario.measureCapacity();
   const failure = await target.add(add);
   if (failure !== undefined) throw new Error(`adding a node failed: ${failure}`);
-  const capacityPerSecond = await scenario.measureCapacity();
+  const capacityPerSecond = await scenario.measureCapacity(1000 * warmSeconds);
   print(`\n${ringPlan.workload} after torc add: a capacity of ${capacityPerSecond.toFixed(0)} requests a second`);
   return capacityPerSecond;
 }
@@ -83,11 +83,11 @@ async function runOnRing(
   dataRoot: string,
   ringPlan: RingPlan,
   plans: OverloadPlan[],
-  { add = 0, torc }: OverloadBenchOptions,
+  { add = 0, torc, warmSeconds }: OverloadBenchOptions,
 ): Promise<RunResult[]> {
   await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), torc ?? mainFileOf());
   const scenario = new OverloadScenario(await ring.start(ringPlan.sharded, add), ringPlan);
-  const capacityPerSecond = await scenario.measureCapacity();
+  const capacityPerSecond = await scenario.measureCapacity(1000 * warmSeconds);
   print(
     `\n${ringPlan.workload} on ${ringText(ringPlan)}: a capacity of ${capacityPerSecond.toFixed(0)} requests a second`,
   );

@@ -55,7 +55,7 @@ export interface OverloadTarget extends LoadTarget {
 export interface LoadPlan {
   readonly workload: keyof typeof WORKLOADS;
   readonly connections: number;
-  /** The duration of the warm-up, and of the last phase. Each measurement of the capacity takes half as long. */
+  /** The duration of the last phase. Each measurement of the capacity takes half as long. */
   readonly measureMs: number;
 }
 
@@ -100,11 +100,11 @@ export class OverloadScenario {
   }
 
   /** Returns the best rate of several closed loops, in requests a second. */
-  async measureCapacity(): Promise<number> {
+  async measureCapacity(warmUpMs: number = this.#plan.measureMs): Promise<number> {
     const { connections, measureMs } = this.#plan;
     const load = new OpenLoopLoad(this.#target, this.#workload, connections);
     await this.#target.sleep(SETTLE_MS);
-    let best = servedPerSecond(await load.saturate(WARM_UP_CONCURRENCY, measureMs));
+    let best = servedPerSecond(await load.saturate(WARM_UP_CONCURRENCY, warmUpMs));
     for (const concurrency of CAPACITY_CONCURRENCIES) {
       // More than a second's worth of pending requests would be an overload already.
       if (concurrency <= best) best = Math.max(best, servedPerSecond(await load.saturate(concurrency, measureMs / 2)));
