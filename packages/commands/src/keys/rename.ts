@@ -176,7 +176,10 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
   } else notifyKeyspaceEvent(call, 'copy_to', to.arg, to.db);
 }
 
-/** Across slots, checks early that the stored collection fits an intent, unless the transaction has changed it. */
+/**
+ * In a command across slots, rejects a collection that is too large to copy before all its pages have been fetched.
+ * A collection that the transaction has changed is not checked here, because its stored size is outdated.
+ */
 function announceCopy(call: Call, { head }: Collection, { arg, db }: Place): void {
   const { crossSlot } = call.origin;
   if (crossSlot === undefined || head.identity === undefined) return;

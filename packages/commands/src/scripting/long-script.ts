@@ -18,7 +18,10 @@ import { tryInSlices } from './sliced-run.ts';
  */
 const WAITS_BEFORE_TRIAL = 32;
 
-/** A time limit, because the main thread cannot count a worker's steps. Published in `docs/reference/limits.md`. */
+/**
+ * Maximum duration of a trial run in a worker. The limit is a time, because the main thread cannot count the worker's
+ * Lua steps. Published in `docs/reference/limits.md`.
+ */
 const MAX_WORKER_TRIAL_MS = 1000;
 
 /**

@@ -44,7 +44,10 @@ export interface MultiSlotUsageEntry {
   readonly kind: MultiSlotUsageEntryKind;
   /** Wall-clock time, in ms since 1970. */
   readonly atMs: number;
-  /** An example use in a main entry, or a peak's key prefix. Printable ASCII, up to `MAX_EXAMPLE_COMMAND_CHARS`. */
+  /**
+   * In a main entry, an example command. In an entry for a peak, a key prefix. Printable ASCII, up to
+   * `MAX_EXAMPLE_COMMAND_CHARS`.
+   */
   readonly example: string;
   /** Absent in a main entry. */
   readonly group?: UsageGroup;

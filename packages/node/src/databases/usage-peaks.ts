@@ -12,7 +12,10 @@ import { DAY_MS, dayOf, isDailyPeak, type MultiSlotUsageEntry, PEAK_DAYS } from 
 /** A use is far below a limit of commands across slots if it could grow by this factor. */
 const SIZE_HEADROOM = 16;
 
-/** Sampling interval once a maximum has been exceeded that day. It is prime, to avoid aliasing with periodic uses. */
+/**
+ * Once a command has exceeded one of `MAX_PEAKS` today, only one command in this many is measured. The number is prime,
+ * so that a repeating sequence of commands is sampled evenly.
+ */
 const SAMPLING_INTERVAL = 31;
 
 /** The field names are public. */

@@ -107,7 +107,7 @@ export class Resolver {
     this.#asked.add(id);
     const response = await send(primary, { type: 'status', id });
     if (response.type === 'status' && (response.state === 'running' || response.state === 'busy')) {
-      // Not 0, because a check tests the value before it adds its interval.
+      // `check` compares `silentMs` before it increments it, so a reset to 0 would delay the next request by one check.
       held.silentMs = CHECK_INTERVAL_MS;
       for (const lock of held.locks) {
         if (response.state === 'busy' && lock.written === undefined) lock.queue.update('busy');

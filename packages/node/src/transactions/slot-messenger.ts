@@ -40,7 +40,7 @@ import { refused } from './refusal.ts';
 const NO_ANSWER = refused('unavailable', 'the leader of one of the keys did not answer in time; nothing was written');
 
 export interface SendOptions {
-  /** Called for each request, so a slice's timeout can start when it is sent. Default: the short deadline. */
+  /** Returns the deadline of a request that is about to be sent. Default: `DEADLINE_MS.short` from now. */
   deadlineMs?(): number;
   /** Default: `quorum`. */
   readonly level?: Level;

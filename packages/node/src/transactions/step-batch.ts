@@ -44,7 +44,7 @@ export class StepBatch {
   /** The indexes of the steps that are new, or whose wait has ended. */
   readonly #ready: number[];
   #waitingCount = 0;
-  /** The number of responses whose `ReplyCondition` is not met yet. */
+  /** The number of responses that still wait for a commit or a lease before they may be sent. */
   #unconfirmedCount = 0;
   #workBytes = 0;
   #mayWait = true;
