@@ -282,7 +282,8 @@ export class HintedHandoff {
   deliver(): void {
     if (this.#due.size > 0) this.#deliverDue();
     if (this.#unmerged.isEmpty) return this.#unmerged.forgetOutcomes();
-    this.#unmerged.drain((from, hint) => this.#merge(from, hint), this.#context.hasTimeToMerge);
+    const mergeNext = (): void => this.#unmerged.mergeNext((from, hint) => this.#merge(from, hint));
+    while (!this.#unmerged.isEmpty) if (!this.#context.attemptMerge(mergeNext)) break;
     this.#context.flushSoon();
   }
 
@@ -401,15 +402,16 @@ export class HintedHandoff {
   }
 
   #mergeSoon(from: number, hint: Hint): void {
-    if (this.#unmerged.isEmpty && this.#context.hasTimeToMerge()) this.#merge(from, hint);
-    else this.#unmerged.add(from, hint);
+    const isMerged = this.#unmerged.isEmpty && this.#context.attemptMerge(() => void this.#merge(from, hint));
+    if (!isMerged) this.#unmerged.add(from, hint);
   }
 
-  #merge(from: number, hint: Hint): void {
+  /** Returns false if the hint needed no access to the records, as when it is a duplicate. */
+  #merge(from: number, hint: Hint): boolean {
     const { store, replicas } = this.#context;
     const { partition, id } = hint;
     const role = replicas.get(partition)?.role;
-    if (role?.kind !== 'leader' || !role.state.serves || role.state.isHolding || role.state.isFrozen) return;
+    if (role?.kind !== 'leader' || !role.state.serves || role.state.isHolding || role.state.isFrozen) return false;
     const { state } = role;
     // Do not merge a hint that is older than the tombstone garbage-collection threshold. Such a hint has already been
     // delivered, and merging it again could resurrect a deleted key whose tombstone has been dropped.
@@ -417,7 +419,10 @@ export class HintedHandoff {
     const isIn = hint.stamp < horizon || state.replica.requests.find(id, 0).was === 'done';
     const isKnown = isIn || this.#unmerged.outcomeOf(hint) === state.term;
     const changes = isKnown ? 'had' : store.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
-    if (changes === 'loading') return this.#unmerged.setOutcome(hint, 'skipped');
+    if (changes === 'loading') {
+      this.#unmerged.setOutcome(hint, 'skipped');
+      return true;
+    }
     if (changes === 'had' && !isKnown) this.#unmerged.setOutcome(hint, state.term);
     if (!isIn) this.merged.set(from, (this.merged.get(from) ?? 0) + 1);
     // Choose the log index that must be committed before the hint is acknowledged. Normally it is the index of the
@@ -438,6 +443,7 @@ export class HintedHandoff {
     };
     if (this.#context.flaws.hintsTakenEarly) say();
     else this.#leader.wait(state, number, say);
+    return !isKnown;
   }
 
   #dropDelivered(partition: number, queue: HintQueue): void {

@@ -41,17 +41,19 @@ export class MergeQueue {
     this.#lanes.set(name, lane);
   }
 
-  /** Passes hints to `merge` for as long as `hasTime` returns true, but at least one. */
-  drain(merge: (holder: number, hint: Hint) => void, hasTime: () => boolean): void {
-    for (const [name, lane] of this.#lanes) {
-      const hints = lane.retries.size > 0 ? lane.retries : lane.hints;
-      const [id, hint] = hints.entries().next().value as [string, Hint];
-      hints.delete(id);
-      this.#lanes.delete(name);
-      if (lane.hints.size + lane.retries.size > 0) this.#lanes.set(name, lane);
-      merge(lane.holder, hint);
-      if (!hasTime()) return;
-    }
+  /**
+   * Passes the next hint to `merge`, which returns false if the hint needed no work. Its holder then keeps its turn,
+   * because duplicates would otherwise use up the holder's share.
+   */
+  mergeNext(merge: (holder: number, hint: Hint) => boolean): void {
+    const [name, lane] = this.#lanes.entries().next().value as [string, Lane];
+    const hints = lane.retries.size > 0 ? lane.retries : lane.hints;
+    const [id, hint] = hints.entries().next().value as [string, Hint];
+    hints.delete(id);
+    const hasMore = lane.hints.size + lane.retries.size > 0;
+    if (!merge(lane.holder, hint) && hasMore) return;
+    this.#lanes.delete(name);
+    if (hasMore) this.#lanes.set(name, lane);
   }
 
   outcomeOf({ id }: Hint): MergeOutcome | undefined {

@@ -107,8 +107,8 @@ export interface ReplicationProtocolDeps {
   readonly wake?: () => void;
   /** Asks for another `flush` in the next event-loop turn. Without it, catch-up continues on the next tick. */
   readonly flushSoon?: () => void;
-  /** Whether another hint may be merged in this event-loop turn. If not, `HintedHandoff.deliver` must follow. */
-  readonly hasTimeToMerge?: () => boolean;
+  /** Runs the merge of a hint, or returns false if this turn has no time left. `HintedHandoff.deliver` retries. */
+  readonly attemptMerge?: (merge: () => void) => boolean;
   /** Tracks which nodes, including this one, have warned that their event loop will stall. */
   readonly busy?: StallWarningTracker;
 }
@@ -153,7 +153,7 @@ export class ReplicationProtocolContext {
   readonly hasClients: () => boolean;
   readonly wake: () => void;
   readonly flushSoon: () => void;
-  readonly hasTimeToMerge: () => boolean;
+  readonly attemptMerge: (merge: () => void) => boolean;
   readonly busy: StallWarningTracker;
   /**
    * The reasons why each node should not lead (`Ack.condition` bits), including this node. Nodes with none are omitted.
@@ -216,7 +216,7 @@ export class ReplicationProtocolContext {
     this.hasClients = deps.hasClients ?? (() => false);
     this.wake = deps.wake ?? (() => {});
     this.flushSoon = deps.flushSoon ?? (() => {});
-    this.hasTimeToMerge = deps.hasTimeToMerge ?? (() => true);
+    this.attemptMerge = deps.attemptMerge ?? ((merge) => atOnce('hints', merge));
     this.busy = deps.busy ?? new StallWarningTracker();
     this.node = node;
     this.boot = boot;

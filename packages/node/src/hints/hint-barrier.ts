@@ -24,6 +24,8 @@ interface Delivery {
 }
 
 export class HintBarrier {
+  /** The longest wait among the hints that were delivered between the last two ticks without being stuck, or 0. */
+  deliveryMs = 0;
   readonly #deps: HintBarrierDeps;
   /** The partitions that had undelivered hints at the last tick. */
   readonly #deliveries = new Map<number, Delivery>();
@@ -46,12 +48,14 @@ export class HintBarrier {
     const hints = this.#deps.leaders.leadership?.hints;
     const passedMs = nowMs - this.#tickedMs;
     this.#tickedMs = nowMs;
+    this.deliveryMs = 0;
     if (this.#delivered.size > 0) this.#delivered.clear();
     if (hints === undefined) return this.#deliveries.clear();
     for (const [partition, delivery] of this.#deliveries) {
       if (hasLeader(partition)) delivery.waitedMs += passedMs;
       delivery.isStuck ||= delivery.waitedMs >= stuckAfterMs;
       if (hints.oldestSerialOf(partition) === delivery.oldestSerial) continue;
+      if (!delivery.isStuck) this.deliveryMs = Math.max(this.deliveryMs, delivery.waitedMs);
       this.#delivered.set(partition, delivery.oldestSerial);
       this.#deliveries.delete(partition);
     }

@@ -24,7 +24,7 @@ import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
-import { PEER_WORK_TURN_MS } from '../scheduling/turn-budget.ts';
+import { PeerWorkBudget } from '../scheduling/peer-work-budget.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/message-io.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
 import { tryDecode } from '../peers/receive-message.ts';
@@ -106,6 +106,7 @@ export class ReplicationHost {
   readonly recovery: ReplicaRecovery;
   readonly antiEntropy: AntiEntropy;
   readonly transfers: SstableTransfers;
+  readonly peerWork: PeerWorkBudget;
   readonly counts: ReplicationCounts = { terms: 0, elections: new Map(), catchUps: new Map() };
   readonly #deps: ReplicationHostDeps;
   readonly #lifecycle = new ReplicationLifecycle();
@@ -125,8 +126,10 @@ export class ReplicationHost {
   #restarts = 0;
   #committedBatch = 0;
   readonly #ticker: Ticker;
+  /** Whether work has arisen since the last call of `#endTurn`. */
+  #isTurnEndDue = false;
+  /** Whether `#onTurnEnd` is registered. Duplicates would each register again, and multiply a turn's work. */
   #isTurnEndScheduled = false;
-  #mergesBeganMs: number | undefined;
   /**
    * The number of the newest durable commit log batch. If `#isDurableDue` is set, it is reported to the replication
    * protocol at the end of this event-loop turn.
@@ -141,7 +144,9 @@ export class ReplicationHost {
     this.#endTurn();
   };
   readonly #onTurnEnd = (): void => {
-    if (this.#isTurnEndScheduled) this.#endTurn();
+    this.#isTurnEndScheduled = false;
+    if (this.#isTurnEndDue) this.#endTurn();
+    this.peerWork.renew();
   };
 
   constructor(deps: ReplicationHostDeps) {
@@ -149,6 +154,7 @@ export class ReplicationHost {
     const { engine } = node;
     const partitions = (): Partitions => this.partitions;
     this.#deps = deps;
+    this.peerWork = new PeerWorkBudget(deps.clock, deps.probe);
     this.#ticker = new Ticker(deps.clock, {
       tick: (nowMs, sleptMs) => this.#tick(nowMs, sleptMs),
       isIdle: (nowMs) => this.#isIdle(nowMs),
@@ -270,6 +276,7 @@ export class ReplicationHost {
   }
 
   #scheduleTurnEnd(): void {
+    this.#isTurnEndDue = true;
     if (this.#isTurnEndScheduled || this.#lifecycle.isClosed) return;
     this.#isTurnEndScheduled = true;
     this.#deps.clock.onTurnEnd(this.#onTurnEnd);
@@ -331,7 +338,7 @@ export class ReplicationHost {
       hasClients: (): boolean => node.pacer.ringLoad().hasClients,
       wake: (): void => this.#ticker.wake(),
       flushSoon: (): void => this.wake(),
-      hasTimeToMerge: (): boolean => this.#hasTimeToMerge(),
+      attemptMerge: (merge: () => void): boolean => this.peerWork.attempt('merges', merge),
       busy: peers.busy,
       tables: this.transfers,
       store: this.store,
@@ -449,7 +456,7 @@ export class ReplicationHost {
     // While commands are in progress, delay sending this tick's messages until the end of the event-loop turn. They can
     // then share socket writes with the commands' messages.
     if ((this.#observer?.open ?? 0) > 0) this.#scheduleTurnEnd();
-    else if (!this.#isTurnEndScheduled) this.#endTurn();
+    else if (!this.#isTurnEndDue) this.#endTurn();
   }
 
   #isIdle(nowMs: number): boolean {
@@ -457,21 +464,13 @@ export class ReplicationHost {
     return (this.#observer?.open ?? 0) === 0 && this.#deps.peers.areAllUp(nowMs);
   }
 
-  #hasTimeToMerge(): boolean {
-    const nowMs = this.#deps.clock.monotonicMs();
-    this.#mergesBeganMs ??= nowMs;
-    this.wake();
-    return nowMs - this.#mergesBeganMs < PEER_WORK_TURN_MS;
-  }
-
   #endTurn(): void {
-    this.#isTurnEndScheduled = false;
+    this.#isTurnEndDue = false;
     if (this.#lifecycle.isClosed) return;
     const nowMs = this.#deps.clock.monotonicMs();
     if (this.#isDurableDue) this.leadership?.durable(this.#durableBatch, nowMs);
     this.#isDurableDue = false;
     this.leadership?.hints.deliver();
-    this.#mergesBeganMs = undefined;
     this.#flush(nowMs);
     const { leadership } = this;
     // A pending change to a partition's replica list can be applied only once the running commands are committed. They

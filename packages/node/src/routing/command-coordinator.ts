@@ -16,8 +16,9 @@
  *    the first of its chain.
  * 7. The steps of transactions are exempt from rule 1, because hints and commands may be waiting for them.
  * 8. A command's timeout and its wait for a leader both start anew when it *makes progress*: its leader answers an
- *    older request, commits an older hint, or reports that the command is running or was queued for too long. Older
- *    work is finite, so a command that is stuck times out however many others succeed.
+ *    older request, commits an older hint, or reports that the command is running or was queued for too long. Without a
+ *    leader, it makes progress when older commands use up a turn. Older work is finite, so a command that is stuck
+ *    times out however many others succeed.
  */
 // oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
 import { assert } from '@torc/base/assert';
@@ -38,10 +39,9 @@ import {
   type RoutedRequest,
   type RequestOutcome,
   unknownOutcome,
-  type LeaderlessRequestProgress,
   isClientCommand,
 } from '../request.ts';
-import { PEER_WORK_TURN_MS } from '../scheduling/turn-budget.ts';
+import type { PeerWorkBudget } from '../scheduling/peer-work-budget.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import type { RequestOutcomeMetricLabel, RequestCounts } from './request-counts.ts';
@@ -96,9 +96,10 @@ const RECENTLY_BUSY_MS = 1000;
 
 export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | 'deadlines' | 'probe'> {
   readonly counts: RequestCounts;
+  readonly peerWork: Pick<PeerWorkBudget, 'attempt'>;
   readonly routes: Pick<
     PartitionRoutingTable,
-    'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf' | 'replicasOf'
+    'to' | 'heard' | 'leaderOf' | 'hasLostLeader' | 'isReachable' | 'hasMajority' | 'demandOf' | 'replicasOf'
   >;
   readonly busy: Pick<StallWarningTracker, 'isBusy' | 'untilMs'>;
   readonly node: number;
@@ -156,7 +157,8 @@ export class CommandCoordinator {
   readonly #open = new IncreasingIntegerKeyMap<RoutedRequest>();
   /** The requests that are waiting for a leader, by partition, in order. */
   readonly held: Map<number, RoutedRequest[]> = new Map();
-  readonly #leaderless = new Set<LeaderlessRequestProgress>();
+  /** The requests that are being served without a leader, in the order in which that began. */
+  readonly #leaderless = new Set<RoutedRequest>();
   readonly #leaderTimeout = new UnresponsiveLeaderDetector();
   readonly #window = new RequestWindow();
   readonly #expiry: EarliestDeadline;
@@ -336,7 +338,7 @@ export class CommandCoordinator {
     this.#open.forEach((request) => {
       if (request.at === node) this.#abandonAttempt(request);
     });
-    for (const leaderless of this.#leaderless) leaderless.lost(node);
+    for (const { leaderless } of this.#leaderless) leaderless?.lost(node);
   }
 
   /** Retries the commands that are waiting for the partition's leader, because one may be available again. */
@@ -376,6 +378,8 @@ export class CommandCoordinator {
       this.#ignoresLoad ? Infinity : 2 * this.#leaderTimeout.limitMs,
       this.#hasRoute,
     );
+    // While all commands wait behind hints, there are no replies to show that the leader is slow.
+    this.#leaderTimeout.answered(this.#leaderTimeout.awakeMs - hints.deliveryMs);
     this.#window.tick(nowMs);
     for (const request of this.#behindOtherHints.splice(0)) if (!request.isFinished) this.#start(request);
     if (this.#open.size === 0 && this.held.size === 0) return this.#oldestAnswered.clear();
@@ -391,7 +395,8 @@ export class CommandCoordinator {
       // A `WAIT` request may be delayed by a slow follower, so its delay does not show that the leader is unresponsive.
       const awaitsFollower = at !== undefined && isReplicaCountQuery(request);
       const isSilent = !awaitsFollower && this.#leaderTimeout.isSilent(this.#ignoresLoad ? at : leader, sentMs);
-      if (isSilent) silent.add(partition);
+      // Under overload, the timeout for silence outlasts the wait for a leader, so the backlog would become hints.
+      if (isSilent || routes.hasLostLeader(partition)) silent.add(partition);
       if (at === node && !routes.hasMajority(partition)) this.#abandonAttempt(request);
       if (at === undefined || at === node) return;
       const isReplaced = isSilent && (routes.leaderOf(partition) ?? at) !== at;
@@ -428,11 +433,10 @@ export class CommandCoordinator {
 
   /** If a whole backlog became hints in one turn, this node and the other holders would look dead, and cause more. */
   #advanceLeaderless(nowMs: number): void {
-    const { clock } = this.#deps;
-    const endMs = this.#ignoresLoad ? Infinity : clock.monotonicMs() + PEER_WORK_TURN_MS;
-    for (const leaderless of this.#leaderless) {
-      if (clock.monotonicMs() >= endMs) return this.#deps.wake();
-      leaderless.advance(nowMs);
+    for (const request of this.#leaderless) {
+      if (this.#deps.peerWork.attempt('leaderless', () => request.leaderless?.advance(nowMs))) continue;
+      this.#renew(request, nowMs);
+      this.#deps.wake();
     }
   }
 
@@ -571,7 +575,9 @@ export class CommandCoordinator {
 
   #mayStopWaiting(request: RoutedRequest): boolean {
     const { demand, partition, progressMs, inFlightUntilMs } = request;
-    const hasWaited = this.#leaderTimeout.awakeMs - progressMs >= LEADER_WAIT_MS || this.#mustYieldMemory(request);
+    // A slow leader is suspected later, and the election must still have time to finish.
+    const waitMs = LEADER_WAIT_MS + Math.min(this.#leaderTimeout.extraMs, LEADER_WAIT_MS / 2);
+    const hasWaited = this.#leaderTimeout.awakeMs - progressMs >= waitMs || this.#mustYieldMemory(request);
     const isTime = hasWaited || demand.leaderless?.isFallback === false || this.#isCutOff(partition);
     return isTime && this.#deps.clock.monotonicMs() >= inFlightUntilMs;
   }
@@ -638,7 +644,7 @@ export class CommandCoordinator {
     this.#deps.counts.routed(request.writes ? 'write' : 'read', 'here');
     this.#setStalled(request, false);
     request.leaderless = leaderless;
-    this.#leaderless.add(leaderless);
+    this.#leaderless.add(request);
     leaderless.begin();
     return true;
   }
@@ -789,7 +795,7 @@ export class CommandCoordinator {
       this.#window.onAnswered(request.count, this.#leaderTimeout.awakeMs - request.sentMs);
     if (request.leaderless !== undefined) {
       request.leaderless.close();
-      this.#leaderless.delete(request.leaderless);
+      this.#leaderless.delete(request);
     }
     this.#report(request, outcome);
     const { previous, next } = request;

@@ -26,7 +26,7 @@ import type { NodeParts } from '../node-parts.ts';
 import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
 import type { LogBatchToReplicationAppendMap } from '../replication/log-batch-to-replication-append-map.ts';
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
-import { PEER_WORK_TURN_MS } from '../scheduling/turn-budget.ts';
+import type { PeerWorkBudget } from '../scheduling/peer-work-budget.ts';
 import { waitIn, WaitingCommand } from '../scheduling/waiting-command.ts';
 import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
@@ -40,6 +40,7 @@ export interface LeaderExecutorDeps {
   readonly node: NodeParts;
   readonly store: Pick<EngineReplicaStore, 'batch' | 'begin' | 'written'>;
   readonly appends: LogBatchToReplicationAppendMap;
+  readonly peerWork: PeerWorkBudget;
   readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
   transactions(): TransactionHandler;
@@ -90,8 +91,6 @@ export class LeaderExecutor implements TransactionExecutor {
   readonly #repeatsScripts: boolean;
   readonly #overtakesPaused: boolean;
   readonly #dropsUnlogged: boolean;
-  readonly #maxTurnMs: number;
-  #turnMs = 0;
   #tokens = 0;
 
   constructor(deps: LeaderExecutorDeps) {
@@ -108,7 +107,6 @@ export class LeaderExecutor implements TransactionExecutor {
       },
     });
     const { probe } = deps.node.ports;
-    this.#maxTurnMs = probe.planted('routed-requests-unlimited') ? Infinity : PEER_WORK_TURN_MS;
     this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
     this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
     this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
@@ -144,13 +142,14 @@ export class LeaderExecutor implements TransactionExecutor {
       return nowMs;
     }
     if (request.attempt > 1 && this.#suspended.takeOver(request)) return this.#deps.node.ports.clock.monotonicMs();
-    if (this.#turnMs >= this.#maxTurnMs && request.role === 'command' && this.#mayStart(request, nowMs)) {
+    const { peerWork } = this.#deps;
+    if (!peerWork.allows('forwarded') && request.role === 'command' && this.#mayStart(request, nowMs)) {
       const { scheduler } = this.#deps.node;
       this.#suspended.add(request, scheduler.newCommand().wait(waitIn(scheduler.nextTurn, undefined)));
       return nowMs;
     }
     const endedMs = this.#start(request, nowMs);
-    this.#turnMs += endedMs - nowMs;
+    peerWork.charge('forwarded', endedMs - nowMs);
     return endedMs;
   }
 
@@ -264,7 +263,6 @@ export class LeaderExecutor implements TransactionExecutor {
    * have acknowledged them during this event-loop turn.
    */
   endTurn(nowMs: number): void {
-    this.#turnMs = 0;
     if (this.#awaitingReplicas.length === 0) return;
     const beyond = this.#awaitingReplicas;
     this.#awaitingReplicas = [];

@@ -63,7 +63,7 @@ export interface RouterDeps extends PickNodeDependencies<'node' | 'ring' | 'peer
 }
 
 /** The dependencies that the router's components share. */
-interface Shared extends RouterDeps, Pick<ReplicationHost, 'store' | 'appends' | 'wake'> {
+interface Shared extends RouterDeps, Pick<ReplicationHost, 'store' | 'appends' | 'peerWork' | 'wake'> {
   runner(): CommandRunner;
   transactions(): TransactionHandler;
   partitions(): Partitions;
@@ -378,6 +378,7 @@ export class Router implements RouterApi, ReplicationObserver {
       ...deps,
       store: leaders.store,
       appends: leaders.appends,
+      peerWork: leaders.peerWork,
       runner: () => {
         assert(this.#runner !== undefined, 'the router must be started before a command runs');
         return this.#runner;

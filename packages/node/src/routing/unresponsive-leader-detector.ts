@@ -37,6 +37,11 @@ export class UnresponsiveLeaderDetector {
     return Math.min(Math.max(2 * this.#slowestMs, MIN_MS), MAX_MS);
   }
 
+  /** The part of `limitMs` that is due to slow replies. */
+  get extraMs(): number {
+    return this.limitMs - MIN_MS;
+  }
+
   tick(nowMs: number): void {
     const passedMs = nowMs - (this.#tickedMs ?? nowMs);
     this.#tickedMs = nowMs;

@@ -29,12 +29,6 @@ export const FULL_TURN_MS = 20;
 /** The same limit as counted work, which the simulator can reproduce. A unit is a nested command or a page lookup. */
 export const FULL_TURN_UNITS = 16_384;
 
-/**
- * The time in one turn for new forwarded commands, and separately for hints. Further ones wait, because a longer turn
- * would look like a failure. Their senders limit them, so only thousands of connections or a very slow node reach this.
- */
-export const PEER_WORK_TURN_MS = 100;
-
 /** Commands between clock checks. Reading the clock costs a noticeable fraction of a small command. */
 const CHECK_EVERY = 8;
 

@@ -24,6 +24,7 @@ const NO_HINTS = {
   blocks: () => false,
   mayUseOtherKeys: () => false,
   blockedSlots: () => [],
+  deliveryMs: 0,
 };
 
 type SentCommand = Pick<RoutedRequest, 'body' | 'count' | 'isRetry' | 'withinMs'>;
@@ -73,6 +74,7 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
         heard: (_, leader) => {
           if (leader !== 0) self.leader = leader;
         },
+        hasLostLeader: () => false,
         isReachable: () => true,
         hasMajority: () => true,
         replicasOf: () => [1, 2, 3],
@@ -80,6 +82,7 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
       },
       hints,
       memory: { isLarge: () => false, waiterCount: 0 },
+      peerWork: { attempt: () => assert.fail('no command runs without a leader') },
       probe: NO_OP_PROBE,
       runner: () => assert.fail('no command is decoded'),
       transactions: () => assert.fail('no command crosses slots'),
