@@ -42,8 +42,8 @@ export class MergeQueue {
   }
 
   /**
-   * Passes the next hint to `merge`, which returns false if the hint needed no work. Its holder then keeps its turn,
-   * because duplicates would otherwise use up the holder's share.
+   * Passes the next hint to `merge`, which returns false if the hint needed no work. Its holder then stays first
+   * in the queue, because duplicates would otherwise use up the holder's share.
    */
   mergeNext(merge: (holder: number, hint: Hint) => boolean): void {
     const [name, lane] = this.#lanes.entries().next().value as [string, Lane];

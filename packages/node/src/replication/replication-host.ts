@@ -128,7 +128,7 @@ export class ReplicationHost {
   readonly #ticker: Ticker;
   /** Whether work has arisen since the last call of `#endTurn`. */
   #isTurnEndDue = false;
-  /** Whether `#onTurnEnd` is registered. Duplicates would each register again, and multiply a turn's work. */
+  /** Whether `#onTurnEnd` is registered. It must be registered only once, because each call renews `peerWork`. */
   #isTurnEndScheduled = false;
   /**
    * The number of the newest durable commit log batch. If `#isDurableDue` is set, it is reported to the replication

@@ -16,9 +16,9 @@
  *    the first of its chain.
  * 7. The steps of transactions are exempt from rule 1, because hints and commands may be waiting for them.
  * 8. A command's timeout and its wait for a leader both start anew when it *makes progress*: its leader answers an
- *    older request, commits an older hint, or reports that the command is running or was queued for too long. Without a
- *    leader, it makes progress when older commands use up a turn. Older work is finite, so a command that is stuck
- *    times out however many others succeed.
+ *    older request, commits an older hint, or reports that the command is running or was queued for too long. The timeout
+ *    of a leaderless command also restarts when older commands exhaust the turn's budget. Older work is finite, so a
+ *    command that is stuck times out however many others succeed.
  */
 // oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
 import { assert } from '@torc/base/assert';
@@ -395,8 +395,9 @@ export class CommandCoordinator {
       // A `WAIT` request may be delayed by a slow follower, so its delay does not show that the leader is unresponsive.
       const awaitsFollower = at !== undefined && isReplicaCountQuery(request);
       const isSilent = !awaitsFollower && this.#leaderTimeout.isSilent(this.#ignoresLoad ? at : leader, sentMs);
-      // Under overload, the timeout for silence outlasts the wait for a leader, so the backlog would become hints.
-      if (isSilent || routes.hasLostLeader(partition)) silent.add(partition);
+      // Slow replies do not extend the timeout for an unreachable leader, or the backlog would become hints first.
+      const isLost = routes.hasLostLeader(partition) && this.#leaderTimeout.exceedsMinimum(sentMs);
+      if (isSilent || isLost) silent.add(partition);
       if (at === node && !routes.hasMajority(partition)) this.#abandonAttempt(request);
       if (at === undefined || at === node) return;
       const isReplaced = isSilent && (routes.leaderOf(partition) ?? at) !== at;

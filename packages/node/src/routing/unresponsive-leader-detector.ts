@@ -61,6 +61,11 @@ export class UnresponsiveLeaderDetector {
     this.#slowestMs = Math.max(this.#slowestMs, this.#awakeMs - sinceMs);
   }
 
+  /** Whether a command that has waited since `sinceMs` would have timed out without `extraMs`. */
+  exceedsMinimum(sinceMs: number): boolean {
+    return this.#awakeMs - sinceMs >= MIN_MS;
+  }
+
   /**
    * Whether a command that has waited since `sinceMs` has timed out. `node` is undefined if it is waiting for any
    * leader.

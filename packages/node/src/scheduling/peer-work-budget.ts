@@ -13,7 +13,7 @@ export type PeerWorkKind = 'forwarded' | 'merges' | 'leaderless';
 /** Senders limit their commands, so only thousands of connections, hints or a very slow node exhaust this. */
 const TURN_MS = 100;
 
-/** With this minimum for the two other kinds, a turn stays below the 250 ms after which a leader is suspected. */
+/** The time guaranteed to each kind. The worst case, 100 + 2 × 40 ms, is below the leader timeout of 250 ms. */
 const MIN_KIND_MS = 40;
 
 export class PeerWorkBudget {
