@@ -7,18 +7,24 @@ import { membersInService } from '../topology/out-of-service.ts';
 import { replicationFactorOf } from '../topology/replication-factor.ts';
 import type { Member, Topology } from '../topology/topology.ts';
 
+/** With fewer hosts, no choice of voters survives the loss of each host. */
+const MIN_HOSTS_TO_LOSE_ONE = 3;
+
 /**
- * Picks voters among the active members, spread over data centres and racks. Only a member that is `up` can become a
- * voter; one that is down remains a voter only if there is no replacement. The current voters are kept if no majority
- * of the new ones would be up.
+ * Picks voters among the active members, spread over hosts, data centres and racks. With three or more hosts, none has
+ * two voters. Only a member that is `up` can become a voter; one that is down remains a voter only if there is no
+ * replacement. The current voters are kept if no majority of the new ones would be up.
  */
 export function chooseVoters(topology: Topology, up: ReadonlySet<number>): readonly number[] {
   const { voters } = topology;
   const left = membersInService(topology).filter(
     ({ actor, state }) => state === 'active' && (up.has(actor) || voters.includes(actor)),
   );
-  const count = pickOddNumberOfVoters(left.map(({ actor }) => actor)).length;
+  const onePerHost = [...new Map(left.map((member) => [member.host, member])).values()];
+  const isOnePerHost = onePerHost.length >= MIN_HOSTS_TO_LOSE_ONE;
+  const count = pickOddNumberOfVoters((isOnePerHost ? onePerHost : left).map(({ actor }) => actor)).length;
   const chosen: Member[] = [];
+  const isHostTaken = ({ host }: Member): boolean => isOnePerHost && chosen.some((one) => one.host === host);
   const inDc = ({ dc }: Member): number => chosen.filter((one) => one.dc === dc).length;
   const inRack = ({ dc, rack }: Member): number => chosen.filter((one) => one.dc === dc && one.rack === rack).length;
   // An odd voter goes to the data centre with the most replicas, so that both majorities survive the same losses.
@@ -27,6 +33,7 @@ export function chooseVoters(topology: Topology, up: ReadonlySet<number>): reado
   while (chosen.length < count) {
     left.sort(
       (a, b) =>
+        Number(isHostTaken(a)) - Number(isHostTaken(b)) ||
         Number(up.has(b.actor)) - Number(up.has(a.actor)) ||
         inDc(a) - inDc(b) ||
         replicasIn(b) - replicasIn(a) ||

@@ -89,7 +89,9 @@ export function firstTopology(
   const actors = topology.members.map(({ actor }) => actor);
   // Earlier releases also compute the default topology, and do not spread its voters over data centres.
   const isDefault = isDefaultReplicationFactor(replicas);
-  topology = setVoters(topology, isDefault ? pickOddNumberOfVoters(actors) : chooseVoters(topology, new Set(actors)));
+  // No first topology spreads its voters over hosts, because that of release 0.4 does not.
+  const apart = { ...topology, members: topology.members.map((member) => ({ ...member, host: member.id })) };
+  topology = setVoters(topology, isDefault ? pickOddNumberOfVoters(actors) : chooseVoters(apart, new Set(actors)));
   topology = changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
   // A sole founder may bring collections from its time as a standalone node.
   if (isOneRelease || others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
