@@ -19,7 +19,7 @@ export {
 } from '@torc/node/status/database-status';
 export { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 export type { DcEvacuateFenceOrFailbackAction, DatacenterChangePlan, DcStatus } from '@torc/node/moves/dc-api';
-export type { ReplicationStatus } from '@torc/node/membership/change-results';
+export type { ReplicationStatus, StartedMembershipChange } from '@torc/node/membership/change-results';
 export type { QuiesceStatus } from '@torc/node/balancing/quiesce-api';
 export type { TopologyHistory, VoterRecoveryReport } from '@torc/node/membership/topology-api';
 
@@ -44,6 +44,8 @@ export interface NodeStatus {
   readonly statusVersion: number;
   readonly version: string;
   readonly processId: number;
+  /** Equal for the running nodes of one machine. Embedded nodes and older releases omit it. */
+  readonly machineId?: string;
   readonly boot: number;
   readonly uptimeSeconds: number;
   readonly connections: number;

@@ -68,7 +68,7 @@ describe('the examples in the help texts', { timeout: 480_000 }, async () => {
   }
 
   function withStandbys(line: string): string {
-    return line.replace(/:(738[23])\b/, (_, named) => `:${standbyPort + Number(named) - 7382}`);
+    return line.replaceAll(/:(738[23])\b/g, (_, named) => `:${standbyPort + Number(named) - 7382}`);
   }
 
   /** Runs a `start` or `dev` example on free ports and in a fresh directory, then stops it. */

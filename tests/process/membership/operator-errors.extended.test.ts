@@ -69,6 +69,12 @@ describe('a standalone node', { timeout: 480_000 }, () => {
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small would receive .* needs 25\d MiB free/);
     small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 1000 * MIB, features: [] });
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small runs an older release/);
+    const both = `torc add 127.0.0.1:${waiting.port} 127.0.0.1:${port}`;
+    assert.match(await refusal(both), /small runs an older release/);
+    assert.match(await refusal(`torc add${` 127.0.0.1:${port}`.repeat(32)}`), /small is listed twice/);
+    assert.match((await ring.run(`torc add${` 127.0.0.1:${port}`.repeat(33)}`, 2)).err, /at most 32 nodes/);
+    small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 1000 * MIB });
+    assert.match((await ring.run(`${both} --dry-run`)).text, /To move: 544 replicas/);
     assert.equal((await fetchTorcProcessStatus(standalone)).ring, undefined);
   });
 });

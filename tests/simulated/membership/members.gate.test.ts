@@ -95,6 +95,20 @@ test('a ring grows from one node to five and shrinks back to one without losing 
   assert.deepEqual(new Set(listAt(cluster, 'e').map(({ state }) => state)), new Set(['done']));
 });
 
+test('one request adds several nodes, or none if one of them lacks disk space', async () => {
+  const cluster = await ringOf(1);
+  const request = { kind: 'add', node: joiner('b'), others: [joiner('c'), joiner('d', { host: 'h-c' })] } as const;
+  const joiners = new Map([['d', { freeBytes: 1, notes: [] }]]);
+  assert.match(
+    JSON.stringify(await at(cluster, 'a1', (growth) => growth.apply(request, { joiners }))),
+    /d would receive/,
+  );
+  const { node, others = [] } = accepted(await at(cluster, 'a1', (growth) => growth.apply(request)));
+  assert.deepEqual([node, ...others.map((one) => one.node)], ['b', 'c', 'd']);
+  await settles(cluster, 'a1 b c d');
+  assert.equal(cluster.probe.counts.get('moves: add'), 16);
+});
+
 test('a dry run of adding a member changes nothing, and predicts the replica transfers of the real run', async () => {
   const cluster = await ringOf(3);
   const { epoch } = cluster.world.topology;

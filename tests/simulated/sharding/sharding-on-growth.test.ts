@@ -78,6 +78,14 @@ for (const [replicas, counts, dc, shards] of [
   });
 }
 
+test('all nodes of one addition count towards sharding database 0', async () => {
+  const ring = await SimRing.start({ members: nodesInDc('a', 2), partitionBits: 2, replicaCount: 3 });
+  const membership = new MembershipApi(ring.node('a1'), ring.sim('a1').clock);
+  const node = { id: 'b', host: 'b', address: 'b', rack: 'r', dc: 'a', weight: 100 };
+  const plan = await ring.world.settle(membership.plan({ kind: 'add', node, others: [{ ...node, id: 'c' }] }));
+  assert.deepEqual('refused' in plan ? plan : plan.shards, [0]);
+});
+
 test('the plan for fewer replicas than members warns that database 0 stays unsharded', async () => {
   const ring = await SimRing.start({ partitionBits: 2 });
   const membership = new MembershipApi(ring.node('n1'), ring.sim('n1').clock);

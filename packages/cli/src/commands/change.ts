@@ -19,11 +19,11 @@ const ADDRESS = 'host:port of a node that was started with --standby; append @pe
 
 export function addMemberCommand(): Command {
   const command = new Command('add')
-    .summary('add a member')
+    .summary('add members')
     .description(
-      'Add a standby node to the ring, and move its share of the replicas to it. Adding a node to a standalone node creates a ring.',
+      'Add standby nodes to the ring, and move their share of the replicas to them. Nodes that are added together share one plan, so the data moves only once. Adding nodes to a standalone node creates a ring.',
     )
-    .argument('<address>', ADDRESS, address)
+    .argument('<address...>', ADDRESS, (text, earlier?: readonly string[]) => [...(earlier ?? []), address(text)])
     .option(
       '--replicas <n>',
       'when a standalone node becomes a ring: the replicas of each key (default: its own --replicas, or 3)',
@@ -40,19 +40,19 @@ export function addMemberCommand(): Command {
       parseDatabasesArgument,
     );
   const examples: CommandHelp['examples'] = [
-    ['torc add 127.0.0.1:7382 --dry-run', 'show the plan only'],
+    ['torc add 127.0.0.1:7382 127.0.0.1:7383 --dry-run', 'show the plan only'],
     ['torc add 127.0.0.1:7382 --yes', ''],
   ];
   const notes = [
     'Start the new node first: torc start --standby --node n4 --port 7382 --data data/n4. A node that is started with --join instead of --standby adds itself, without showing a plan.',
     'The first node beyond the number of replicas, normally the fourth, also shards database 0, unless its layout is pinned, or programs have used it in a way that needs one partition. The plan says which applies.',
   ];
-  return changing(command, { examples, notes }, ([at]) => {
+  return changing(command, { examples, notes }, (addresses) => {
     const pins = ['sharded', 'unsharded', 'replicas'].flatMap((option) => {
       const value = command.getOptionValue(option) as string | undefined;
       return value === undefined ? [] : [option.toUpperCase(), value];
     });
-    return ['ADD', String(at), ...pins];
+    return ['ADD', ...addresses, ...pins];
   });
 }
 
@@ -135,17 +135,13 @@ export function addMembershipChangeOptions(command: Command): void {
   addNodeConnectionOptions(command);
 }
 
-function changing(
-  command: Command,
-  help: CommandHelp,
-  order: (args: readonly unknown[]) => readonly string[],
-): Command {
+function changing(command: Command, help: CommandHelp, order: (args: readonly string[]) => readonly string[]): Command {
   addMembershipChangeOptions(command);
   addExamples(command, help);
   return command.action(() =>
     runAndPrintExpectedErrors(async () => {
       const flags = command.opts<MembershipChangeFlags>();
-      const args = command.processedArgs.map(String);
+      const args = command.processedArgs.flat().map(String);
       if (command.registeredArguments[0]?.name() === 'node') args[0] = await resolveMemberName(flags, args[0] ?? '');
       return runMembershipChange(order(args), flags);
     }),

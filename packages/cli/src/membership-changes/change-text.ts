@@ -9,6 +9,14 @@ export function isChangeInProgress({ state }: MembershipChangeStatus): boolean {
   return state !== 'done' && state !== 'cancelled';
 }
 
+/** Announces the changes of one request, whose ids are consecutive. */
+export function changesStartedText(changes: readonly MembershipChangeStatus[]): string {
+  const [first, last] = [changes[0]?.id, changes.at(-1)?.id];
+  return first === last
+    ? `Change ${first} has started, and continues if you interrupt this command. Progress: torc moves ${first}`
+    : `Changes ${first} to ${last} have started, and continue if you interrupt this command. Progress: torc moves`;
+}
+
 export function changeProgressText(change: MembershipChangeStatus): string {
   const { replicas, replicasLeft } = change;
   return `${progressBar(replicas - replicasLeft, replicas)} ${changeStateText(change)}`;

@@ -3,11 +3,11 @@
  */
 import process from 'node:process';
 import { createInterface } from 'node:readline/promises';
-import type { MembershipChangeStatus, RefusedTopologyChange, ChangePlanWithDuration } from '@torc/server/status';
+import type { StartedMembershipChange, RefusedTopologyChange, ChangePlanWithDuration } from '@torc/server/status';
 import type { NodeConnectionFlags } from '../flags/node-flags.ts';
 import { printJson } from '../print-json.ts';
 import { sendAdminCommandForJson, MembershipChangePoller } from './ask-changes.ts';
-import { changeResultText, isChangeInProgress } from './change-text.ts';
+import { changeResultText, changesStartedText, isChangeInProgress } from './change-text.ts';
 import { waitForChanges } from './wait-for-changes.ts';
 import { changePlanText } from './plan-text.ts';
 
@@ -51,19 +51,18 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
   }
   const list = new MembershipChangePoller(flags);
   if (wait) await list.discoverMembers();
-  const begun = await sendAdminCommandForJson<MembershipChangeStatus>(flags, kind.command, 'APPLY', ...order);
+  const begun = await sendAdminCommandForJson<StartedMembershipChange>(flags, kind.command, 'APPLY', ...order);
   if ('refused' in begun) return printMembershipChangeRefusal(begun, json);
-  if (isChangeInProgress(begun))
-    say(
-      `Change ${begun.id} has started, and continues if you interrupt this command. Progress: torc moves ${begun.id}\n`,
-    );
+  const { others = [], ...first } = begun;
+  const started = [first, ...others];
+  if (started.some(isChangeInProgress)) say(`${changesStartedText(started)}\n`);
   // Refresh the members' addresses: after the change, a newly added member may be the only one left to poll for
   // progress.
   if (wait) await list.discoverMembers().catch(() => undefined);
-  const [change = begun] = wait ? await waitForChanges(list, [begun]) : [];
-  if (json) printJson({ plan, change });
-  else if (!isChangeInProgress(change)) say(`${changeResultText(change)}\n`);
-  return change.state === 'cancelled' ? 1 : 0;
+  const changes = wait ? await waitForChanges(list, started) : started;
+  if (json) printJson({ plan, change: changes[0], ...(others.length > 0 && { changes }) });
+  for (const change of changes) if (!isChangeInProgress(change)) say(`${changeResultText(change)}\n`);
+  return changes.some(({ state }) => state === 'cancelled') ? 1 : 0;
 }
 
 export function printMembershipChangeRefusal(refusal: RefusedTopologyChange, json: boolean): number {

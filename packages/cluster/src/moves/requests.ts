@@ -3,6 +3,7 @@
  * updates the member list, holds a new target placement, and records the membership change as in progress.
  * `next-replica-move-steps.ts` then moves the replicas, and `change-completion.ts` completes the change.
  */
+import { assert } from '@torc/base/assert';
 import type { PlacementGoal } from '../placement/plan.ts';
 import { withNextEpoch } from '../topology/edits.ts';
 import { requireValidTopology } from '../topology/validation.ts';
@@ -37,7 +38,8 @@ export interface JoiningNode extends Pick<Member, 'id' | 'host' | 'rack' | 'dc' 
 }
 
 export type MemberChangeRequest =
-  | { readonly kind: 'add'; readonly node: JoiningNode }
+  /** `others` join in the same epoch, so that no replica moves twice. */
+  | { readonly kind: 'add'; readonly node: JoiningNode; readonly others?: readonly JoiningNode[] }
   | { readonly kind: 'remove'; readonly node: string; readonly allowsFewerCopies?: boolean }
   | { readonly kind: 'replace'; readonly node: string; readonly by: JoiningNode }
   | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
@@ -66,11 +68,19 @@ export interface MemberChangeRequestOrigin {
   readonly wallMs: number;
   /** The names of the members that the node handling the request cannot reach. */
   readonly silent: readonly string[];
-  /** Lines for the log of a new change. */
+  /** Lines for the log of each new change. */
   readonly notes?: readonly string[];
+  /** Further lines for the change that adds a node, by the node's name. */
+  readonly joiners?: ReadonlyMap<string, { readonly notes: readonly string[] }> | undefined;
 }
 
-/** Returns the next topology, with the new change last in its list. `replicaBytes` is the average replica size. */
+/** With more, the topology could forget a finished addition while its requester still waits for the others. */
+export const MAX_JOINERS_PER_REQUEST: number = TOPOLOGY_LIMITS.endedChanges;
+
+/**
+ * Returns the next topology, with the new changes last in its list. An addition has one change for each node, with
+ * consecutive ids, so members of every release can carry it out. `replicaBytes` is the average replica size.
+ */
 export function startMemberChange(
   last: Topology,
   request: MemberChangeRequest,
@@ -81,23 +91,24 @@ export function startMemberChange(
   const change = changeOf(topology, request, origin);
   const next = withRequestApplied(topology, request);
   if (change.isDead) requireOtherReplica(topology, change.node);
-  // A new membership change cancels earlier changes that concern the same node. An earlier change is kept if it also
-  // removes a different member, as a replacement does, because cancelling it would leave that member in the ring.
-  // A rebalance does not undo a change of the replication factor, so these two run side by side.
-  const superseded = unfinishedMemberChanges(topology)
-    .filter((old) => (old.kind === 'replicas') === (change.kind === 'replicas'))
-    .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
-    .filter((old) => (leavingMemberOf(topology, old)?.id ?? change.node) === change.node)
-    .map((old) =>
-      appendToMemberChangeLog({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`),
-    );
-  const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, change]) };
-  const { replicas, drops } = remainingMovesOf(listed, change);
-  const sized = { ...change, replicas: replicas + drops, bytes: Math.round(replicas * replicaBytes) };
-  const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy${dropsText(drops)}`;
-  let logged: MemberChange = sized;
-  for (const text of [line, ...(origin.notes ?? [])]) logged = appendToMemberChangeLog(logged, origin.wallMs, text);
-  return withNextEpoch(listed, { changes: mergeMemberChanges(listed, [logged]) });
+  const changes =
+    request.kind === 'add'
+      ? joinersOf(request).map(({ id: node }, at) => ({ ...change, id: change.id + at, node }))
+      : [change];
+  const superseded = changes.flatMap((one) => changesSupersededBy(topology, one, origin));
+  const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, ...changes]) };
+  const logged = changes.map((one) => withSizeAndLog(listed, one, origin, replicaBytes));
+  return withNextEpoch(listed, { changes: mergeMemberChanges(listed, logged) });
+}
+
+export function additionOf([node, ...others]: readonly JoiningNode[]): Extract<MemberChangeRequest, { kind: 'add' }> {
+  assert(node !== undefined, 'an addition has at least one node');
+  return { kind: 'add', node, others };
+}
+
+export function joinersOf(request: MemberChangeRequest): readonly JoiningNode[] {
+  if (request.kind === 'add') return [request.node, ...(request.others ?? [])];
+  return request.kind === 'replace' ? [request.by] : [];
 }
 
 /**
@@ -197,6 +208,37 @@ function changeOf(
   };
 }
 
+/**
+ * A new membership change cancels earlier changes that concern the same node. An earlier change is kept if it also
+ * removes a different member, as a replacement does, because cancelling it would leave that member in the ring.
+ * A rebalance does not undo a change of the replication factor, so these two run side by side.
+ */
+function changesSupersededBy(
+  topology: Topology,
+  change: MemberChange,
+  { wallMs }: MemberChangeRequestOrigin,
+): MemberChange[] {
+  return unfinishedMemberChanges(topology)
+    .filter((old) => (old.kind === 'replicas') === (change.kind === 'replicas'))
+    .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
+    .filter((old) => (leavingMemberOf(topology, old)?.id ?? change.node) === change.node)
+    .map((old) => appendToMemberChangeLog({ ...old, state: 'cancelled' }, wallMs, `superseded by change ${change.id}`));
+}
+
+function withSizeAndLog(
+  topology: Topology,
+  change: MemberChange,
+  { by, wallMs, notes = [], joiners }: MemberChangeRequestOrigin,
+  replicaBytes: number,
+): MemberChange {
+  const { replicas, drops } = remainingMovesOf(topology, change);
+  const line = `${requestText(change)}, asked at ${by}: ${replicas} replicas to copy${dropsText(drops)}`;
+  const joinerNotes = joiners?.get(change.replacement || change.node)?.notes ?? [];
+  let logged: MemberChange = { ...change, replicas: replicas + drops, bytes: Math.round(replicas * replicaBytes) };
+  for (const text of [line, ...joinerNotes, ...notes]) logged = appendToMemberChangeLog(logged, wallMs, text);
+  return logged;
+}
+
 function requestText({ kind, node, replacement, weight, formerWeight, factors }: MemberChange): string {
   if (factors !== undefined)
     return `replicas from ${formatReplicationFactor(factors.from)} to ${formatReplicationFactor(factors.to)}`;
@@ -246,7 +288,7 @@ type Members = Pick<Topology, 'members'> & Partial<Pick<Topology, 'nextActor'>>;
 function membersAfter(topology: Topology, request: Exclude<MemberChangeRequest, { kind: 'replicas' }>): Members {
   switch (request.kind) {
     case 'add':
-      return joined(topology, request.node);
+      return joinersOf(request).reduce(joined, topology);
     case 'remove':
       return { members: changed(topology, request.node, { state: 'leaving' }) };
     case 'replace':
@@ -273,7 +315,7 @@ function membersBefore(topology: Topology, change: MemberChange, joiner: string)
   });
 }
 
-function joined(topology: Topology, { id, host, rack, dc, weight, address }: JoiningNode): Members {
+function joined(topology: Topology, { id, host, rack, dc, weight, address }: JoiningNode): Topology {
   const { members, nextActor: actor } = topology;
   if (memberNamed(topology, id) !== undefined) {
     throw new MemberChangeRefusal(
@@ -284,7 +326,7 @@ function joined(topology: Topology, { id, host, rack, dc, weight, address }: Joi
   if (actor > TOPOLOGY_LIMITS.actor)
     throw new MemberChangeRefusal('invalid', 'cannot add a member: the ring has no node ids left');
   const member: Member = { id, actor, host, rack, dc, weight, state: 'active', address };
-  return { members: [...members, member], nextActor: actor + 1 };
+  return { ...topology, members: [...members, member], nextActor: actor + 1 };
 }
 
 function changed(topology: Topology, name: string, change: Partial<Member>): Member[] {

@@ -15,6 +15,7 @@ import { targetPlacementOf } from '../../src/placement/target-placement.ts';
 import { nextReplicaMoveSteps } from '../../src/moves/next-replica-move-steps.ts';
 import { leavingMemberOf, unfinishedMemberChanges } from '../../src/moves/unfinished-member-changes.ts';
 import {
+  additionOf,
   cancelMemberChange,
   MemberChangeRefusal,
   type MemberChangeRequest,
@@ -249,6 +250,36 @@ test('voters are spread over data centres, and a member that is down gets no vot
   assert.deepEqual(chooseVoters(ring, new Set([1, 2, 3, 4, 5, 6, 7])), [1, 2, 5, 6, 7]);
   assert.deepEqual(chooseVoters(ring, new Set([1, 2, 3, 4, 5])), [1, 2, 3, 4, 5]);
   assert.deepEqual(chooseVoters({ ...ring, voters: [1] }, new Set([1, 2])), [1]);
+});
+
+test('no host gets two voters, even while another host is down', () => {
+  const ring = ringOf(['a', 'a', 'a', 'b', 'c', 'c'].map((host) => `d/r/${host}`));
+  assert.deepEqual(settled(startMemberChange(ring, { kind: 'rebalance' }, ASKER)).topology.voters, [1, 4, 5]);
+  assert.deepEqual(chooseVoters(ring, new Set([2, 3, 5, 6])), [2, 4, 5]);
+});
+
+const THREE_JOINERS = [0, 1, 2].map((n) => added(`j${n}`, `d/r/h${n}`).node);
+
+test('nodes that are added together join in one epoch, and copy only the replicas that they keep', () => {
+  const ring = ringOf(3);
+  for (const nodes of [THREE_JOINERS, ['j0', 'j1', 'j2'].map((id) => added(id).node)]) {
+    const joiners = new Map([['j1', { notes: ['only for j1'] }]]);
+    const started = startMemberChange(ring, additionOf(nodes), { ...ASKER, joiners });
+    assert.equal(started.epoch, ring.epoch + 1);
+    assert.deepEqual(
+      started.changes?.map(({ id, node, replicas, log }) => `${id} ${node}: ${replicas} replicas, ${log.length} lines`),
+      ['1 j0: 8 replicas, 1 lines', '2 j1: 8 replicas, 2 lines', '3 j2: 8 replicas, 1 lines'],
+    );
+    const { topology, adds } = settled(started);
+    assert.deepEqual([adds, unfinishedMemberChanges(topology)], [24, []]);
+  }
+});
+
+test('cancelling one of the nodes that were added together keeps the others', () => {
+  const started = settled(startMemberChange(ringOf(3), additionOf(THREE_JOINERS), ASKER), 2).topology;
+  const { topology } = settled(cancelMemberChange(started, 2, ASKER) ?? started);
+  assert.equal(topology.members.map(({ id }) => id).join(' '), 'n1 n2 n3 j0 j2');
+  assert.deepEqual(unfinishedMemberChanges(topology), []);
 });
 
 function grown(): Topology {

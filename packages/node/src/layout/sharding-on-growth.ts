@@ -1,6 +1,7 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
 import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type MemberChangePlan, planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
+import { joinersOf } from '@torc/cluster/moves/requests';
 import { shardingLayoutOf, unshardedDatabases, withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import {
@@ -45,9 +46,9 @@ export async function decideShardOnGrowth(member: RingMember, added: Joiners): P
   return { shards: false, notes: [stays, ...warnings] };
 }
 
-/** Whether the addition of a member in this data centre may shard database 0. */
-export function mayShardDatabaseOnNextJoin(topology: Topology, dc: string): boolean {
-  return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, [{ dc }]);
+/** Whether the addition of these members may shard database 0. */
+export function mayShardDatabaseOnNextJoin(topology: Topology, added: Joiners): boolean {
+  return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, added);
 }
 
 /** Whether sharding database 0 on growth would enable commands across slots. A new member must then support them. */
@@ -77,7 +78,7 @@ export function planMemberChangeWithSharding(
   const plan = shards
     ? planMemberChange(withShardingLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
     : planMemberChange(topology, request, diskUsages);
-  const others = request.kind === 'add' ? otherUnshardedDatabaseNotes(topology, [request.node], diskUsages) : [];
+  const others = request.kind === 'add' ? otherUnshardedDatabaseNotes(topology, joinersOf(request), diskUsages) : [];
   if (request.kind === 'replicas' && exceedsReplicaCount(topology, [], request.factor)) others.push(NOT_SPREAD);
   return {
     ...plan,

@@ -12,6 +12,7 @@ import { type Topology, TopologyError } from '@torc/cluster/topology/topology';
 import type { TopologyChange } from './topology-change-proposer.ts';
 
 export type { MemberChangePlan, MemberChangeRequest, JoiningNode };
+export { additionOf, MAX_JOINERS_PER_REQUEST } from '@torc/cluster/moves/requests';
 
 export interface RefusedTopologyChange {
   readonly refused: RefusalCode;
@@ -50,6 +51,11 @@ export interface MembershipChangeStatus {
   readonly log: readonly { readonly timeMs: number; readonly text: string }[];
 }
 
+export interface StartedMembershipChange extends MembershipChangeStatus {
+  /** If the request adds several nodes: the changes of the second and later ones. */
+  readonly others?: readonly MembershipChangeStatus[];
+}
+
 export interface ReplicationStatus extends ReplicationSummary {
   /** The change of the replication factor that is in progress. */
   readonly change: MembershipChangeStatus | null;
@@ -67,8 +73,8 @@ export interface NewMemberBootstrapData {
 export interface MembershipChangeOptions {
   /** Addresses by member name. They are stored for members that have no address in the topology yet. */
   readonly addresses?: Readonly<Record<string, string>>;
-  /** Free disk space of the joining node. */
-  readonly freeBytes?: number;
+  /** The free disk space of each joining node, and the `notes` that concern only that node, by its name. */
+  readonly joiners?: ReadonlyMap<string, { readonly freeBytes: number; readonly notes: readonly string[] }>;
   /** Further warnings for the plan and for the change's log, in printable ASCII. */
   readonly notes?: readonly string[];
   /** A check of the topology that the proposal changes, which may be newer than the one that the caller saw. */

@@ -1,8 +1,9 @@
 /**
- * Validates adding a node to a standalone node before the ring is created, so that a rejection leaves the standalone
+ * Validates adding nodes to a standalone node before the ring is created, so that a rejection leaves the standalone
  * node unchanged.
  */
 import { planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
+import { additionOf } from '@torc/cluster/moves/requests';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import { firstTopology } from '../membership/first-topology.ts';
 import type { ReplicationFactor } from '../membership/initial-replicas.ts';
@@ -13,20 +14,19 @@ import {
   catchTopologyError,
 } from '../membership/change-results.ts';
 
-/** Plans the addition of `joiner` to a hypothetical ring that consists of `founder` only. */
-export function planAddingNodeToStandalone(
+/** Plans the addition of `joiners` to a hypothetical ring that consists of `founder` only. */
+export function planAddingNodesToStandalone(
   founder: NewMember & DiskUsage,
-  joiner: JoiningNode & Pick<DiskUsage, 'freeBytes'>,
+  joiners: readonly (JoiningNode & Pick<DiskUsage, 'freeBytes'>)[],
   replicas?: ReplicationFactor,
 ): Promise<MemberChangePlan | RefusedTopologyChange> {
   return catchTopologyError(() => {
     const { id, host, rack, dc, weight, storedBytes, freeBytes } = founder;
-    const { freeBytes: joinerFreeBytes, ...node } = joiner;
     const diskUsages = new Map<string, DiskUsage>([
       [id, { storedBytes, freeBytes }],
-      [node.id, { storedBytes: 0, freeBytes: joinerFreeBytes }],
+      ...joiners.map((one) => [one.id, { storedBytes: 0, freeBytes: one.freeBytes }] as const),
     ]);
     const topology = firstTopology('planned', [{ id, host, rack, dc, weight }], { replicas });
-    return Promise.resolve(planMemberChange(topology, { kind: 'add', node }, diskUsages));
+    return Promise.resolve(planMemberChange(topology, additionOf(joiners), diskUsages));
   });
 }

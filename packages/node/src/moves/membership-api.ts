@@ -12,6 +12,7 @@ import { unfinishedMemberChanges, unfinishedReplicationChange } from '@torc/clus
 import {
   type MemberChangeRequestOrigin,
   cancelMemberChange,
+  joinersOf,
   MemberChangeRefusal,
   setMemberChangePaused,
   startMemberChange,
@@ -46,6 +47,7 @@ import {
   type JoiningNode,
   type RefusedTopologyChange,
   type ReplicationStatus,
+  type StartedMembershipChange,
   catchTopologyError,
 } from '../membership/change-results.ts';
 import {
@@ -119,7 +121,8 @@ export class MembershipApi {
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
       const plan = planMemberChangeWithSharding(sharding, this.#member.ring.topology, request, diskUsages);
-      return { ...plan, warnings: [...plan.warnings, ...(options.notes ?? [])] };
+      const joinerNotes = [...(options.joiners?.values() ?? [])].flatMap(({ notes }) => notes);
+      return { ...plan, warnings: [...plan.warnings, ...joinerNotes, ...(options.notes ?? [])] };
     });
   }
 
@@ -130,14 +133,15 @@ export class MembershipApi {
   apply(
     request: MemberChangeRequest,
     options: MembershipChangeOptions = {},
-  ): Promise<MembershipChangeStatus | RefusedTopologyChange> {
+  ): Promise<StartedMembershipChange | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const { ring } = this.#member;
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
       const plan = planMemberChangeWithSharding(sharding, ring.topology, request, diskUsages);
       if (sharding.shards) await this.#shardFirst();
-      const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes: options.notes ?? [] };
+      const { notes = [], joiners } = options;
+      const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes, joiners };
       const replicaBytes = plan.bytes / Math.max(plan.replicas, 1);
       const asked = new ProposedMembershipChange(ring.topology, origin, {
         kind: request.kind,
@@ -155,7 +159,9 @@ export class MembershipApi {
       // Nodes that join at the same time may each have found too few members.
       if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, [])).shards)
         await catchTopologyError(() => this.#requestSharding());
-      return this.#statusOf(asked.idIn(ring.topology) ?? 0);
+      const first = this.#statusOf(asked.idIn(ring.topology) ?? 0);
+      const [, ...others] = joinersOf(request).map((_, at) => this.#statusOf(first.id + at));
+      return others.length === 0 ? first : { ...first, others };
     });
   }
 
@@ -257,7 +263,7 @@ export class MembershipApi {
 
   #decideSharding(request: MemberChangeRequest): Promise<ShardOnGrowthDecision> {
     return request.kind === 'add'
-      ? decideShardOnGrowth(this.#member, [request.node])
+      ? decideShardOnGrowth(this.#member, joinersOf(request))
       : Promise.resolve(DECISION_NOT_TO_SHARD);
   }
 
@@ -322,17 +328,13 @@ export class MembershipApi {
     return membershipChangeStatus(this.#member, change);
   }
 
-  async #prepare(
-    request: MemberChangeRequest,
-    { freeBytes }: MembershipChangeOptions,
-  ): Promise<Map<string, DiskUsage>> {
+  async #prepare(request: MemberChangeRequest, { joiners }: MembershipChangeOptions): Promise<Map<string, DiskUsage>> {
     const leaves = request.kind === 'remove' || request.kind === 'replace';
     await this.#awaitFormatUpgrade(() => (leaves ? this.#allowedDown(request.node) : []));
     const diskUsages = await this.#diskUsages();
     if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, this.#member.ring.topology);
-    const joiner = request.kind === 'add' ? request.node : request.kind === 'replace' ? request.by : undefined;
-    if (joiner !== undefined && freeBytes !== undefined && !diskUsages.has(joiner.id)) {
-      diskUsages.set(joiner.id, { storedBytes: 0, freeBytes });
+    for (const [id, { freeBytes }] of joiners ?? []) {
+      if (!diskUsages.has(id)) diskUsages.set(id, { storedBytes: 0, freeBytes });
     }
     return diskUsages;
   }

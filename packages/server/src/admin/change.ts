@@ -3,6 +3,7 @@ import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
+import { MAX_JOINERS_PER_REQUEST } from '@torc/node/membership/change-results';
 import { SHARDING_LAYOUTS } from '@torc/node/status/database-status';
 import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
 import { type NewRingChoices, parseDatabaseList, pinnedShardingLayoutConflict } from '../settings/database-list.ts';
@@ -18,7 +19,7 @@ const MAX_FACTOR_CHARS = 1024;
 const MAX_WEIGHT = 65_535;
 
 const CHANGE_SYNTAX =
-  '<ADD address [SHARDED databases] [UNSHARDED databases] [REPLICAS factor] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE | REPLICAS factor>';
+  '<ADD address ... [SHARDED databases] [UNSHARDED databases] [REPLICAS factor] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE | REPLICAS factor>';
 
 export const torcMembershipChangeCommand: ServerContainerCommand = {
   name: 'torc.change',
@@ -80,7 +81,7 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
   const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
   const text = (arg: number): string => call.text(arg, MAX_CHARS);
   try {
-    if ([1, 3, 5, 7].some((count) => is('add', count))) return parseAddition(call);
+    if (more > 0 && call.isWord(2, 'add')) return parseAddition(call);
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
     if (is('replicas', 1)) return { kind: 'replicas', factor: parseReplicas(call.text(3, MAX_FACTOR_CHARS)) };
   } catch (error) {
@@ -97,9 +98,15 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
 }
 
 function parseAddition(call: ServerCommandCall): MembershipChangeCommand | string {
-  const at = parseAddress(call.text(3, MAX_CHARS));
+  let arg = 4;
+  // Unlike the name of an option, an address contains a colon.
+  for (; arg < call.args.count && call.text(arg, MAX_CHARS).includes(':'); arg += 1) {
+    if (arg - 3 === MAX_JOINERS_PER_REQUEST) return `ERR at most ${MAX_JOINERS_PER_REQUEST} nodes can be added at once`;
+  }
+  if ((call.args.count - arg) % 2 !== 0) return SYNTAX_ERROR;
+  const at = Array.from({ length: arg - 3 }, (_, index) => parseAddress(call.text(3 + index, MAX_CHARS)));
   let pins: NewRingChoices | undefined;
-  for (let arg = 4; arg < call.args.count; arg += 2) {
+  for (; arg < call.args.count; arg += 2) {
     if (call.isWord(arg, 'replicas') && pins?.replicas === undefined) {
       pins = { ...pins, replicas: parseReplicas(call.text(arg + 1, MAX_CHARS)) };
       continue;

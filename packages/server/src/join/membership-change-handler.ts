@@ -7,18 +7,22 @@ import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
   MemberChangeRequest,
-  MembershipChangeStatus,
   RefusedTopologyChange,
+  StartedMembershipChange,
 } from '@torc/node/membership/change-results';
 import { AskError } from '../net/ask-server.ts';
+import { isLoopback } from '../net/loopback.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { havePortConflict } from './bootstrap-registry.ts';
 import { queryJoinCandidate } from './query-join-candidate.ts';
 import type { NewRingChoices } from '../settings/database-list.ts';
+import { addressText } from '../settings/node-address.ts';
+import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { JoinCandidate, SupportedPeerFeatures } from './peer-requests.ts';
 
 export type MembershipChangeCommand =
   /** `pins` sets the layouts and the replication factor. It is allowed only when a standalone node becomes a ring. */
-  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: NewRingChoices }
+  | { readonly kind: 'add'; readonly at: readonly MemberAddress[]; readonly pins?: NewRingChoices }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
   | Exclude<MemberChangeRequest, { readonly kind: 'add' | 'replace' }>;
 
@@ -26,7 +30,7 @@ export interface MembershipChangeHandler {
   /** Computes the plan for a membership change, without applying the change. */
   plan(order: MembershipChangeCommand): Promise<ChangePlanWithDuration | RefusedTopologyChange>;
   /** Applies a membership change. Resolves when the ring has agreed on the change and replicas begin to move. */
-  apply(order: MembershipChangeCommand): Promise<MembershipChangeStatus | RefusedTopologyChange>;
+  apply(order: MembershipChangeCommand): Promise<StartedMembershipChange | RefusedTopologyChange>;
 }
 
 /** The note for the plan of an addition to a ring that `founder` created alone. */
@@ -47,7 +51,41 @@ export function outdatedJoinerRefusal(node: string): RefusedTopologyChange {
   return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
 }
 
-export async function fetchJoinCandidateOrRefusal(
+/** Warns of a probably forgotten `--host-label` while it can still be corrected. `all` may include `joiner`. */
+export function hostLabelNotes(joiner: PeerListEntry, all: readonly PeerListEntry[]): string[] {
+  const other = all.find(({ host, hostLabel }) => host === joiner.host && hostLabel !== joiner.hostLabel);
+  if (other === undefined || isLoopback(joiner.host)) return [];
+  return [
+    `${joiner.node} and ${other.node} are both at ${joiner.host} but have different host labels, so replicas of a key can share that machine: give them the same --host-label`,
+  ];
+}
+
+/** Asks the nodes at these addresses to describe themselves. One unsuitable node causes the refusal of all. */
+export async function fetchJoinCandidatesOrRefusal(
+  dialer: PeerDialer,
+  addresses: readonly MemberAddress[],
+): Promise<readonly JoinCandidate[] | RefusedTopologyChange> {
+  const candidates: JoinCandidate[] = [];
+  for (const answer of await Promise.all(addresses.map((at) => fetchJoinCandidateOrRefusal(dialer, at)))) {
+    if ('refused' in answer) return answer;
+    const [message] = candidates.flatMap(({ member }) => conflictBetween(member, answer.member) ?? []);
+    if (message !== undefined) return { refused: 'invalid', message };
+    candidates.push(answer);
+  }
+  return candidates;
+}
+
+function conflictBetween(a: PeerListEntry, b: PeerListEntry): string | undefined {
+  if (havePortConflict(a, b)) {
+    return a.node === b.node
+      ? `${a.node} is listed twice: give each address once`
+      : `${a.node} and ${b.node} advertise the same port of ${a.host}: correct their --advertise`;
+  }
+  if (a.node !== b.node) return undefined;
+  return `the nodes at ${addressText(a)} and ${addressText(b)} are both named ${a.node}: give each its own --node`;
+}
+
+async function fetchJoinCandidateOrRefusal(
   dialer: PeerDialer,
   at: MemberAddress,
 ): Promise<JoinCandidate | RefusedTopologyChange> {

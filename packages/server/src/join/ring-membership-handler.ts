@@ -12,11 +12,12 @@ import {
   FEATURE_TRANSACTIONS,
 } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
-import type {
-  MembershipChangeOptions,
-  MemberChangeRequest,
-  MembershipChangeStatus,
-  RefusedTopologyChange,
+import {
+  additionOf,
+  type MembershipChangeOptions,
+  type MemberChangeRequest,
+  type RefusedTopologyChange,
+  type StartedMembershipChange,
 } from '@torc/node/membership/change-results';
 import {
   MIN_FORMAT_FOR_REPLICATION_CHANGES,
@@ -38,7 +39,8 @@ import {
   JoinRefusal,
 } from './join-answer.ts';
 import {
-  fetchJoinCandidateOrRefusal,
+  fetchJoinCandidatesOrRefusal,
+  hostLabelNotes,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfReleaseTooOld,
@@ -47,7 +49,7 @@ import {
 } from './membership-change-handler.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type PeerListEntry, MAX_MEMBERS } from '../settings/peer-list.ts';
-import type { JoinerDescription, SupportedPeerFeatures } from './peer-requests.ts';
+import type { JoinCandidate, JoinerDescription } from './peer-requests.ts';
 import { joinSettingNotes, type RingSettingsSource } from './setting-differences.ts';
 import type { MemberAddressExchange } from './address-exchange.ts';
 import { allMembersHaveAddresses, toJoiningNode } from './topology-members.ts';
@@ -89,7 +91,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     return 'refused' in plan ? plan : withDurationEstimate(plan, growth.list());
   }
 
-  async apply(order: MembershipChangeCommand): Promise<MembershipChangeStatus | RefusedTopologyChange> {
+  async apply(order: MembershipChangeCommand): Promise<StartedMembershipChange | RefusedTopologyChange> {
     const asked = await this.#resolve(order);
     return 'refused' in asked ? asked : this.#deps.ring.growth.apply(asked.request, asked.options);
   }
@@ -137,8 +139,9 @@ export class RingMembershipHandler implements MembershipChangeHandler {
         `${asker.node} is not a member and has not been added to the ring with "torc add"`,
       );
     if (!this.#deps.mayJoin(asker.node)) return this.#waitForAdd(asker);
-    const options = this.#joinOptions(asker, freeBytes, description);
-    const refusal = this.#refusalIfTooOld(asker, description) ?? this.#addressConflict(asker);
+    const joiners = [{ ...description, member: asker, freeBytes }];
+    const options = this.#joinOptions(joiners);
+    const refusal = this.#refusalIfTooOld(joiners) ?? this.#addressConflict([asker]);
     const outcome = refusal ?? (await this.#deps.ring.growth.admit(toJoiningNode(asker), options));
     if (!('refused' in outcome)) return joinAdmittedAnswer(outcome.topology);
     throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
@@ -157,67 +160,73 @@ export class RingMembershipHandler implements MembershipChangeHandler {
   async #resolve(order: MembershipChangeCommand): Promise<ResolvedChange | RefusedTopologyChange> {
     if (!('at' in order)) return { request: order, options: { addresses: this.#addresses() } };
     if (order.kind === 'add' && order.pins !== undefined) return ALREADY_RING;
-    const candidate =
-      this.#addressConflict(order.at) ?? (await fetchJoinCandidateOrRefusal(this.#deps.dialer, order.at));
-    if ('refused' in candidate) return candidate;
-    const { member, freeBytes } = candidate;
-    const node = toJoiningNode(member);
+    const addresses = order.kind === 'add' ? order.at : [order.at];
+    const joiners =
+      this.#addressConflict(addresses) ?? (await fetchJoinCandidatesOrRefusal(this.#deps.dialer, addresses));
+    if ('refused' in joiners) return joiners;
+    const members = joiners.map(({ member }) => member);
+    const addition = additionOf(members.map(toJoiningNode));
     const request: MemberChangeRequest =
-      order.kind === 'add' ? { kind: 'add', node } : { kind: 'replace', node: order.node, by: node };
-    const refusal = this.#refusalIfTooOld(member, candidate) ?? this.#addressConflict(member);
-    return refusal ?? { request, options: this.#joinOptions(member, freeBytes, candidate) };
+      order.kind === 'add' ? addition : { kind: 'replace', node: order.node, by: addition.node };
+    const refusal = this.#refusalIfTooOld(joiners) ?? this.#addressConflict(members);
+    return refusal ?? { request, options: this.#joinOptions(joiners, order.kind === 'add' ? undefined : order.node) };
   }
 
-  #joinOptions(joiner: PeerListEntry, freeBytes: number, description: JoinerDescription): MembershipChangeOptions {
+  #joinOptions(joiners: readonly JoinCandidate[], replaced?: string): MembershipChangeOptions {
+    const { addressExchange, founders, settings } = this.#deps;
+    const soleFounders = founders.length === 1 ? founders.filter((founder) => this.#isMember(founder.node)) : [];
+    const staying = addressExchange.members.filter(({ node }) => node !== replaced);
+    const all = [...staying, ...joiners.map(({ member }) => member)];
+    const details = joiners.map(({ member, freeBytes, settings: own }) => {
+      const notes = [...joinSettingNotes(member.node, own, settings), ...hostLabelNotes(member, all)];
+      return [member.node, { freeBytes, notes }] as const;
+    });
     return {
       addresses: this.#addresses(),
-      freeBytes,
-      notes: this.#notesOn(joiner, description),
-      refusalIn: (topology) => this.#refusalIfTooOld(joiner, description, topology),
+      joiners: new Map(details),
+      notes: soleFounders.map((founder) => soleFounderNote(founder.node)),
+      refusalIn: (topology) => this.#refusalIfTooOld(joiners, topology),
     };
   }
 
-  #notesOn({ node }: PeerListEntry, description: JoinerDescription): string[] {
-    const { founders, settings } = this.#deps;
-    const soleFounders = founders.length === 1 ? founders.filter((founder) => this.#isMember(founder.node)) : [];
-    return [
-      ...joinSettingNotes(node, description.settings, settings),
-      ...soleFounders.map((founder) => soleFounderNote(founder.node)),
-    ];
-  }
-
   #refusalIfTooOld(
-    { dc, node }: PeerListEntry,
-    release: SupportedPeerFeatures,
+    joiners: readonly JoinCandidate[],
     topology = this.#deps.view.topology,
   ): RefusedTopologyChange | undefined {
     const { allowsCollections, formatNumber } = topology;
-    const lacks = (feature: string): boolean => release.features?.includes(feature) !== true;
-    const mayShard = mayShardDatabaseOnNextJoin(topology, dc);
+    const members = joiners.map(({ member }) => member);
+    const mayShard = mayShardDatabaseOnNextJoin(topology, members);
     const changesLayouts = formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShard;
     const crossesSlots =
       formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS || (mayShard && growthNeedsTransactions(this.#deps.settings.node));
     // A founder can have the new forms before the ring has their format number.
     const hasNewForms = this.#deps.settings.node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
-    if (
-      (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
-      (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES)) ||
-      ((crossesSlots || hasNewForms) && lacks(FEATURE_TRANSACTIONS))
-    )
-      return outdatedJoinerRefusal(node);
-    return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;
+    for (const joiner of joiners) {
+      const lacks = (feature: string): boolean => joiner.features?.includes(feature) !== true;
+      if (
+        (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
+        (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES)) ||
+        ((crossesSlots || hasNewForms) && lacks(FEATURE_TRANSACTIONS))
+      )
+        return outdatedJoinerRefusal(joiner.member.node);
+      const refusal = allowsCollections === true ? joinRefusalIfReleaseTooOld(joiner.member.node, joiner) : undefined;
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
   }
 
-  /** Returns the reason why a new member cannot use this address, if there is one. */
-  #addressConflict(address: MemberAddress): RefusedTopologyChange | undefined {
+  /** Returns the reason why the ring cannot gain members at these addresses, if there is one. */
+  #addressConflict(addresses: readonly MemberAddress[]): RefusedTopologyChange | undefined {
     const places = Object.entries(this.#deps.addressExchange.addresses.all);
-    const [name, place] = places.find(([, other]) => havePortConflict(other, address)) ?? [];
+    const [name, place] = places.find(([, other]) => addresses.some((one) => havePortConflict(other, one))) ?? [];
     if (place !== undefined) {
       const remedy = `If it lost its disk, start it with --node ${name} and --join to rebuild it. Run "torc moves" to see the membership changes in progress`;
       return { refused: 'invalid', message: `${addressText(place)} is the address of the member ${name}. ${remedy}` };
     }
-    if (places.length < MAX_MEMBERS) return undefined;
-    return { refused: 'invalid', message: `a ring has at most ${MAX_MEMBERS} members: remove one first` };
+    const vacancies = MAX_MEMBERS - places.length;
+    if (addresses.length <= vacancies) return undefined;
+    const remedy = vacancies > 0 ? `add at most ${vacancies} more` : 'remove one first';
+    return { refused: 'invalid', message: `a ring has at most ${MAX_MEMBERS} members: ${remedy}` };
   }
 
   #isMember(name: string): boolean {

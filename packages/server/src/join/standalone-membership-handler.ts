@@ -5,11 +5,11 @@
 import type { MemberAddress } from '@torc/base/address';
 import { FEATURE_SHARDING_LAYOUT_CHANGES, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
-import { planAddingNodeToStandalone } from '@torc/node/moves/first-addition';
+import { planAddingNodesToStandalone } from '@torc/node/moves/first-addition';
 import type {
   MemberChangePlan,
-  MembershipChangeStatus,
   RefusedTopologyChange,
+  StartedMembershipChange,
 } from '@torc/node/membership/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 import { growthNeedsTransactions } from '@torc/node/layout/sharding-on-growth';
@@ -32,7 +32,8 @@ import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from '../settings/database-list.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {
-  fetchJoinCandidateOrRefusal,
+  fetchJoinCandidatesOrRefusal,
+  hostLabelNotes,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfReleaseTooOld,
@@ -48,7 +49,8 @@ interface NewRing extends InitialShardingLayouts {
   readonly replicas: ReplicationFactor;
 }
 
-interface CheckedAddition extends JoinCandidate {
+interface CheckedAddition {
+  readonly joiners: readonly JoinCandidate[];
   /** This node's name as a member, and the size of its data. */
   readonly name: string;
   readonly bytes: number;
@@ -93,14 +95,18 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     if (order.kind !== 'add') return STANDALONE_REFUSAL;
     const checked = await this.#check(order.at, order.pins);
     if ('refused' in checked) return checked;
-    const { name, member, freeBytes, bytes, plan, ring } = checked;
+    const { name, joiners, bytes, plan, ring } = checked;
+    const added = joiners.map(({ member }) => member);
     const { unsharded } = ring;
     const copiesAll = plan.members.every(({ replicasAfter }) => replicasAfter === DEFAULT_PARTITION_COUNT);
     const warnings = [
       ...conversionWarnings(this.#deps.node, checked),
-      replicasWarning(ring.replicas, copiesAll),
-      ...replicaDifferences(member.node, checked.settings ?? {}, ring.replicas),
-      ...joinSettingNotes(member.node, checked.settings, this.#deps),
+      ...replicasWarnings(ring.replicas, plan),
+      ...joiners.flatMap(({ member, settings }) => [
+        ...replicaDifferences(member.node, settings ?? {}, ring.replicas),
+        ...joinSettingNotes(member.node, settings, this.#deps),
+        ...hostLabelNotes(member, added),
+      ]),
       soleFounderNote(name),
     ];
     if (!copiesAll) return withDurationEstimate({ ...plan, epoch: 0, warnings }, []);
@@ -108,17 +114,21 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const after = { replicasAfter: replicas, bytesAfter: bytes };
     const members = [
       { node: name, replicasBefore: replicas, bytesBefore: bytes, ...after, freeBytes: this.#deps.freeBytes() },
-      { node: member.node, replicasBefore: 0, bytesBefore: 0, ...after, freeBytes },
+      ...joiners.map(({ member: { node }, freeBytes }) => ({
+        node,
+        replicasBefore: 0,
+        bytesBefore: 0,
+        ...after,
+        freeBytes,
+      })),
     ];
-    const transfers = [{ from: name, to: member.node, replicas, bytes }];
+    const transfers = added.map(({ node }) => ({ from: name, to: node, replicas, bytes }));
+    const totals = { replicas: added.length * replicas, bytes: added.length * bytes };
     const state = { imbalanceBefore: 0, imbalanceAfter: 0, isDead: false, isFullyReplicated: false };
-    return withDurationEstimate(
-      { epoch: 0, replicas, bytes, transfers, members, violations: [], warnings, ...state },
-      [],
-    );
+    return withDurationEstimate({ epoch: 0, ...totals, transfers, members, violations: [], warnings, ...state }, []);
   }
 
-  async apply(order: MembershipChangeCommand): Promise<MembershipChangeStatus | RefusedTopologyChange> {
+  async apply(order: MembershipChangeCommand): Promise<StartedMembershipChange | RefusedTopologyChange> {
     if (order.kind !== 'add') return STANDALONE_REFUSAL;
     const ring = await this.#ringFor(order.at, order.pins);
     if ('refused' in ring) return ring;
@@ -138,11 +148,14 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
    * may not join on their own request.
    */
   convertForJoiner(at: MemberAddress): Promise<MembershipChangeHandler | RefusedTopologyChange> {
-    return this.#deps.admitsAny ? this.#ringFor(at) : Promise.resolve(NOT_ADDED);
+    return this.#deps.admitsAny ? this.#ringFor([at]) : Promise.resolve(NOT_ADDED);
   }
 
-  /** Converts this node into a ring, if a suitable second member is waiting at this address. */
-  async #ringFor(at: MemberAddress, pins?: NewRingChoices): Promise<MembershipChangeHandler | RefusedTopologyChange> {
+  /** Converts this node into a ring, if suitable nodes are waiting at all these addresses. */
+  async #ringFor(
+    at: readonly MemberAddress[],
+    pins?: NewRingChoices,
+  ): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const checked = await this.#check(at, pins);
     if ('refused' in checked) return checked;
     this.#conversion ??= this.#deps.becomeRing(checked.ring);
@@ -151,7 +164,10 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     return ring;
   }
 
-  async #check(at: MemberAddress, pins: NewRingChoices = {}): Promise<CheckedAddition | RefusedTopologyChange> {
+  async #check(
+    at: readonly MemberAddress[],
+    pins: NewRingChoices = {},
+  ): Promise<CheckedAddition | RefusedTopologyChange> {
     const { node, credentials } = this.#deps;
     if (this.#conversion === undefined && node.wasMember) return COPIED_DIRECTORY;
     const own = this.#deps.asMember();
@@ -160,38 +176,47 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const problem = unknownDcProblem([own], replicas);
     if (problem !== undefined) return { refused: 'invalid', message: problem };
     const name = own.node;
-    const candidate = await fetchJoinCandidateOrRefusal(new PeerDialer(name, credentials), at);
-    if ('refused' in candidate) return candidate;
-    const tooOld = joinRefusalIfReleaseTooOld(candidate.member.node, candidate);
-    if (tooOld !== undefined) return tooOld;
-    const { member, freeBytes } = candidate;
+    const joiners = await fetchJoinCandidatesOrRefusal(new PeerDialer(name, credentials), at);
+    if ('refused' in joiners) return joiners;
     const layoutsOf = (...members: PeerListEntry[]): InitialShardingLayouts =>
       initialShardingLayouts({ ...pins, replicas }, members, node.buckets);
     const ring = { ...layoutsOf(own), replicas };
-    const mayShard = ring.shardsOnGrowth && !layoutsOf(own, member).shardsOnGrowth;
+    const mayShard = ring.shardsOnGrowth && !layoutsOf(own, ...joiners.map(({ member }) => member)).shardsOnGrowth;
     const hasNewForms = node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
     const needed =
       hasNewForms || growthNeedsTransactions(node) ? FEATURE_TRANSACTIONS : FEATURE_SHARDING_LAYOUT_CHANGES;
-    if ((mayShard || hasNewForms) && candidate.features?.includes(needed) !== true)
-      return outdatedJoinerRefusal(member.node);
-    if (member.node === name || member.hostLabel === name) {
-      return {
-        refused: 'invalid',
-        message: `this node will be named ${name}, and the new node uses that name too: give the new node a different --node and --host-label`,
-      };
-    }
-    if (havePortConflict(own, member)) {
-      return {
-        refused: 'invalid',
-        message: `${member.node} advertises the address of this node: correct its --advertise`,
-      };
-    }
+    const [refusal] = joiners.flatMap((one) => joinerRefusal(own, one, mayShard || hasNewForms ? [needed] : []) ?? []);
+    if (refusal !== undefined) return refusal;
     const { tableBytes, memtableUsedBytes } = node.figures().engine;
     const bytes = tableBytes + memtableUsedBytes;
     const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#deps.freeBytes() };
-    const plan = await planAddingNodeToStandalone(founder, { ...toJoiningNode(member), freeBytes }, replicas);
-    return 'refused' in plan ? plan : { ...candidate, name, bytes, plan, ring, mayShard };
+    const added = joiners.map(({ member, freeBytes }) => ({ ...toJoiningNode(member), freeBytes }));
+    const plan = await planAddingNodesToStandalone(founder, added, replicas);
+    return 'refused' in plan ? plan : { joiners, name, bytes, plan, ring, mayShard };
   }
+}
+
+function joinerRefusal(
+  own: PeerListEntry,
+  { member, features = [] }: JoinCandidate,
+  neededFeatures: readonly string[],
+): RefusedTopologyChange | undefined {
+  const tooOld = joinRefusalIfReleaseTooOld(member.node, { features });
+  if (tooOld !== undefined) return tooOld;
+  if (!neededFeatures.every((feature) => features.includes(feature))) return outdatedJoinerRefusal(member.node);
+  if (member.node === own.node || member.hostLabel === own.node) {
+    return {
+      refused: 'invalid',
+      message: `this node will be named ${own.node}, and the new node uses that name too: give the new node a different --node and --host-label`,
+    };
+  }
+  if (havePortConflict(own, member)) {
+    return {
+      refused: 'invalid',
+      message: `${member.node} advertises the address of this node: correct its --advertise`,
+    };
+  }
+  return undefined;
 }
 
 /** Tells the operator what changes for clients when this standalone node becomes a ring. */
@@ -213,13 +238,16 @@ function conversionWarnings(node: TorcNode, { ring: { unsharded }, mayShard }: C
   ];
 }
 
-function replicasWarning(replicas: ReplicationFactor, copiesAll: boolean): string {
-  if (!copiesAll) return 'each key will have only one replica, and is lost with the disk that holds it';
+function replicasWarnings(replicas: ReplicationFactor, { members }: MemberChangePlan): string[] {
+  const copies = members.reduce((sum, { replicasAfter }) => sum + replicasAfter, 0) / DEFAULT_PARTITION_COUNT;
+  if (copies > 2) return [];
+  if (copies < 2) return ['each key will have only one replica, and is lost with the disk that holds it'];
+  if (members.length > 2) return ['each key will have only two replicas, and needs both for a majority'];
   const remedy =
     replicas.replicaCount > 2
       ? 'add a third to tolerate a failure'
       : `with --replicas ${formatReplicationFactor(replicas)}, a larger ring tolerates no failure either`;
-  return `a ring of two members needs both for a majority: ${remedy}`;
+  return [`a ring of two members needs both for a majority: ${remedy}`];
 }
 
 const STANDALONE_REFUSAL: RefusedTopologyChange = {

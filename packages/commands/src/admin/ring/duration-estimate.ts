@@ -25,9 +25,15 @@ export function withDurationEstimate(
   plan: MemberChangePlan,
   past: readonly MembershipChangeStatus[],
 ): ChangePlanWithDuration {
-  const last = past.findLast(({ state, bytes }) => state === 'done' && bytes >= MIN_MEASURED_BYTES);
-  const tookMs = last === undefined ? 0 : (last.endedMs ?? 0) - last.beganMs;
-  const bytesPerMs = last !== undefined && tookMs > 0 ? last.bytes / tookMs : ASSUMED_BYTES_PER_MS;
+  const done = past.filter(({ state }) => state === 'done');
+  // The changes of nodes that were added together ran concurrently, so they are measured as one.
+  const requests = done.map(({ beganMs }) => {
+    const together = done.filter((one) => one.beganMs === beganMs);
+    const bytes = together.reduce((sum, one) => sum + one.bytes, 0);
+    return { bytes, tookMs: Math.max(...together.map(({ endedMs }) => endedMs ?? 0)) - beganMs };
+  });
+  const last = requests.findLast(({ bytes }) => bytes >= MIN_MEASURED_BYTES);
+  const bytesPerMs = last !== undefined && last.tookMs > 0 ? last.bytes / last.tookMs : ASSUMED_BYTES_PER_MS;
   const moves = plan.replicas + (plan.replication?.drops ?? 0);
   return { ...plan, estimatedMs: Math.round(Math.max(plan.bytes / bytesPerMs, moves * MS_PER_REPLICA)) };
 }
