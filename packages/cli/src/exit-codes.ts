@@ -145,8 +145,8 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
   {
     commands: ['quiesce'],
     means: [
-      'the member can be stopped, or --end succeeded',
-      'the request was refused, or the member cannot be stopped safely yet',
+      'the member or host can be stopped, or --end succeeded',
+      'the request was refused, or stopping is not safe yet',
       USAGE_OR_UNREACHABLE,
     ],
   },

@@ -36,7 +36,7 @@ import {
   type RingStatus,
 } from './status/ring-status.ts';
 import { surveyReplicasOf } from './status/replica-survey.ts';
-import { type RollingRestartStatus, rollingRestartStatus } from './status/rollout.ts';
+import { type RestartScope, type RollingRestartStatus, rollingRestartStatus } from './status/rollout.ts';
 import { ScalableRingAdapter } from './autoscale/scalable-ring-adapter.ts';
 import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from './routing/slot-ranges.ts';
 import { TopologyApi } from './membership/topology-api.ts';
@@ -254,12 +254,15 @@ export class RingApi {
   }
 
   /**
-   * Reports, for a rolling restart, whether this member may stop and whether it has caught up. It queries the leaders
-   * of the member's partitions.
+   * Reports, for a rolling restart, whether this member or its host may stop, and whether it has caught up. It queries
+   * the leaders of the affected partitions.
    */
-  async rolloutStatus(): Promise<RollingRestartStatus> {
-    const held = await surveyReplicasOf(this.#member, this.actor);
-    return rollingRestartStatus(held, this.actor, quiescedMembersOf(this.#member.ring.topology, this.#clock.wallMs()));
+  async rolloutStatus(scope: RestartScope): Promise<RollingRestartStatus> {
+    const { self, topology } = this.#member.ring;
+    const onHost = topology.members.filter(({ host }) => host === self?.host).map(({ actor }) => actor);
+    const actors = scope === 'host' ? onHost : [this.actor];
+    const held = await surveyReplicasOf(this.#member, actors);
+    return rollingRestartStatus(held, actors, quiescedMembersOf(this.#member.ring.topology, this.#clock.wallMs()));
   }
 
   /**

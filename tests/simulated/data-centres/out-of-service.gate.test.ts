@@ -6,6 +6,7 @@ import { Replica } from '@torc/cluster/replication/replica';
 import { DcApi } from '@torc/node/moves/dc-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import { QuiesceApi } from '@torc/node/balancing/quiesce-api';
+import { RingApi } from '@torc/node/ring-api';
 import { nodesInDc, type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import {
   assertAllKeysRead,
@@ -81,6 +82,23 @@ test('a member in maintenance hands over leadership, and its reboot delays no co
   await cluster.world.pass(15_000);
   assert.equal(leaderCounts(cluster)[1], 0);
   await cluster.world.until(() => leaderCounts(cluster).join() === spread, { withinMs: 25_000 });
+});
+
+test('a host may stop only if no partition of any of its members needs it', async () => {
+  const cluster = await startRing('host');
+  const ring = new RingApi(cluster.node('a1'), cluster.sim('a1').clock);
+  const { host, rack, dc, weight } = cluster.node('a1').ring.self ?? assert.fail();
+  await granted(cluster, ring.growth.apply({ kind: 'add', node: { id: 'b', host, rack, dc, weight, address: 'b' } }));
+  await done(cluster, 'a1');
+  await cluster.world.until(() => isCaughtUp(cluster));
+  const needed = async (): Promise<number[]> => [
+    (await cluster.world.settle(ring.rolloutStatus('node'))).needed,
+    (await cluster.world.settle(ring.rolloutStatus('host'))).needed,
+  ];
+  assert.deepEqual(await needed(), [0, 0]);
+  assert.equal((await granted(cluster, ring.quiesce.status('a1'))).sharedHost, host);
+  assert.equal((await granted(cluster, ring.quiesce.set('a3', 30_000))).sharedHost, undefined);
+  assert.deepEqual(await needed(), [2, 4]);
 });
 
 test('an evacuated data centre gives up all replicas under load, and regains them on failback', async () => {

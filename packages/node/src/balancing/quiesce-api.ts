@@ -26,6 +26,8 @@ export interface QuiesceStatus {
    * stopped.
    */
   readonly needed: number;
+  /** The member's host label, if another member on that host is not quiesced. */
+  readonly sharedHost?: string;
 }
 
 export class QuiesceApi {
@@ -52,14 +54,17 @@ export class QuiesceApi {
   status(name: string): Promise<QuiesceStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const { topology } = this.#member.ring;
-      const { actor } = requireMember(topology, name);
+      const { actor, host } = requireMember(topology, name);
       const quiesced = quiescedMembersOf(topology, this.#clock.wallMs());
-      const held = await surveyReplicasOf(this.#member, actor);
+      const held = await surveyReplicasOf(this.#member, [actor]);
       const leads = held.filter(({ leader }) => leader === actor).length;
       const needed = held.filter(
         (one) => !keepsMajorityWithoutLeavingReplicas(one, (other) => other === actor || quiesced.has(other)),
       ).length;
-      return { node: name, untilMs: quiesced.get(actor) ?? null, leads, needed };
+      const isShared = topology.members.some(
+        (one) => one.host === host && one.actor !== actor && !quiesced.has(one.actor),
+      );
+      return { node: name, untilMs: quiesced.get(actor) ?? null, leads, needed, ...(isShared && { sharedHost: host }) };
     });
   }
 }

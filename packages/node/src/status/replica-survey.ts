@@ -1,4 +1,4 @@
-/** Queries the leaders for the current state of the partitions in which a member has a voting replica. */
+/** Queries the leaders for the current state of the partitions in which given members have a voting replica. */
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '../replication/partitions.ts';
 import type { RingMember } from '../member.ts';
@@ -14,11 +14,14 @@ export interface SurveyedPartition {
   readonly leader: number | undefined;
 }
 
-export async function surveyReplicasOf({ mover, ring }: RingMember, actor: number): Promise<SurveyedPartition[]> {
+export async function surveyReplicasOf(
+  { mover, ring }: RingMember,
+  actors: readonly number[],
+): Promise<SurveyedPartition[]> {
   const partitions = new Partitions(ring.topology);
   const held = [...partitions.all()]
     .map(({ partition }) => partition)
-    .filter((one) => partitions.countedOf(one).includes(actor));
+    .filter((one) => partitions.countedOf(one).some((actor) => actors.includes(actor)));
   const surveyed: SurveyedPartition[] = [];
   for (let at = 0; at < held.length; at += PEER_LIMITS.replicas) {
     const batch = held.slice(at, at + PEER_LIMITS.replicas);

@@ -29,9 +29,9 @@ const CASES: readonly (readonly [name: string, held: SurveyedPartition[], needed
 ];
 
 for (const [name, held, needed, behind] of CASES) {
-  test(name, () => assert.deepEqual(rollingRestartStatus(held, 1, new Set()), { needed, behind }));
+  test(name, () => assert.deepEqual(rollingRestartStatus(held, [1], new Set()), { needed, behind }));
 }
 
 test("rollout status reports a node as needed for a majority while another replica's node is in maintenance", () => {
-  assert.equal(rollingRestartStatus([HEALTHY], 1, new Set([2])).needed, 1);
+  assert.equal(rollingRestartStatus([HEALTHY], [1], new Set([2])).needed, 1);
 });

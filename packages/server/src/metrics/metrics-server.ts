@@ -1,6 +1,7 @@
 /**
  * The HTTP server for monitoring: `/metrics` for Prometheus, `/health` and `/ready` for supervisors and load balancers,
- * `/caught-up` and `/can-stop` for rolling restarts. It has its own address and port, and is read-only.
+ * `/caught-up`, `/can-stop` and `/can-stop/host` for rolling restarts. It has its own address and port, and is
+ * read-only.
  *
  * A scrape reads existing counters in one event-loop turn. The page is cached for `CACHE_MS`, so frequent scrapes do
  * not slow down clients.
@@ -8,7 +9,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { RingApi } from '@torc/node/ring-api';
-import type { RollingRestartStatus } from '@torc/node/status/rollout';
+import type { RestartScope, RollingRestartStatus } from '@torc/node/status/rollout';
 import { listen } from '../net/listen.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { MetricsPortError } from './metrics-port-error.ts';
@@ -115,9 +116,15 @@ async function answerOf(url: string, { observed: { ring }, page, rollout }: Sour
     case '/caught-up':
       return verdict('caught up', 'not caught up', await rollout.whyNotCaughtUp());
     case '/can-stop':
-      return verdict('can stop', 'cannot stop', await rollout.whyNeeded());
+      return verdict('can stop', 'cannot stop', await rollout.whyNeeded('node'));
+    // Not a query parameter: earlier releases would ignore that, and answer for the node alone.
+    case '/can-stop/host':
+      return verdict('can stop', 'cannot stop', await rollout.whyNeeded('host'));
     default:
-      return { status: 404, text: 'not found: the paths are /metrics, /health, /ready, /caught-up and /can-stop\n' };
+      return {
+        status: 404,
+        text: 'not found: the paths are /metrics, /health, /ready, /caught-up, /can-stop and /can-stop/host\n',
+      };
   }
 }
 
@@ -143,7 +150,7 @@ function cachedPage(observed: MetricSources): () => Promise<string> {
 /** The checks behind `/caught-up` and `/can-stop`. Each returns the reason for a 503, or `undefined` for a 200. */
 class RolloutProbes {
   readonly #observed: MetricSources;
-  #survey: Promise<RollingRestartStatus> | undefined;
+  readonly #surveys = new Map<RestartScope, Promise<RollingRestartStatus>>();
 
   constructor(observed: MetricSources) {
     this.#observed = observed;
@@ -153,27 +160,30 @@ class RolloutProbes {
     const { ring } = this.#observed;
     if (ring === undefined) return undefined;
     if (!ring.isReady) return 'the node is not ready';
-    const { behind } = await this.#status(ring);
+    const { behind } = await this.#status(ring, 'node');
     return behind === 0 ? undefined : `${behind} replicas on this node are behind or have no leader`;
   }
 
-  async whyNeeded(): Promise<string | undefined> {
+  async whyNeeded(scope: RestartScope): Promise<string | undefined> {
     const { ring } = this.#observed;
+    if (ring === undefined) return undefined;
     // Unless its status is `sound`, this member may have lost data on its disk and does not count towards any quorum.
-    // Stopping it is therefore always safe.
-    if (ring?.recoveryStatus !== 'sound') return undefined;
-    const { needed } = await this.#status(ring);
+    // Stopping it is therefore always safe. Its topology may be outdated, so it cannot answer for other members.
+    if (ring.recoveryStatus !== 'sound')
+      return scope === 'node' ? undefined : 'this node is still recovering: wait, or ask another member on this host';
+    const { needed } = await this.#status(ring, scope);
     return needed === 0
       ? undefined
-      : `${needed} partitions would have no majority without this node, so it is not safe to stop it now`;
+      : `${needed} partitions would have no majority without this ${scope}, so it is not safe to stop it now`;
   }
 
   /**
    * Returns the ring's status for a rolling restart. Computing it queries every member, so concurrent requests share
    * one computation.
    */
-  #status(ring: RingApi): Promise<RollingRestartStatus> {
-    this.#survey ??= ring.rolloutStatus().finally(() => (this.#survey = undefined));
-    return this.#survey;
+  #status(ring: RingApi, scope: RestartScope): Promise<RollingRestartStatus> {
+    const survey = this.#surveys.get(scope) ?? ring.rolloutStatus(scope).finally(() => this.#surveys.delete(scope));
+    this.#surveys.set(scope, survey);
+    return survey;
   }
 }
