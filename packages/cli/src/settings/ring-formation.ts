@@ -42,6 +42,8 @@ export function ringCreateOrJoinOptionsOf(settings: RelatedSettings): RingCreate
     const isUnlisted = settings.joinsUnlisted === true && members?.every((one) => one.node !== node) === true;
     const [first, ...others] = isUnlisted ? members.map(addressText) : [];
     if (first !== undefined) return { how: { join: first, others }, own: Object.fromEntries(given) };
+    const listed = members?.find((one) => one.node === node);
+    if (listed !== undefined) return requireSameAttributes(listed, settings);
     if ([dc, rack, hostLabel, weight].every((value) => value === undefined)) return undefined;
     return refuse(
       '--dc, --rack, --host-label and --weight require --expect, --join or --standby; with --peers, set them in the peer list instead',
@@ -69,6 +71,18 @@ export function ringCreateOrJoinOptionsOf(settings: RelatedSettings): RingCreate
     how: { expect, ...(sharded && { sharded }), ...(unsharded && { unsharded }), ...(replicas && { replicas }) },
     own,
   };
+}
+
+/** A listed member may repeat its attributes as settings, so that it can share them with unlisted nodes. */
+function requireSameAttributes(listed: PeerListEntry, settings: RingFormationSettings): undefined {
+  for (const key of ['dc', 'rack', 'hostLabel', 'weight'] as const) {
+    const value = settings[key];
+    if (value === undefined || value === listed[key]) continue;
+    const [flag, attribute] = key === 'hostLabel' ? ['host-label', 'host'] : [key, key];
+    refuse(
+      `--${flag} is ${value}, but the entry of ${listed.node} in --peers implies /${attribute}=${listed[key]}: for a new ring, set /${attribute}=${value} in that entry on all nodes; otherwise correct --${flag}`,
+    );
+  }
 }
 
 function refuse(why: string): never {

@@ -328,7 +328,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       textSetting(
         'dc',
         'name',
-        'data centre of this node; like --rack, --host-label and --weight, it requires --expect, --join or --standby',
+        'data centre of this node; like --rack, --host-label and --weight, it is for ring members, and must match any entry of this node in --peers',
         undefined,
         mapSettingToServerOption('dc'),
       ),

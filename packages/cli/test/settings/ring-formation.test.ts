@@ -26,6 +26,15 @@ test('with --join-unlisted, a node that is not in --peers joins through the list
   assert.deepEqual(ringCreateOrJoinOptionsOf({ ...shared, node: 'n3' }), { how, own: { node: 'n3' } });
 });
 
+test('a listed member accepts a host label only if its entry has the same one', () => {
+  const members = parsePeerList('n1=db1:17379/host=db1,n2=db2:17379');
+  assert.equal(ringCreateOrJoinOptionsOf({ members, node: 'n1', hostLabel: 'db1' }), undefined);
+  assert.throws(
+    () => ringCreateOrJoinOptionsOf({ members, node: 'n2', hostLabel: 'db2' }),
+    (error) => error instanceof SettingsError && error.problems.join().includes('set /host=db2 in that entry'),
+  );
+});
+
 test('conflicting settings for creating or joining a ring are rejected with the reason', () => {
   for (const [settings, why] of [
     [{ expect: 3 }, /requires --bootstrap/],
