@@ -87,6 +87,8 @@ export interface ServeOptions
   readonly replicas?: ReplicationFactor | undefined;
   /** The zone that a member records as its rack. */
   readonly zone?: string;
+  /** See `NodeStatus.machineId`. */
+  readonly machineId?: string | undefined;
   /** Allows this member to run the autoscaler. */
   readonly autoscale?: AutoscaleSettings;
   readonly logger?: Logger;
@@ -470,6 +472,7 @@ export function toRespServerOptions(
     latencyBudgetMs: options.latencyBudgetMs,
     version,
     runId: randomBytes(20).toString('hex'),
+    machineId: options.machineId,
     directory: resolve(dataDirectory),
     sync: (engine?.syncEveryMs ?? 0) > 0 ? 'everysec' : 'always',
     debugAllowed: debugCommand === true,

@@ -92,7 +92,8 @@ export class DevCluster {
 
   #start(name: string, port: number, flags: readonly string[]): void {
     const { data, logLevel } = this.#flags;
-    const args = ['start', '--bootstrap', '--node', name, '--port', String(port), ...flags];
+    // The nodes stand in for separate machines, so `torc status` must not warn that they share one.
+    const args = ['start', '--bootstrap', '--node', name, '--machine-id', 'off', '--port', String(port), ...flags];
     const child = spawn(
       process.execPath,
       [

@@ -15,7 +15,7 @@ const OWN_FLAGS = ['port', 'http-port', 'data', 'log-level', 'sharded', 'unshard
 
 /** These settings identify one process, or form a ring in another way. */
 export const UNSUPPORTED_SETTINGS: readonly string[] = `node peers bootstrap expect join join-unlisted standby peer-port
-  dc rack zone host-label weight tls-cluster tls-cluster-ca-cert-file daemonize pidfile`.split(/\s+/);
+  dc rack zone host-label machine-id weight tls-cluster tls-cluster-ca-cert-file daemonize pidfile`.split(/\s+/);
 
 const CONSECUTIVE_PORTS = ['tls-port', 'metrics-port', 'sentinel-port'];
 const SHOWN_IN_HELP = [

@@ -4,6 +4,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { NodeStatus } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
 import { crossSlotSummaryOf, intentText } from '@torc/server/health/cross-slot-summary';
+import { singleMachineNotes } from '@torc/server/health/shared-machines';
 import { waitingSummaryOf } from '@torc/server/health/waiting-summary';
 import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { durationText, partitionsText } from '@torc/base/quantity-text';
@@ -48,7 +49,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = ringProblems(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${partitionsText(partitionCountsOf(ring))}, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${waitingLine(waitingSummaryOf(view.answers.values()))}${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems, ringWarnings(view))}`;
+  return `${head}${renderTable(rows)}\n${waitingLine(waitingSummaryOf(view.answers.values()))}${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${placementNotes(view)}${pendingLine(view)}${verdict(problems, ringWarnings(view))}`;
 }
 
 export function standaloneStatusText(status: NodeStatus): string {
@@ -95,8 +96,8 @@ function changeNotes(view: ClusterView): string {
   return changes.map((change) => `${colourText('yellow', 'note:')} ${changeStateText(change)}\n`).join('');
 }
 
-function layoutNotes(view: ClusterView): string {
-  return unshardedDatabaseWarnings(view)
+function placementNotes(view: ClusterView): string {
+  return [...unshardedDatabaseWarnings(view), ...singleMachineNotes(view)]
     .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
     .join('');
 }

@@ -57,10 +57,14 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'name',
     'availability zone, which becomes the rack of this member; unlike --rack, it works with --peers and may change between starts; once all members have one, replicas move to spread over the zones',
     undefined,
-    (zone) => {
-      if (MEMBER_NAME_PATTERN.test(zone)) return { zone };
-      throw new InvalidArgumentError('expected at most 64 letters, digits, dots, dashes and underscores.');
-    },
+    (zone) => ({ zone: validName(zone) }),
+  ),
+  textSetting(
+    'machine-id',
+    'name',
+    "identifies the machine, only for the warning about members that share it under different host labels; by default it is derived from the kernel's boot id, and off exempts this node",
+    undefined,
+    (id) => ({ machineId: validName(id) }),
   ),
   listSetting(
     'bucket',
@@ -173,4 +177,9 @@ export function rethrowAsArgumentError<T>(parse: () => T): T {
     if (!(error instanceof PeerListError)) throw error;
     throw new InvalidArgumentError(error.message);
   }
+}
+
+function validName(text: string): string {
+  if (MEMBER_NAME_PATTERN.test(text)) return text;
+  throw new InvalidArgumentError('expected at most 64 letters, digits, dots, dashes and underscores.');
 }

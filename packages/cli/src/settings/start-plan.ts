@@ -1,5 +1,6 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
+import { defaultMachineId } from '@torc/server/process/machine-id';
 import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/server/settings/database-list';
 import { readNodeNameIfSoleRingFounder } from '@torc/server/directory/members-file';
 import { hostToAdvertise, ownAddress } from '@torc/server/settings/own-address';
@@ -65,7 +66,8 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
   const { logFile } = given;
   const logOutput = new LogOutput(logFile === undefined ? undefined : (bytes) => appendToLogFile(logFile, bytes));
   const logger = nodeLogger(logLevel, logFormat, logOutput);
-  const common = { ...given, ...bound, port, isPortClosed, version, logger, logOutput } as ServeOptions;
+  const machineId = given.machineId === 'off' ? undefined : (given.machineId ?? defaultMachineId());
+  const common = { ...given, ...bound, port, isPortClosed, machineId, version, logger, logOutput } as ServeOptions;
   const forming = ringCreateOrJoinOptionsOf(options);
   const advertised = common.bind === undefined ? common.advertise?.host : undefined;
   const withBind = (one: ResolvedSetting): ResolvedSetting =>

@@ -23,6 +23,7 @@ export type ServerSubcommand = Subcommand<ServerInfo>;
 /** The counters of `AdminCommandServices` are writable here. */
 export interface ServerInfo extends AdminCommandServices {
   ringHost: ServerRingAccess | undefined;
+  readonly machineId: string | undefined;
   readonly sentinelPortTable: CommandTable;
   readonly access: ClientAuthenticator<Users>;
   readonly saves: CheckpointSaver;

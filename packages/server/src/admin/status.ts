@@ -39,6 +39,7 @@ export function nodeStatusOf(
     statusVersion: STATUS_VERSION,
     version: info.version,
     processId: info.processId(),
+    ...(info.machineId !== undefined && { machineId: info.machineId }),
     boot: node.identity.boot,
     uptimeSeconds: Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000)),
     connections: info.connections(),

@@ -12,6 +12,7 @@ import { readFileSync, readlinkSync, statfsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
+import { bootId } from '../process/machine-id.ts';
 
 export const LOCK_FILE_NAME = 'LOCK';
 
@@ -144,10 +145,6 @@ function startTimeOf(pid: number): string {
   // The command name is in parentheses and may contain any character, so count fields from the last parenthesis.
   const stat = readOrEmpty(`/proc/${pid}/stat`);
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
-}
-
-function bootId(): string {
-  return readOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
 function pidNamespace(): string {

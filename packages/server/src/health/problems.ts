@@ -8,6 +8,7 @@ import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
 import { contentionWarnings, type PrefixFilter } from './contended-keys.ts';
 import { inDoubtProblems } from './cross-slot-summary.ts';
 import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
+import { sharedMachineWarnings } from './shared-machines.ts';
 
 const STUCK_SYNC_MS = 5000;
 const SLOW_DISK_REMEDY = 'look for other users of the disk with iostat -x 1, or use a faster one';
@@ -78,7 +79,12 @@ export function standaloneProblems(status: NodeStatus): string[] {
 /** Like `ringProblems`, for findings that do not change the exit code of `torc status`, on which scripts wait. */
 export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = () => true): string[] {
   const slow = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : syncWarnings(node, one)));
-  return [...slow, ...crossSlotWarnings(view), ...contentionWarnings(view.answers.values(), showsPrefixes)];
+  return [
+    ...slow,
+    ...crossSlotWarnings(view),
+    ...contentionWarnings(view.answers.values(), showsPrefixes),
+    ...sharedMachineWarnings(view),
+  ];
 }
 
 export function standaloneWarnings(status: NodeStatus): string[] {

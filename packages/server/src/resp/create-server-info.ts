@@ -144,6 +144,7 @@ type SettingName =
   | 'unixSocketMode'
   | 'version'
   | 'runId'
+  | 'machineId'
   | 'directory'
   | 'maxConnections'
   | 'maxBulkBytes'
@@ -161,6 +162,7 @@ function settingsOf(options: RespServerOptions): Pick<ServerInfo, SettingName> {
     unixSocketMode: options.unixSocketMode,
     version: options.version,
     runId: options.runId,
+    machineId: options.machineId,
     directory: options.directory,
     maxConnections: options.maxConnections,
     maxBulkBytes: options.limits.bulkBytes,

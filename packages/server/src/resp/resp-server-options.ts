@@ -38,6 +38,7 @@ export interface RespServerOptions extends ClientPortOptions, RedisEmulationOpti
   readonly latencyBudgetMs?: number | undefined;
   readonly version: string;
   readonly runId: string;
+  readonly machineId?: string | undefined;
   readonly directory: string;
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
