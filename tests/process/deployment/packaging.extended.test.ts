@@ -29,6 +29,7 @@ const instructions = readFileSync(join(root, 'packaging/docker/Dockerfile'), 'ut
   .map((line): [string, string] => [line.slice(0, line.indexOf(' ')), line.slice(line.indexOf(' ') + 1)]);
 
 const unit = readFileSync(join(root, 'packaging/systemd/torc.service'), 'utf8');
+const template = readFileSync(join(root, 'packaging/systemd/torc@.service'), 'utf8');
 
 function argumentsOf(name: string): string[] {
   return instructions.filter(([instruction]) => instruction === name).map(([, rest]) => rest);
@@ -148,12 +149,20 @@ describe('the systemd unit', () => {
     const help = execFileSync(process.execPath, torcArgs('start', '--help'), {
       encoding: 'utf8',
     });
-    const named = [...unit.matchAll(/\b(TORC_[A-Z_]+)\b/g)].map(([, name = '']) => name);
+    const named = [...(unit + template).matchAll(/\b(TORC_[A-Z_]+)\b/g)].map(([, name = '']) => name);
     assert.ok(named.includes('TORC_DATA'));
     for (const name of new Set(named)) {
       const flag = `--${name.slice('TORC_'.length).toLowerCase().replaceAll('_', '-')}`;
       if (name !== 'TORC_FLAGS') assert.match(help, new RegExp(`^  ${flag} `, 'm'), name);
     }
+  });
+
+  it('has a template that differs only in its settings, its identity and its share of the machine', () => {
+    const own = /^(#|$|Description|Environment|StateDirectory=|User|SupplementaryGroups|MemoryMax|CPUWeight|IOWeight)/;
+    const common = (text: string): string[] => text.split('\n').filter((line) => !own.test(line));
+    assert.deepEqual(common(template), common(unit));
+    assert.match(template, /TORC_DATA=\/var\/lib\/(\S+%i) [^]*^StateDirectory=\1$/m);
+    assert.ok(Number(/^MemoryMax=(\d+)G$/m.exec(template)?.[1]) > Number(/TORC_MEMORY=(\d+)gb/.exec(template)?.[1]));
   });
 
   it('lets the worker thread lower its priority', {
@@ -172,7 +181,7 @@ describe('the systemd unit', () => {
     );
   });
 
-  it('passes systemd-analyze verify, together with ring.conf and the backup units', {
+  it('passes systemd-analyze verify, together with ring.conf, the template and the backup units', {
     skip: !verifies && 'systemd-analyze is not installed (Debian: systemd)',
   }, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'torc-unit-'));
@@ -186,7 +195,8 @@ describe('the systemd unit', () => {
         const text = readFileSync(join(root, 'packaging/systemd', name), 'utf8');
         await writeFile(join(folder, name), text.replaceAll('/usr/local/bin/torc', process.execPath));
       }
-      const files = [file, ...backup.map((name) => join(folder, name))];
+      await writeFile(join(folder, 'torc@.service'), template.replace('/usr/local/bin/torc', process.execPath));
+      const files = [file, join(folder, 'torc@7380.service'), ...backup.map((name) => join(folder, name))];
       const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' });
       assert.deepEqual([status, stdout, stderr], [0, '', '']);
     } finally {
