@@ -29,6 +29,8 @@ import { benchQueue } from './queue/queue.ts';
 import { QUEUE_COMMAND } from './queue/options.ts';
 import { benchRecovery } from './recovery/recovery.ts';
 import { RECOVERY_COMMAND } from './recovery/options.ts';
+import { SCALE_COMMAND } from './scale/options.ts';
+import { benchScale } from './scale/scale.ts';
 import { benchScript } from './script/script.ts';
 import { SCRIPT_COMMAND } from './script/options.ts';
 import { SIZE_COMMAND } from './size/options.ts';
@@ -41,6 +43,7 @@ export function benchProgram(): Command {
   const benchmarks = [
     RESP_COMMAND.create(benchThroughput),
     CLUSTER_COMMAND.create(benchThroughput),
+    SCALE_COMMAND.create(benchScale),
     LATENCY_COMMAND.create(benchLatency),
     PUBSUB_COMMAND.create(benchPubSub),
     SCRIPT_COMMAND.create(benchScript),

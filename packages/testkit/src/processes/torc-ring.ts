@@ -261,7 +261,7 @@ async function waitForStatus(
   );
 }
 
-function isCaughtUp({ engine, ring }: NodeStatus): boolean {
+export function isCaughtUp({ engine, ring }: NodeStatus): boolean {
   return (
     engine.damagedRanges === 0 &&
     ring?.standing === 'sound' &&
@@ -271,7 +271,7 @@ function isCaughtUp({ engine, ring }: NodeStatus): boolean {
   );
 }
 
-function isBalanced({ ring }: NodeStatus): boolean {
+export function isBalanced({ ring }: NodeStatus): boolean {
   if (ring === undefined) return false;
   return ring.classes.every(({ leaders, seats }) =>
     seats.every((replicas, at) => !replicas.includes(ring.actor) || leaders?.[at] === replicas[0]),
