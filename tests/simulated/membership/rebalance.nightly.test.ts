@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
-import { replicaPartnerCountsByNode } from '@torc/cluster/placement/copysets';
+import { followersPerLeader } from '@torc/cluster/placement/groups/follower-counts';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { SEED } from '@torc/testkit/seed';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
@@ -18,7 +18,7 @@ function rowsOf({ classes }: Topology): number[][] {
 }
 
 test('a rebalance that moves most replicas loses no write, even if a member crashes', async () => {
-  const { world, random } = new SimRing({ ...SMALL_SHARDED, seed: SEED, nodes: 13, partitionBits: 6 });
+  const { world, random } = new SimRing({ ...SMALL_SHARDED, seed: SEED, nodes: 13, partitionBits: 7 });
   const [first, ...others] = world.members as [SimMember, ...SimMember[]];
   const before = rowsOf(world.topology);
   const acknowledged: string[] = [];
@@ -51,7 +51,7 @@ test('a rebalance that moves most replicas loses no write, even if a member cras
     [],
   );
   const after = rowsOf(world.topology);
-  assert.ok(Math.max(...replicaPartnerCountsByNode(after).values()) <= 8);
+  assert.ok(followersPerLeader(after) <= 3);
   assert.ok(after.some((row, partition) => row.every((actor) => !before[partition]?.includes(actor))));
   assert.ok(acknowledged.length > 200);
   for (const key of acknowledged)

@@ -3,8 +3,9 @@
  * They assume that the replicas of sharded databases are equally large, since keys are distributed by hash. The field
  * names of the resulting plan are part of Torc's public interface.
  */
-import { replicaPartnerCountsByNode, maxReplicaPartnersPerNode } from '../placement/copysets.ts';
 import { countedRows, type ReplicationSummary, replicationSummaryOf } from '../placement/fault-tolerance.ts';
+import { followersPerLeader } from '../placement/groups/follower-counts.ts';
+import { MIN_SAVED_FOLLOWERS } from '../placement/groups/grouped-placement.ts';
 import { planReplicas } from '../placement/plan.ts';
 import { outOfServiceDcs } from '../topology/out-of-service.ts';
 import {
@@ -141,7 +142,7 @@ export function planMemberChange(
     warnings: [
       ...(replication === undefined ? [] : replicationWarnings(replication)),
       ...warningsOf(next, silent, isDead ? node : undefined),
-      ...partnerNotes(topology, next, request),
+      ...regroupingNotes(topology, next, request),
     ],
     isDead,
     isFullyReplicated: silent.length === 0 && hasAllReplicas(topology),
@@ -278,29 +279,23 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
   ];
 }
 
-/**
- * Returns notes for the operator if a member shares partitions with too many other members. If the request will regroup
- * the replicas to fix this, the note says so. Otherwise it recommends `torc rebalance`.
- */
-function partnerNotes(topology: Topology, next: Topology, request: MemberChangeRequest): string[] {
-  const maxPartners = (rows: Rows = []): number => Math.max(0, ...replicaPartnerCountsByNode(rows).values());
-  const regroups = placementGoalOf(request) === 'few-partners';
-  let regrouped = regroups ? next.classes : undefined;
-  return next.classes.flatMap(({ name, homes }, at) => {
-    const before = maxPartners(regroups ? countedRows({ classes: topology.classes.slice(at, at + 1) }) : homes);
-    if (before <= maxReplicaPartnersPerNode(homes?.[0]?.length ?? 0)) return [];
-    regrouped ??= planTargetReplicas(next, 'few-partners');
-    const after = maxPartners(regrouped[at]?.homes);
-    if (after >= before) return [];
-    return regroups
-      ? prefixMessageWithPlacementClass(
-          name,
-          `replicas will be regrouped: a member will share partitions with at most ${after} others instead of ${before}`,
-        )
-      : prefixMessageWithPlacementClass(
-          name,
-          `a member will share partitions with up to ${before} others: after your last membership change, torc rebalance reduces that to ${after}, which makes writes cheaper`,
-        );
+/** Says what a rebalance gains. After any other change, recommends one if leaders have twice the followers they need. */
+function regroupingNotes(topology: Topology, next: Topology, request: MemberChangeRequest): string[] {
+  const regroups = placementGoalOf(request) === 'regroup';
+  return next.classes.flatMap((placed, at) => {
+    const { name, homes = [] } = placed;
+    const before = followersPerLeader(regroups ? countedRows({ classes: topology.classes.slice(at, at + 1) }) : homes);
+    if (!regroups && before <= 2 * ((homes[0]?.length ?? 0) - 1)) return [];
+    const [regrouped] = regroups ? [placed] : planTargetReplicas({ ...next, classes: [placed] }, 'regroup');
+    const after = followersPerLeader(regrouped?.homes ?? []);
+    if (before - after < MIN_SAVED_FOLLOWERS) return [];
+    const [from, to] = [before.toFixed(1), after.toFixed(1)];
+    return prefixMessageWithPlacementClass(
+      name,
+      regroups
+        ? `replicas will be regrouped: a leader will replicate to ${to} members on average instead of ${from}`
+        : `a leader will replicate to ${from} members on average: after your last membership change, torc rebalance reduces that to ${to}, which makes writes cheaper`,
+    );
   });
 }
 

@@ -75,7 +75,7 @@ export function planDcEvacuationFenceOrFailback(
   const applied = { ...marked, classes, voters: chooseVoters(marked, sound) };
   const topology =
     reversal === undefined
-      ? { ...applied, classes: planTargetReplicas(applied) }
+      ? { ...applied, classes: planTargetReplicas(applied, 'few-moves') }
       : withReplicationFactor(applied, reversal.factor);
   if (action === 'evacuate') requireOtherPlace(topology, dc);
   return { topology, reversal, ...counts };

@@ -196,7 +196,10 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
   const open = unfinishedMemberChanges(topology);
   const paused = open.filter(({ state }) => state === 'paused');
   const subjects = new Set(paused.flatMap((change) => affectedMembersOf(topology, change)));
-  const isAllPaused = paused.some(({ kind }) => kind === 'rebalance' || kind === 'replicas');
+  const isAnyRunning = open.length > paused.length || hasShardingLayoutStagingClass(topology);
+  // A change also moves replicas between members that it does not name. A running change takes those moves over.
+  const isAllPaused =
+    (paused.length > 0 && !isAnyRunning) || paused.some(({ kind }) => kind === 'rebalance' || kind === 'replicas');
   const dead = deadLeavingMembers(topology, down);
   // Normally a member must have been up for a while before it receives replicas. While an operator's change of members
   // or of a layout is running, every member that is currently up may receive them.
@@ -206,7 +209,7 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
     members: new Map(topology.members.map((member) => [member.actor, member])),
     dead,
     away: new Set([...away, ...dead]),
-    steady: open.length > paused.length || hasShardingLayoutStagingClass(topology) ? new Set(up) : steady,
+    steady: isAnyRunning ? new Set(up) : steady,
     isPaused: (actor) => isAllPaused || subjects.has(actor),
     pausedMembers: subjects,
     factorChange: unfinishedReplicationChange(topology),

@@ -28,7 +28,7 @@ export function withReplicationFactor(topology: Topology, factor: ReplicationFac
     allowsCollections: true,
     classes: topology.classes.map((placed) => ({ ...placed, replicaCount, replicaCountByDc })),
   });
-  return { ...next, classes: planTargetReplicas(next) };
+  return { ...next, classes: planTargetReplicas(next, 'few-partners') };
 }
 
 /** Returns how many of the factor's replicas the members can hold. */

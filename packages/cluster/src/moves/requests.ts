@@ -111,12 +111,9 @@ export function joinersOf(request: MemberChangeRequest): readonly JoiningNode[] 
   return request.kind === 'replace' ? [request.by] : [];
 }
 
-/**
- * Returns the planner's goal for a request. All requests minimize replica moves, except a rebalance, which by default
- * limits the number of nodes that each node shares partitions with.
- */
+/** Only a rebalance may move most of the data. */
 export function placementGoalOf(request: MemberChangeRequest): PlacementGoal {
-  return request.kind === 'rebalance' ? (request.goal ?? 'few-partners') : 'few-moves';
+  return request.kind === 'rebalance' ? (request.goal ?? 'regroup') : 'few-partners';
 }
 
 /** Returns the name of the member that a request is about, or an empty string if it concerns the whole ring. */
@@ -274,7 +271,7 @@ function withChangeUndone(topology: Topology, change: MemberChange, joiner: stri
       ? { ...topology, classes: keptInPlace(topology) }
       : topology;
   }
-  const next = replanned(topology, { members: membersBefore(topology, change, joiner) }, 'few-moves');
+  const next = replanned(topology, { members: membersBefore(topology, change, joiner) }, 'few-partners');
   // Cancelling removes the member that this change added. That may leave too few hosts for the current number of
   // replicas per partition. Such a shortage is not allowed if there is a later change other than an `add`, because the
   // later change may rely on the removed member.

@@ -40,6 +40,27 @@ export class ReplicaAssignmentGrid {
     this.held = domains.nodes.map(() => []);
   }
 
+  /** Each partition's part of `replicas`. */
+  get rows(): Int32Array[] {
+    return this.before.map((_, at) => this.replicas.subarray(at * this.width, (at + 1) * this.width));
+  }
+
+  /** The number of replicas that must be copied. */
+  get moveCount(): number {
+    return this.replicas.filter((node, at) => !this.heldBefore(Math.floor(at / this.width), node)).length;
+  }
+
+  /** Returns a copy in which the planned replicas are also the former ones. */
+  applied(): ReplicaAssignmentGrid {
+    const copy = new ReplicaAssignmentGrid(this.domains, this.rows, this.quotas);
+    for (const [at, node] of this.replicas.entries()) copy.put(Math.floor(at / this.width), at % this.width, node);
+    return copy;
+  }
+
+  leaderOf(partition: number): number {
+    return this.replicas[partition * this.width] as number;
+  }
+
   /** Assigns an unassigned replica to a node. */
   put(partition: number, place: number, node: number): void {
     this.replicas[partition * this.width + place] = node;

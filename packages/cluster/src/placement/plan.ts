@@ -7,7 +7,7 @@
  * 2. They are spread over racks.
  * 3. They are spread over data centres.
  * 4. Each node's replica count is within one of its weighted share.
- * 5. Few replicas move.
+ * 5. Few replicas move, or each leader has few followers (`PlacementGoal`).
  * 6. The preference order of the replicas, which determines the leaders, is balanced over the nodes.
  *
  * With the default `PlacementGoal`, every release must compute the same plan, for two reasons. The nodes that create a
@@ -22,7 +22,7 @@ import { seedFromNodeName } from '../ring/vnodes.ts';
 import { membersInService } from '../topology/out-of-service.ts';
 import type { PlacementClassWithReplicas, Topology } from '../topology/topology.ts';
 import { balanceReplicas } from './balance.ts';
-import { regroupIntoCopysets } from './copysets.ts';
+import { groupedPlacement, regroupedPlacement } from './groups/grouped-placement.ts';
 import { failureDomainsOf, type FailureDomainTree } from './failure-domains.ts';
 import { assignMissingReplicas } from './fill.ts';
 import { ReplicaAssignmentGrid, UNASSIGNED_REPLICA } from './grid.ts';
@@ -49,10 +49,12 @@ export interface Plan {
 }
 
 /**
- * What the planner optimizes. `few-moves` minimizes data transfers. `few-partners` limits the number of nodes with
- * which each node shares partitions, and may move most of the data (`copysets.ts`).
+ * What the planner optimizes. `few-moves` minimizes data transfers. The other two give each leader few followers
+ * (`groups`): `few-partners` with at most `MAX_MOVES_FACTOR` times those transfers, and `regroup` with any number.
  */
-export type PlacementGoal = 'few-moves' | 'few-partners';
+export type PlacementGoal = 'few-moves' | 'few-partners' | 'regroup';
+
+const MAX_MOVES_FACTOR = 2;
 
 export function planReplicas(topology: Topology, goal: PlacementGoal = 'few-moves'): Plan {
   const violations: Violation[] = [];
@@ -98,7 +100,8 @@ function planClass(
   );
   assignMissingReplicas(balanced, seeds);
   balanceReplicas(balanced, shares, seeds);
-  const grid = goal === 'few-partners' ? regroupIntoCopysets(balanced) : balanced;
-  orderReplicas(grid);
-  return { grid, shares };
+  orderReplicas(balanced);
+  if (goal === 'few-moves') return { grid: balanced, shares };
+  if (goal === 'regroup') return { grid: regroupedPlacement(balanced, shares), shares };
+  return { grid: groupedPlacement(balanced, shares, MAX_MOVES_FACTOR * balanced.moveCount), shares };
 }

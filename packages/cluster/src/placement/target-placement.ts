@@ -60,16 +60,13 @@ export function withTargetPlacement(topology: Topology): Topology {
     ...placed,
     placements: placed.placements.map(() => ({ number: 0, replicas: [] })),
   }));
-  const first = planTargetReplicas({ ...topology, classes: unplaced });
+  const first = planTargetReplicas({ ...topology, classes: unplaced }, 'few-moves');
   const classes = topology.classes.map((placed, at) => ({ ...placed, homes: first[at]?.homes ?? [] }));
   return { ...topology, formatNumber: MIN_FORMAT_FOR_MEMBER_CHANGES, classes, changes: [], labels: [] };
 }
 
 /** Plans the target replicas of all partitions for the current members, starting from the current replicas. */
-export function planTargetReplicas(
-  topology: Topology,
-  goal: PlacementGoal = 'few-moves',
-): PlacementClassWithReplicas[] {
+export function planTargetReplicas(topology: Topology, goal: PlacementGoal): PlacementClassWithReplicas[] {
   const plan = planReplicas(topology, goal);
   return topology.classes.map((placed, at) => {
     const planned = plan.classes[at] as (typeof plan.classes)[0];

@@ -310,13 +310,13 @@ test('mutated version 3 bytes with a valid checksum are rejected, or re-encode i
   }
 });
 
-test('rebalancing a large ring groups replicas into copysets, and copies only the planned replicas', () => {
+test('rebalancing a large ring regroups its replicas, and copies only the planned replicas', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d/r${n % 4}/h${n % 12}`);
-  const topology = ringOf(places, 3, [], 6);
+  const topology = ringOf(places, 3, [], 7);
   const plan = planMemberChange(topology, { kind: 'rebalance' }, stocksOf(topology));
   assert.match(
     plan.warnings.join(),
-    /^class main: replicas will be regrouped: .* at most [4-8] others instead of 1\d$/,
+    /^class main: replicas will be regrouped: .* to 2\.\d members on average instead of [6-9]\.\d$/,
   );
   const end = settled(startMemberChange(topology, { kind: 'rebalance' }, ASKER));
   assert.deepEqual(unfinishedMemberChanges(end.topology), []);
@@ -325,15 +325,15 @@ test('rebalancing a large ring groups replicas into copysets, and copies only th
   assert.deepEqual([again.replicas, again.warnings], [0, []]);
 });
 
-test('removing a node or data centre moves only the replicas on it, and a node removal suggests a rebalance', () => {
+test('in a scattered ring, a removal suggests a rebalance, and an evacuation moves only its own replicas', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d${n < 15 ? n % 3 : 3}/r/h${n}`);
-  const topology = ringOf(places, 3, [], 6);
-  const share = (3 * 64) / 16;
+  const topology = ringOf(places, 3, [], 8);
+  const share = (3 * 256) / 16;
   const removal = planMemberChange(topology, { kind: 'remove', node: 'n16' }, stocksOf(topology));
-  assert.equal(removal.replicas, share);
+  assert.ok(removal.replicas <= 2 * share);
   assert.match(
     removal.warnings.join(),
-    /up to 10 others: after your last membership change, torc rebalance reduces that to [4-8],/,
+    /members on average: after your last membership change, torc rebalance reduces that to 2\.\d,/,
   );
   const request = { action: 'evacuate', dc: 'd3' } as const;
   const change = planDcEvacuationFenceOrFailback(
@@ -342,6 +342,18 @@ test('removing a node or data centre moves only the replicas on it, and a node r
     new Set(topology.members.map(({ actor }) => actor)),
   );
   assert.equal(startDcEvacuationFenceOrFailback(change, request, ASKER, 0).changes?.at(-1)?.replicas, share);
+});
+
+test('a pause also stops the moves between other members, and the change waits for them', () => {
+  const scattered = ringOf(hostsIn('aaaaaaaa'), 3, [], 6);
+  const grouped = settled(startMemberChange(scattered, { kind: 'rebalance' }, ASKER)).topology;
+  const begun = startMemberChange(grouped, { kind: 'remove', node: 'n8' }, ASKER);
+  const { id, replicas } = begun.changes?.at(-1) ?? assert.fail();
+  assert.ok(replicas > (3 * 64) / 8, 'not only the replicas of n8 move');
+  const paused = setMemberChangePaused(begun, id, true, ASKER) ?? assert.fail();
+  assert.equal(settled(paused).adds, 0);
+  const end = settled(begun);
+  assert.deepEqual([end.adds, unfinishedMemberChanges(end.topology)], [replicas, []]);
 });
 
 test('an evacuation waits for a dead receiver while the data centre has replicas', () => {

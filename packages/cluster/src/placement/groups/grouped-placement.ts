@@ -1,0 +1,139 @@
+/**
+ * A placement in which each leader has few followers, so that its replication batches stay large as the ring grows
+ * (`docs/internals/placement.md`). Partitions are assigned to replica groups, and single followers are then replaced
+ * until every node has its share.
+ */
+import { ReplicaAssignmentGrid, UNASSIGNED_REPLICA } from '../grid.ts';
+import { orderReplicas } from '../order.ts';
+import { ReplicaSetBuilder } from '../replica-set-builder.ts';
+import { balanceFollowers } from './follower-balancer.ts';
+import { FollowerCounts, followersPerLeader } from './follower-counts.ts';
+import { chooseReplicaGroups, type ReplicaGroup } from './replica-groups.ts';
+
+/** With fewer partitions for each node, rounding would break up most groups. */
+const MIN_PARTITIONS_PER_NODE = 8;
+
+/** A ring that needs no moves is regrouped only if that saves this many followers per leader. */
+export const MIN_SAVED_FOLLOWERS = 0.5;
+
+/** The shares of the allowed moves that are spent on the groups, in successive attempts. Balancing needs the rest. */
+const REGROUPED_SHARES = [1, 0.75, 0.5, 0];
+
+/**
+ * Improves `fewMoves`, a complete plan, with at most `maxMoves` moves in all. Returns `fewMoves` itself if no better
+ * plan is found.
+ */
+export function groupedPlacement(
+  fewMoves: ReplicaAssignmentGrid,
+  shares: Float64Array,
+  maxMoves: number,
+): ReplicaAssignmentGrid {
+  const { before, domains, partitions, width } = fewMoves;
+  const isTooSmall = width < 2 || shares.length <= width || partitions < MIN_PARTITIONS_PER_NODE * shares.length;
+  if (isTooSmall || maxMoves === 0) return fewMoves;
+  const maxFollowers = followersPerLeader(fewMoves.rows) - (fewMoves.moveCount === 0 ? MIN_SAVED_FOLLOWERS : 0);
+  const targets = assignPartitions(fewMoves, chooseReplicaGroups(domains, before, shares));
+  for (const share of REGROUPED_SHARES) {
+    const grid = approachTargets(fewMoves, targets, share * maxMoves);
+    if (!balanceFollowers(grid, shares)) break;
+    if (grid.moveCount > maxMoves) continue;
+    const ordered = withSpreadSuccessors(grid);
+    return followersPerLeader(ordered.rows) < maxFollowers ? ordered : fewMoves;
+  }
+  return fewMoves;
+}
+
+/** Improves a plan with any number of moves, until a further rebalance would change nothing. */
+export function regroupedPlacement(plan: ReplicaAssignmentGrid, shares: Float64Array): ReplicaAssignmentGrid {
+  const better = groupedPlacement(plan, shares, plan.replicas.length);
+  return better === plan ? plan : regroupedPlacement(better.applied(), shares);
+}
+
+/**
+ * Returns the nodes of each partition's group. Partitions that can keep more of their replicas choose first, and among
+ * them those that keep their leader.
+ */
+function assignPartitions(
+  { before, width }: ReplicaAssignmentGrid,
+  groups: readonly ReplicaGroup[],
+): (readonly number[])[] {
+  const slots = groups.map(({ nodes, partitionCount }) => ({ nodes, room: partitionCount }));
+  const targets: (readonly number[])[] = [];
+  const pass = (accepts: (former: Int32Array, nodes: readonly number[]) => boolean): void => {
+    for (const [partition, former] of before.entries()) {
+      if (targets[partition] !== undefined) continue;
+      const [best] = slots
+        .filter(({ nodes, room }) => room > 0 && accepts(former, nodes))
+        .sort((a, b) => b.room - a.room);
+      if (best === undefined) continue;
+      targets[partition] = best.nodes;
+      best.room -= 1;
+    }
+  };
+  for (let kept = width; kept >= 0; kept -= 1) {
+    const keepsEnough = (former: Int32Array, nodes: readonly number[]): boolean =>
+      width - moveCountOf(former, nodes) >= kept;
+    pass((former, nodes) => former[0] === nodes[0] && keepsEnough(former, nodes));
+    pass(keepsEnough);
+  }
+  return targets;
+}
+
+/** Every partition gets the leader of its group. It also gets the followers while `maxMoves` lasts. */
+function approachTargets(
+  { before, domains, quotas, width }: ReplicaAssignmentGrid,
+  targets: readonly (readonly number[])[],
+  maxMoves: number,
+): ReplicaAssignmentGrid {
+  const grid = new ReplicaAssignmentGrid(domains, before, quotas);
+  const builder = new ReplicaSetBuilder(domains);
+  const rows = targets.map((nodes, partition) => ({ nodes, partition, former: before[partition] as Int32Array }));
+  let movesLeft = maxMoves;
+  for (const { nodes, partition, former } of rows.sort(
+    (a, b) => moveCountOf(a.former, a.nodes) - moveCountOf(b.former, b.nodes),
+  )) {
+    movesLeft -= moveCountOf(former, nodes);
+    let place = 0;
+    for (const node of movesLeft >= 0 ? nodes : [...nodes.slice(0, 1), ...former, ...nodes]) {
+      if (place === width || node === UNASSIGNED_REPLICA || !builder.canAdd(node)) continue;
+      builder.add(node);
+      grid.put(partition, place++, node);
+    }
+    builder.clear();
+  }
+  return grid;
+}
+
+function moveCountOf(former: Int32Array, nodes: readonly number[]): number {
+  return nodes.reduce((count, node) => count + Number(!former.includes(node)), 0);
+}
+
+/**
+ * Orders the followers, so that a failed leader's partitions are divided evenly among them. Few partitions change their
+ * order, because that costs an election.
+ */
+function withSpreadSuccessors(grid: ReplicaAssignmentGrid): ReplicaAssignmentGrid {
+  const { before, quotas, rows, width } = grid;
+  const [follows, succeeds] = [new FollowerCounts(quotas.length, rows), new FollowerCounts(quotas.length, [])];
+  const roomOf = (leader: number, node: number): number =>
+    follows.of(leader, node) / (width - 1) - succeeds.of(leader, node);
+  const undecided: Int32Array[] = [];
+  for (const [partition, row] of rows.entries()) {
+    const former = before[partition] as Int32Array;
+    const rankOf = (node: number): number => (former.includes(node) ? former.indexOf(node) : former.length);
+    row.subarray(1).sort((a, b) => rankOf(a) - rankOf(b));
+    const [leader = 0, successor = 0] = row;
+    if (row.every((node, place) => node === former[place]) && roomOf(leader, successor) > 0)
+      succeeds.add(leader, successor, 1);
+    else undecided.push(row);
+  }
+  for (const row of undecided) {
+    const [leader = 0] = row;
+    row.subarray(1).sort((a, b) => roomOf(leader, b) - roomOf(leader, a));
+    succeeds.add(leader, row[1] as number, 1);
+  }
+  // `orderReplicas` keeps the former order wherever the balance allows, so this order is passed as the former one.
+  const ordered = grid.applied();
+  orderReplicas(ordered);
+  return ordered;
+}
