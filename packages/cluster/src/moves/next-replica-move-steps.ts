@@ -197,7 +197,7 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
   const paused = open.filter(({ state }) => state === 'paused');
   const subjects = new Set(paused.flatMap((change) => affectedMembersOf(topology, change)));
   const isAnyRunning = open.length > paused.length || hasShardingLayoutStagingClass(topology);
-  // A change also moves replicas between members that it does not name. A running change takes those moves over.
+  // Moves between members that no change names have no recorded owner, so they pause only if no change is running.
   const isAllPaused =
     (paused.length > 0 && !isAnyRunning) || paused.some(({ kind }) => kind === 'rebalance' || kind === 'replicas');
   const dead = deadLeavingMembers(topology, down);

@@ -271,7 +271,7 @@ function withChangeUndone(topology: Topology, change: MemberChange, joiner: stri
       ? { ...topology, classes: keptInPlace(topology) }
       : topology;
   }
-  const next = replanned(topology, { members: membersBefore(topology, change, joiner) }, 'few-partners');
+  const next = replanned(topology, { members: membersBefore(topology, change, joiner) }, 'few-moves');
   // Cancelling removes the member that this change added. That may leave too few hosts for the current number of
   // replicas per partition. Such a shortage is not allowed if there is a later change other than an `add`, because the
   // later change may rely on the removed member.

@@ -5,7 +5,7 @@
  * The topology stores one combined target placement, and does not record which change causes which replica move. A
  * pending move is attributed to a change if it adds or removes a replica on a member that the change names. A
  * change of the replication factor also owns every partition whose replica counts differ from those of its target, and
- * a rebalance owns the moves out of an evacuated data centre.
+ * a rebalance owns the moves out of an evacuated data centre. All other moves count towards every open change.
  */
 import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
 import { isMemberChangeUnfinished, type MemberChange } from '../topology/member-change.ts';

@@ -20,8 +20,9 @@
 import { mix32 } from '@torc/base/hash';
 import { seedFromNodeName } from '../ring/vnodes.ts';
 import { membersInService } from '../topology/out-of-service.ts';
-import type { PlacementClassWithReplicas, Topology } from '../topology/topology.ts';
+import { type PlacementClassWithReplicas, type Topology, UNSHARDED_PLACEMENT_CLASS } from '../topology/topology.ts';
 import { balanceReplicas } from './balance.ts';
+import { followersPerLeader } from './groups/follower-counts.ts';
 import { groupedPlacement, regroupedPlacement } from './groups/grouped-placement.ts';
 import { failureDomainsOf, type FailureDomainTree } from './failure-domains.ts';
 import { assignMissingReplicas } from './fill.ts';
@@ -55,6 +56,9 @@ export interface Plan {
 export type PlacementGoal = 'few-moves' | 'few-partners' | 'regroup';
 
 const MAX_MOVES_FACTOR = 2;
+
+/** A ring with more than this multiple of the necessary followers would gain little from a limited number of moves. */
+const SCATTERED_FACTOR = 3;
 
 export function planReplicas(topology: Topology, goal: PlacementGoal = 'few-moves'): Plan {
   const violations: Violation[] = [];
@@ -101,7 +105,9 @@ function planClass(
   assignMissingReplicas(balanced, seeds);
   balanceReplicas(balanced, shares, seeds);
   orderReplicas(balanced);
-  if (goal === 'few-moves') return { grid: balanced, shares };
+  // An unsharded database is too large for an optional move, and staging partitions get the targets of another class.
+  if (goal === 'few-moves' || placed.name.startsWith(UNSHARDED_PLACEMENT_CLASS)) return { grid: balanced, shares };
   if (goal === 'regroup') return { grid: regroupedPlacement(balanced, shares), shares };
+  if (followersPerLeader(before) > SCATTERED_FACTOR * (domains.replicas - 1)) return { grid: balanced, shares };
   return { grid: groupedPlacement(balanced, shares, MAX_MOVES_FACTOR * balanced.moveCount), shares };
 }

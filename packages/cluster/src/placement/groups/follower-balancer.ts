@@ -11,10 +11,13 @@ import { FollowerCounts } from './follower-counts.ts';
 
 /**
  * The cost of a replacement. `newPartner` is added to `newFollower` unless the leader already follows that node.
- * It exceeds a move, so that saving one move does not break the circle.
+ * It costs more than `move`, so that saving one move does not break the circle.
  * `largeShare` breaks ties, so that a follower with few of a leader's partitions is replaced first.
  */
 const COST = { move: 1, newFollower: 2, newPartner: 1.5, largeShare: 0.1 };
+
+/** After visiting this many nodes, a search takes the cheapest chain that it knows, which bounds the planning time. */
+const MAX_OPTIONAL_VISITS = 6;
 
 interface Replacement {
   readonly partition: number;
@@ -53,8 +56,9 @@ function passReplica(
   const via: (Replacement | undefined)[] = [];
   const open = new Set(takers.length === 0 ? [] : givers);
   for (const giver of givers) costs[giver] = 0;
-  while (open.size > 0) {
-    const from = [...open].reduce((a, b) => ((costs[b] as number) < (costs[a] as number) ? b : a));
+  for (let visitCount = 0; open.size > 0; visitCount += 1) {
+    const reached = visitCount < MAX_OPTIONAL_VISITS ? [] : takers.filter((node) => open.has(node));
+    const from = (reached.length > 0 ? reached : [...open]).reduce((a, b) => ((costs[b] as number) < (costs[a] as number) ? b : a));
     open.delete(from);
     const chain: Replacement[] = [];
     for (let step = via[from]; step !== undefined; step = via[step.from]) chain.push(step);

@@ -30,7 +30,7 @@ export function groupedPlacement(
 ): ReplicaAssignmentGrid {
   const { before, domains, partitions, width } = fewMoves;
   const isTooSmall = width < 2 || shares.length <= width || partitions < MIN_PARTITIONS_PER_NODE * shares.length;
-  if (isTooSmall || maxMoves === 0) return fewMoves;
+  if (isTooSmall) return fewMoves;
   const maxFollowers = followersPerLeader(fewMoves.rows) - (fewMoves.moveCount === 0 ? MIN_SAVED_FOLLOWERS : 0);
   const targets = assignPartitions(fewMoves, chooseReplicaGroups(domains, before, shares));
   for (const share of REGROUPED_SHARES) {
@@ -79,7 +79,7 @@ function assignPartitions(
   return targets;
 }
 
-/** Every partition gets the leader of its group. It also gets the followers while `maxMoves` lasts. */
+/** Gives each partition its group's leader, and also its followers, cheapest first, until `maxMoves` is used up. */
 function approachTargets(
   { before, domains, quotas, width }: ReplicaAssignmentGrid,
   targets: readonly (readonly number[])[],

@@ -29,7 +29,7 @@ interface Draft {
   readonly size: number;
   /** The part of the node's share that no group has claimed yet. */
   room: number;
-  /** Equal among the nodes that are connected through their groups. */
+  /** The id of the node's connected component in the graph of leaders and followers. */
   component: number;
 }
 
@@ -76,8 +76,8 @@ function addFollowersWithRoom(drafts: readonly Draft[], current: FollowerCounts)
 }
 
 /**
- * Adds a follower that has no room, as when a new node finds the circle closed. The leader makes room by taking that
- * node's place in another group. If it does so for two neighbours, it ends up between them.
+ * Adds a follower that has no room, as when a new node finds the circle closed. `balanceFollowers` later puts the
+ * new node in that follower's place in another group. If the followers are neighbours, it ends up between them.
  */
 function addAnyFollower(drafts: readonly Draft[], group: Draft): void {
   const linksTo = ({ nodes }: Draft): number => nodes.filter((node) => group.nodes.includes(node)).length;
@@ -95,7 +95,7 @@ function addFollower(drafts: readonly Draft[], group: Draft, follower: Draft): v
   for (const draft of drafts) if (draft.component === component) draft.component = group.component;
 }
 
-/** Rounds the sizes. Groups that already have the extra partition are rounded up first, then those of light nodes. */
+/** Rounds up first the groups that already have the extra partition, then those whose nodes lost most by rounding. */
 function withPartitionCounts(
   drafts: readonly Draft[],
   before: readonly Int32Array[],
