@@ -117,7 +117,7 @@ export function rebalanceCommand(): Command {
   const command = new Command('rebalance')
     .summary('distribute replicas evenly')
     .description(
-      'Recompute the placement of replicas for the current members, and move replicas accordingly. In a ring of more than nine members, this also regroups partitions so that each member replicates with only a few others. Regrouping makes writes cheaper, but can move two thirds of the data.',
+      'Recompute the placement of replicas for the current members, and move replicas accordingly. This also regroups partitions so that each member replicates with only a few others. Regrouping makes writes cheaper, but can move two thirds of the data.',
     );
   const examples: CommandHelp['examples'] = [
     ['torc rebalance --dry-run', 'show whether any replicas would move'],

@@ -97,9 +97,16 @@ function changeNotes(view: ClusterView): string {
 }
 
 function placementNotes(view: ClusterView): string {
-  return [...unshardedDatabaseWarnings(view), ...singleMachineNotes(view)]
+  return [...unshardedDatabaseWarnings(view), ...singleMachineNotes(view), ...rebalanceNotes(view.ring)]
     .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
     .join('');
+}
+
+function rebalanceNotes({ moves }: ReportedRingStatus): string[] {
+  if (moves?.excessiveFollowers === undefined) return [];
+  return [
+    `a leader replicates to ${moves.excessiveFollowers.toFixed(1)} members on average: torc rebalance reduces that, which makes writes to sharded databases cheaper`,
+  ];
 }
 
 function quiesceNotes({ members }: ReportedRingStatus): string {

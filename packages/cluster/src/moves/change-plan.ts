@@ -4,7 +4,7 @@
  * names of the resulting plan are part of Torc's public interface.
  */
 import { countedRows, type ReplicationSummary, replicationSummaryOf } from '../placement/fault-tolerance.ts';
-import { followersPerLeader } from '../placement/groups/follower-counts.ts';
+import { excessiveFollowersOf, followersPerLeader } from '../placement/groups/follower-counts.ts';
 import { MIN_SAVED_FOLLOWERS } from '../placement/groups/grouped-placement.ts';
 import { planReplicas } from '../placement/plan.ts';
 import { outOfServiceDcs } from '../topology/out-of-service.ts';
@@ -150,6 +150,24 @@ export function planMemberChange(
   };
 }
 
+/**
+ * Previews a request with `preview`, and returns the request to apply. Keeping the replica groups copies replicas to
+ * members that would otherwise only lose some. If one lacks the space, only the necessary replicas move, so that a ring
+ * with full disks can still grow.
+ */
+export function planWithinFreeSpace(
+  request: MemberChangeRequest,
+  preview: (request: MemberChangeRequest) => MemberChangePlan,
+): { readonly request: MemberChangeRequest; readonly plan: MemberChangePlan } {
+  try {
+    return { request, plan: preview(request) };
+  } catch (error) {
+    const lacksSpace = error instanceof MemberChangeRefusal && error.code === 'room';
+    if (!lacksSpace || placementGoalOf(request) !== 'few-partners') throw error;
+    return planWithinFreeSpace({ ...request, goal: 'few-moves' }, preview);
+  }
+}
+
 function replicationPlanOf(
   last: Topology,
   next: Topology,
@@ -279,13 +297,13 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
   ];
 }
 
-/** Says what a rebalance gains. After any other change, recommends one if leaders have twice the followers they need. */
+/** Says what a rebalance gains. After another change, recommends one if leaders have too many followers. */
 function regroupingNotes(topology: Topology, next: Topology, request: MemberChangeRequest): string[] {
   const regroups = placementGoalOf(request) === 'regroup';
   return next.classes.flatMap((placed, at) => {
     const { name, homes = [] } = placed;
     const before = followersPerLeader(regroups ? countedRows({ classes: topology.classes.slice(at, at + 1) }) : homes);
-    if (!regroups && before <= 2 * ((homes[0]?.length ?? 0) - 1)) return [];
+    if (!regroups && excessiveFollowersOf(homes) === undefined) return [];
     const [regrouped] = regroups ? [placed] : planTargetReplicas({ ...next, classes: [placed] }, 'regroup');
     const after = followersPerLeader(regrouped?.homes ?? []);
     if (before - after < MIN_SAVED_FOLLOWERS) return [];

@@ -3,6 +3,7 @@
  * the target placement. Quorums follow each partition's actual replicas, which moves then add or drop one at a time.
  */
 import { failureDomainsOf } from '../placement/failure-domains.ts';
+import type { PlacementGoal } from '../placement/plan.ts';
 import { planTargetReplicas } from '../placement/target-placement.ts';
 import type { MemberChange } from '../topology/member-change.ts';
 import { membersInService } from '../topology/out-of-service.ts';
@@ -20,7 +21,11 @@ export interface ReplicationChangeReversal {
 }
 
 /** Gives all databases the factor, and plans their replicas. The epoch is unchanged. */
-export function withReplicationFactor(topology: Topology, factor: ReplicationFactor): Topology {
+export function withReplicationFactor(
+  topology: Topology,
+  factor: ReplicationFactor,
+  goal: PlacementGoal = 'few-moves',
+): Topology {
   const { replicaCount, replicaCountByDc } = factor;
   const next = requireValidTopology({
     ...topology,
@@ -28,7 +33,7 @@ export function withReplicationFactor(topology: Topology, factor: ReplicationFac
     allowsCollections: true,
     classes: topology.classes.map((placed) => ({ ...placed, replicaCount, replicaCountByDc })),
   });
-  return { ...next, classes: planTargetReplicas(next, 'few-partners') };
+  return { ...next, classes: planTargetReplicas(next, goal) };
 }
 
 /** Returns how many of the factor's replicas the members can hold. */

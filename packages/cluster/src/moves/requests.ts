@@ -37,13 +37,16 @@ export interface JoiningNode extends Pick<Member, 'id' | 'host' | 'rack' | 'dc' 
   readonly address: string;
 }
 
-export type MemberChangeRequest =
+/** Without a `goal`, `placementGoalOf` chooses one. */
+export type MemberChangeRequest = RequestedChange & { readonly goal?: PlacementGoal };
+
+type RequestedChange =
   /** `others` join in the same epoch, so that no replica moves twice. */
   | { readonly kind: 'add'; readonly node: JoiningNode; readonly others?: readonly JoiningNode[] }
   | { readonly kind: 'remove'; readonly node: string; readonly allowsFewerCopies?: boolean }
   | { readonly kind: 'replace'; readonly node: string; readonly by: JoiningNode }
   | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
-  | { readonly kind: 'rebalance'; readonly goal?: PlacementGoal }
+  | { readonly kind: 'rebalance' }
   | { readonly kind: 'replicas'; readonly factor: ReplicationFactor };
 
 /**
@@ -111,9 +114,9 @@ export function joinersOf(request: MemberChangeRequest): readonly JoiningNode[] 
   return request.kind === 'replace' ? [request.by] : [];
 }
 
-/** Only a rebalance may move most of the data. */
-export function placementGoalOf(request: MemberChangeRequest): PlacementGoal {
-  return request.kind === 'rebalance' ? (request.goal ?? 'regroup') : 'few-partners';
+/** Only a rebalance may move most of the data. A replacement keeps the replica groups without further moves. */
+export function placementGoalOf({ goal, kind }: MemberChangeRequest): PlacementGoal {
+  return goal ?? (kind === 'rebalance' ? 'regroup' : kind === 'replace' ? 'few-moves' : 'few-partners');
 }
 
 /** Returns the name of the member that a request is about, or an empty string if it concerns the whole ring. */
@@ -250,7 +253,7 @@ function dropsText(drops: number): string {
 function withRequestApplied(topology: Topology, request: MemberChangeRequest): Topology {
   if (request.kind === 'replicas') {
     requireHosts(topology, request.factor);
-    return withReplicationFactor(topology, request.factor);
+    return withReplicationFactor(topology, request.factor, placementGoalOf(request));
   }
   const next = replanned(topology, membersAfter(topology, request), placementGoalOf(request));
   requireReplicaCount(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);

@@ -8,7 +8,7 @@ import { CodecError } from '@torc/base/errors';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimRandom } from '@torc/sim/random';
 import { nextMemberChangeCompletionStep } from '../../src/moves/change-completion.ts';
-import { planMemberChange, type DiskUsage } from '../../src/moves/change-plan.ts';
+import { planMemberChange, planWithinFreeSpace, type DiskUsage } from '../../src/moves/change-plan.ts';
 import { planDcEvacuationFenceOrFailback, startDcEvacuationFenceOrFailback } from '../../src/moves/dc-requests.ts';
 import { countedRows } from '../../src/placement/fault-tolerance.ts';
 import { targetPlacementOf } from '../../src/placement/target-placement.ts';
@@ -325,12 +325,12 @@ test('rebalancing a large ring regroups its replicas, and copies only the planne
   assert.deepEqual([again.replicas, again.warnings], [0, []]);
 });
 
-test('in a scattered ring, a removal suggests a rebalance, and an evacuation moves only its own replicas', () => {
+test('in a scattered ring, removing a node or data centre moves only its replicas, and suggests a rebalance', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d${n < 15 ? n % 3 : 3}/r/h${n}`);
   const topology = ringOf(places, 3, [], 8);
   const share = (3 * 256) / 16;
   const removal = planMemberChange(topology, { kind: 'remove', node: 'n16' }, stocksOf(topology));
-  assert.ok(removal.replicas <= 2 * share);
+  assert.equal(removal.replicas, share);
   assert.match(
     removal.warnings.join(),
     /members on average: after your last membership change, torc rebalance reduces that to 2\.\d,/,
@@ -354,6 +354,19 @@ test('a pause also stops the moves between other members, and the change waits f
   assert.equal(settled(paused).adds, 0);
   const end = settled(begun);
   assert.deepEqual([end.adds, unfinishedMemberChanges(end.topology)], [replicas, []]);
+});
+
+test('a ring with full disks grows by copying replicas only to the new node', () => {
+  const grouped = settled(
+    startMemberChange(ringOf(hostsIn('aaaaaa'), 3, [], 6), { kind: 'rebalance' }, ASKER),
+  ).topology;
+  const receiversWith = (freeBytes: number) => {
+    const usages = stocksOf(grouped, { storedBytes: 85 * GIB, freeBytes });
+    const { plan } = planWithinFreeSpace(added('new', 'a/r/new'), (one) => planMemberChange(grouped, one, usages));
+    return [...new Set(plan.transfers.map(({ to }) => to))];
+  };
+  assert.ok(receiversWith(100 * GIB).length > 1);
+  assert.deepEqual(receiversWith(15 * GIB), ['new']);
 });
 
 test('an evacuation waits for a dead receiver while the data centre has replicas', () => {

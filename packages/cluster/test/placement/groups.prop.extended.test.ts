@@ -6,7 +6,7 @@ import { NO_LEADER_OVERRIDES, nodeLoadsOf, spreadLeaders } from '../../src/balan
 import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas } from '../../src/placement/plan.ts';
 import { targetPartitionBits } from '../../src/ring/doubling.ts';
-import { addMember, changeMember, doublePartitions } from '../../src/topology/edits.ts';
+import { addMember, changeMember, doublePartitions, putPlacementClass } from '../../src/topology/edits.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 import { applyPlan, applyRandomChange, CHANGE_TYPES, movedReplicas, withPlannedReplicas } from '../support/changes.ts';
 import { eligibleMembersOf, planErrors } from '../support/plan-checker.ts';
@@ -83,7 +83,9 @@ test('rings of any shape keep the rules when they regroup and change, and a seco
 });
 
 for (const zones of [1, 3, 4]) {
-  test(`${zones} zones: up to 64 members and back, a leader has at most three followers while the zones are equal`, () => {
+  // With as many zones as replicas, single removals exceed the bound, so all zones lose a member together.
+  const [size, step] = zones === 3 ? [63, 3] : [64, 1];
+  test(`${zones} zones: up to ${size} members and back, a leader has at most three followers while the zones are equal`, () => {
     const random = new SimRandom(zones);
     let topology = evenRing(3, zones, 8);
     const change = (changed: Topology): void => {
@@ -91,13 +93,11 @@ for (const zones of [1, 3, 4]) {
       topology = replanned(changed, `${length} members`);
       if (length % zones === 0) assert.ok(averageFollowers(topology) <= 3, `${length} members`);
     };
-    while (topology.members.length < 64) {
+    while (topology.members.length < size) {
       change(withNewMember(topology, zones));
       if (targetPartitionBits(topology) > topology.partitionBits) topology = doublePartitions(topology);
     }
-    // With as many zones as replicas, single removals do not keep the bound, so each zone loses a member at once.
-    const step = zones === 3 ? 3 : 1;
-    for (let count = 63; count >= 3; count -= 1) {
+    for (let count = size - 1; count >= 3; count -= 1) {
       topology = withoutRandomMember(topology, zones, random);
       if (count % step === 0) change(topology);
     }
@@ -130,6 +130,16 @@ test("two neighbours share a dead node's partitions, and under load pass some of
     Math.max(...nodeLoadsOf(nodes, partitions, overrides).values()) / 100;
   assert.equal(mostLed(), 24);
   assert.ok(mostLed(spreadLeaders(nodes, partitions, NO_LEADER_OVERRIDES)) <= 20);
+});
+
+test('a replacement and a change of the replication factor keep the groups', () => {
+  const grouped = regrouped(evenRing(12, 1, 8));
+  const replaced = withPlannedReplicas(applyRandomChange(new SimRandom(1), grouped, 'replace'));
+  assert.ok(averageFollowers(replaced) <= 3, `${averageFollowers(replaced)} followers`);
+  for (const count of [2, 5]) {
+    const followers = averageFollowers(replanned(putPlacementClass(grouped, classWithReplicas(count)), `N = ${count}`));
+    assert.ok(followers <= count, `N = ${count}: ${followers} followers`);
+  }
 });
 
 test('the groups do not depend on the order of the members', () => {

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { FEATURE_REPLICATION_CHANGES } from '@torc/base/ports/transport';
-import { replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
+import { planWithinFreeSpace, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { replicationSummaryOf } from '@torc/cluster/placement/fault-tolerance';
 import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { unfinishedMemberChanges, unfinishedReplicationChange } from '@torc/cluster/moves/unfinished-member-changes';
@@ -70,6 +70,9 @@ const RETRY_MS = 100;
  */
 const SHARDING_MS = 3000;
 
+/** Stall warnings measure work in bytes. With this cost per member and partition, they begin at 16 members. */
+const PLANNING_BYTES = 128;
+
 const NO_MAJORITY =
   'timed out waiting for a majority of the voters; the change may still take effect: check torc status and torc moves, then try again';
 
@@ -120,7 +123,7 @@ export class MembershipApi {
     return catchTopologyError(async () => {
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
-      const plan = planMemberChangeWithSharding(sharding, this.#member.ring.topology, request, diskUsages);
+      const { plan } = this.#preview(request, sharding, diskUsages);
       const joinerNotes = [...(options.joiners?.values() ?? [])].flatMap(({ notes }) => notes);
       return { ...plan, warnings: [...plan.warnings, ...joinerNotes, ...(options.notes ?? [])] };
     });
@@ -138,7 +141,7 @@ export class MembershipApi {
       const { ring } = this.#member;
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
-      const plan = planMemberChangeWithSharding(sharding, ring.topology, request, diskUsages);
+      const { plan, request: planned } = this.#preview(request, sharding, diskUsages);
       if (sharding.shards) await this.#shardFirst();
       const { notes = [], joiners } = options;
       const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes, joiners };
@@ -153,7 +156,8 @@ export class MembershipApi {
           if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, now);
           const refusal = options.refusalIn?.(now);
           if (refusal !== undefined) throw new MemberChangeRefusal(refusal.refused, refusal.message);
-          return startMemberChange(withAddresses(now, options), request, origin, replicaBytes);
+          this.#warnOfPlanning();
+          return startMemberChange(withAddresses(now, options), planned, origin, replicaBytes);
         }),
       );
       // Nodes that join at the same time may each have found too few members.
@@ -259,6 +263,22 @@ export class MembershipApi {
       await this.#proposeWithRetries((now) => change(withTargetPlacement(now)));
       return undefined;
     });
+  }
+
+  #preview(
+    request: MemberChangeRequest,
+    sharding: ShardOnGrowthDecision,
+    diskUsages: ReadonlyMap<string, DiskUsage>,
+  ): ReturnType<typeof planWithinFreeSpace> {
+    const { topology } = this.#member.ring;
+    this.#warnOfPlanning();
+    return planWithinFreeSpace(request, (one) => planMemberChangeWithSharding(sharding, topology, one, diskUsages));
+  }
+
+  /** On a large ring, planning blocks the event loop for long enough to look like a failure. */
+  #warnOfPlanning(): void {
+    const { members, partitionBits } = this.#member.ring.topology;
+    this.#member.peers.stallWarnings.announce(PLANNING_BYTES * members.length * 2 ** partitionBits);
   }
 
   #decideSharding(request: MemberChangeRequest): Promise<ShardOnGrowthDecision> {

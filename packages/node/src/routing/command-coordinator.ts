@@ -16,9 +16,9 @@
  *    the first of its chain.
  * 7. The steps of transactions are exempt from rule 1, because hints and commands may be waiting for them.
  * 8. A command's timeout and its wait for a leader both start anew when it *makes progress*: its leader answers an
- *    older request, commits an older hint, or reports that the command is running or was queued for too long. The timeout
- *    of a leaderless command also restarts when older commands exhaust the turn's budget. Older work is finite, so a
- *    command that is stuck times out however many others succeed.
+ *    older request, commits an older hint, or reports that the command is running or was queued for too long. The
+ *    timeout of a leaderless command also restarts when older commands exhaust the turn's budget. Older work is finite,
+ *    so a command that is stuck times out however many others succeed.
  */
 // oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
 import { assert } from '@torc/base/assert';

@@ -2,6 +2,7 @@
  * Reports the replicas that are not on their planned nodes, according to one member's view of the topology. The field
  * names are part of the public API.
  */
+import { excessiveFollowersOf } from '@torc/cluster/placement/groups/follower-counts';
 import type { RingMember } from '../member.ts';
 
 export interface MoveStatus {
@@ -21,6 +22,8 @@ export interface MoveStatus {
    * one.
    */
   readonly ledAwayFromHome: number;
+  /** The average number of followers of a leader in the target placement, if a rebalance should reduce it. */
+  readonly excessiveFollowers?: number;
 }
 
 export function moveStatus({
@@ -52,5 +55,12 @@ export function moveStatus({
         if (!replicas.some((one) => one.actor === actor && one.counted)) count(displaced, actor);
     }
   }
-  return { underWay, displaced: Object.fromEntries(displaced), spares: Object.fromEntries(spares), ledAwayFromHome };
+  const excessiveFollowers = excessiveFollowersOf(targetPlacement?.get(classes[0]?.name ?? '')?.replicas ?? []);
+  return {
+    underWay,
+    displaced: Object.fromEntries(displaced),
+    spares: Object.fromEntries(spares),
+    ledAwayFromHome,
+    ...(excessiveFollowers !== undefined && { excessiveFollowers }),
+  };
 }

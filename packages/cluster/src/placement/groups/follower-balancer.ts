@@ -58,7 +58,9 @@ function passReplica(
   for (const giver of givers) costs[giver] = 0;
   for (let visitCount = 0; open.size > 0; visitCount += 1) {
     const reached = visitCount < MAX_OPTIONAL_VISITS ? [] : takers.filter((node) => open.has(node));
-    const from = (reached.length > 0 ? reached : [...open]).reduce((a, b) => ((costs[b] as number) < (costs[a] as number) ? b : a));
+    const from = (reached.length > 0 ? reached : [...open]).reduce((a, b) =>
+      (costs[b] as number) < (costs[a] as number) ? b : a,
+    );
     open.delete(from);
     const chain: Replacement[] = [];
     for (let step = via[from]; step !== undefined; step = via[step.from]) chain.push(step);

@@ -39,3 +39,9 @@ export function followersPerLeader(rows: readonly Iterable<number>[]): number {
   }
   return [...followers.values()].reduce((sum, { size }) => sum + size, 0) / Math.max(followers.size, 1);
 }
+
+/** Returns `followersPerLeader` if it is high enough to recommend a rebalance: about twice the necessary number. */
+export function excessiveFollowersOf(rows: readonly (readonly number[])[]): number | undefined {
+  const followers = followersPerLeader(rows);
+  return followers > 2 * Math.max((rows[0]?.length ?? 0) - 1, 2) ? followers : undefined;
+}

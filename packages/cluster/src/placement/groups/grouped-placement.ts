@@ -16,8 +16,8 @@ const MIN_PARTITIONS_PER_NODE = 8;
 /** A ring that needs no moves is regrouped only if that saves this many followers per leader. */
 export const MIN_SAVED_FOLLOWERS = 0.5;
 
-/** The shares of the allowed moves that are spent on the groups, in successive attempts. Balancing needs the rest. */
-const REGROUPED_SHARES = [1, 0.75, 0.5, 0];
+/** A plan that exceeds its limit is repeated with fewer regrouped partitions, up to this many attempts in all. */
+const MAX_ATTEMPTS = 6;
 
 /**
  * Improves `fewMoves`, a complete plan, with at most `maxMoves` moves in all. Returns `fewMoves` itself if no better
@@ -33,12 +33,18 @@ export function groupedPlacement(
   if (isTooSmall) return fewMoves;
   const maxFollowers = followersPerLeader(fewMoves.rows) - (fewMoves.moveCount === 0 ? MIN_SAVED_FOLLOWERS : 0);
   const targets = assignPartitions(fewMoves, chooseReplicaGroups(domains, before, shares));
-  for (const share of REGROUPED_SHARES) {
-    const grid = approachTargets(fewMoves, targets, share * maxMoves);
+  let allowance = targets.reduce(
+    (sum, nodes, partition) => sum + moveCountOf(before[partition] as Int32Array, nodes),
+    0,
+  );
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS && allowance >= 0; attempt += 1) {
+    const grid = approachTargets(fewMoves, targets, allowance);
     if (!balanceFollowers(grid, shares)) break;
-    if (grid.moveCount > maxMoves) continue;
-    const ordered = withSpreadSuccessors(grid);
-    return followersPerLeader(ordered.rows) < maxFollowers ? ordered : fewMoves;
+    if (grid.moveCount <= maxMoves) {
+      const ordered = withSpreadSuccessors(grid);
+      return followersPerLeader(ordered.rows) < maxFollowers ? ordered : fewMoves;
+    }
+    allowance -= attempt * (grid.moveCount - maxMoves);
   }
   return fewMoves;
 }
@@ -79,7 +85,10 @@ function assignPartitions(
   return targets;
 }
 
-/** Gives each partition its group's leader, and also its followers, cheapest first, until `maxMoves` is used up. */
+/**
+ * Gives each partition its group's leader, and also its followers until `maxMoves` is used up. Partitions that must
+ * change anyway go first.
+ */
 function approachTargets(
   { before, domains, quotas, width }: ReplicaAssignmentGrid,
   targets: readonly (readonly number[])[],
@@ -87,11 +96,13 @@ function approachTargets(
 ): ReplicaAssignmentGrid {
   const grid = new ReplicaAssignmentGrid(domains, before, quotas);
   const builder = new ReplicaSetBuilder(domains);
-  const rows = targets.map((nodes, partition) => ({ nodes, partition, former: before[partition] as Int32Array }));
+  const rows = targets.map((nodes, partition) => {
+    const former = before[partition] as Int32Array;
+    const isOptional = former[0] === nodes[0] && !former.includes(UNASSIGNED_REPLICA);
+    return { nodes, partition, former, rank: Number(isOptional) * width + moveCountOf(former, nodes) };
+  });
   let movesLeft = maxMoves;
-  for (const { nodes, partition, former } of rows.sort(
-    (a, b) => moveCountOf(a.former, a.nodes) - moveCountOf(b.former, b.nodes),
-  )) {
+  for (const { nodes, partition, former } of rows.sort((a, b) => a.rank - b.rank)) {
     movesLeft -= moveCountOf(former, nodes);
     let place = 0;
     for (const node of movesLeft >= 0 ? nodes : [...nodes.slice(0, 1), ...former, ...nodes]) {
