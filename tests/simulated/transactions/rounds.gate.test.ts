@@ -131,3 +131,8 @@ test('a member of release 0.4 is asked for a whole collection, not for a list of
   const requests = mock.calls.flatMap((call) => [...call.arguments[0].values()]);
   assert.ok(requests.every(({ optionalPages }) => optionalPages === undefined));
 });
+
+test('a trial in a worker continues for seconds while it finds missing keys', async (t) => {
+  const { expect } = await start(t, { always: PLACES['in a worker'] });
+  await expect(`EVAL "for n = 1, 350 do redis.call('DEL', n) end return 1" 2 a b`, 1, 34);
+});

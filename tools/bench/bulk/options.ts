@@ -16,7 +16,7 @@ export const BULK_COMMAND = defineCommand({
     '1,000 jobs in one call. In "counter", 200 transactions of the library share a counter. "sintercard" intersects ' +
     '4,096 members with a set of 24 MiB, and "rename" renames that set, which is refused above 20 MiB when sharded. ' +
     'The first round only warms the nodes up, but its errors count. "multi" reaches the limit of 65,536 keys at ' +
-    'scale 6.5536, and "tags" at 21.845.',
+    'scale 6.5536, and "tags" at 21.8447.',
   flags: {
     rows: subsetFlag('--rows <list>', 'workloads', BULK_ROWS),
     scales: flag('--scale <list>', 'factors for the size of each workload', listOf(decimal(0.01, 100)), '1'),

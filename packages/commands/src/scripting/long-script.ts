@@ -19,10 +19,10 @@ import { tryInSlices } from './sliced-run.ts';
 const WAITS_BEFORE_TRIAL = 32;
 
 /**
- * Maximum duration of a trial run in a worker. The limit is a time, because the main thread cannot count the worker's
- * Lua steps. Published in `docs/reference/limits.md`.
+ * A trial in a worker ends after such an interval without a further missing record. The limit is a time, because the
+ * main thread cannot count the worker's Lua steps. Published in `docs/reference/limits.md`.
  */
-const MAX_WORKER_TRIAL_MS = 1000;
+const WORKER_TRIAL_CHECK_MS = 1000;
 
 /**
  * Runs the script whose arguments are in `run.call`, and appends its reply. Once the script has started, any exception
@@ -102,6 +102,11 @@ async function serve(
   const { crossSlot } = call.origin;
   let waits = 0;
   let trialTimer: Timer | undefined;
+  const watchTrial = (): void => {
+    const missingCount = crossSlot?.missingCount;
+    const check = (): void => (crossSlot?.missingCount === missingCount ? worker.stop() : watchTrial());
+    trialTimer = call.server.clock.setTimer(WORKER_TRIAL_CHECK_MS, check);
+  };
   try {
     for (let step = await worker.next(); ; step = await worker.next(reply.bytes.subarray(0, reply.end))) {
       run.requireLock();
@@ -113,7 +118,7 @@ async function serve(
       if (command === undefined) continue;
       if (crossSlot !== undefined && crossSlot.missingCount > 0) waits += 1;
       if (waits > maxWaits) {
-        trialTimer ??= call.server.clock.setTimer(MAX_WORKER_TRIAL_MS, () => worker.stop());
+        if (trialTimer === undefined) watchTrial();
         if (trial?.tryMakeUpReply(command) === true) continue;
       }
       await run.nested(call, command);
