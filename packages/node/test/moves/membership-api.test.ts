@@ -30,6 +30,7 @@ function apiOver(agreed: Topology): { api: MembershipApi; proposals: (Topology |
     ring: { topology: RING, self: RING.members[0], member: (actor: number) => memberOf(RING, actor) },
     mover: { queries: { queryDiskUsage: () => Promise.resolve(usages) } },
     databases: { collect: () => Promise.resolve(new Map()) },
+    peers: { stallWarnings: { announce: () => {} } },
     changes: {
       propose: (change: TopologyChange) => {
         proposals.push(change(agreed));
