@@ -1,6 +1,7 @@
 /** Commands across slots on collections that exceed the limits of an intent and of a transaction's reads. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { AcquiredRecords } from '@torc/node/transactions/acquired-records';
 import { SimRing } from '@torc/testkit/sim-ring';
 
@@ -25,4 +26,20 @@ test('a command on large collections succeeds or is refused after few runs', asy
   await add('d', 'e', 'f', 'g', 'h', 'i');
   await expect('SINTERCARD 2 large copy', /^2000$/, 16);
   await expect('SDIFF large large none', /may read at most 67108864 bytes/, 24);
+});
+
+test('a command that needs too many single pages is refused', async () => {
+  const ring = await SimRing.start({
+    unsharded: [],
+    partitionBits: 2,
+    partitionsPerMember: 1,
+    replicaCount: 1,
+    treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS,
+    always: ['single-pages'],
+  });
+  const pipeline = ring.pipeline('n1');
+  for (let count = 0; count < 60; count += 1) await pipeline(`RPUSH list${` ${'x'.repeat(60)}`.repeat(100)}`);
+  const replies = await pipeline('MULTI', 'INCR other', 'LPOS list absent', 'EXEC', 'EXISTS other');
+  assert.match(String(replies.at(-2)), /may fetch pages at most 2048 times/);
+  assert.equal(replies.at(-1), 0);
 });
