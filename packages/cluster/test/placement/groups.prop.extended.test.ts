@@ -51,7 +51,8 @@ function replanned(topology: Topology, what: string): Topology {
   const plan = planReplicas(topology, 'few-partners');
   assert.deepEqual(planErrors(topology, plan), [], what);
   assert.ok(movedReplicas(topology, plan) <= 2 * movedReplicas(topology, planReplicas(topology)), what);
-  return applyPlan(topology, plan);
+  // A random removal can leave no member that may hold a replica. A real request for that is refused.
+  return plan.classes[0]?.width === 0 ? topology : applyPlan(topology, plan);
 }
 
 function withNewMember(topology: Topology, zones: number): Topology {
