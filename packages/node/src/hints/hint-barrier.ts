@@ -24,7 +24,7 @@ interface Delivery {
 }
 
 export class HintBarrier {
-  /** The longest wait among the hints that were delivered between the last two ticks without being stuck, or 0. */
+  /** The longest hint delivery time seen at the last tick, or 0. Stuck hints are excluded. */
   deliveryMs = 0;
   readonly #deps: HintBarrierDeps;
   /** The partitions that had undelivered hints at the last tick. */

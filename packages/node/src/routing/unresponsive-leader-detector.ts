@@ -61,7 +61,7 @@ export class UnresponsiveLeaderDetector {
     this.#slowestMs = Math.max(this.#slowestMs, this.#awakeMs - sinceMs);
   }
 
-  /** Whether a command that has waited since `sinceMs` would have timed out without `extraMs`. */
+  /** Whether the minimum leader timeout has passed since `sinceMs`. */
   exceedsMinimum(sinceMs: number): boolean {
     return this.#awakeMs - sinceMs >= MIN_MS;
   }

@@ -10,10 +10,10 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 
 export type PeerWorkKind = 'forwarded' | 'merges' | 'leaderless';
 
-/** Senders limit their commands, so only thousands of connections, hints or a very slow node exhaust this. */
+/** The time budget per turn, shared by all kinds of work. */
 const TURN_MS = 100;
 
-/** The time guaranteed to each kind. The worst case, 100 + 2 × 40 ms, is below the leader timeout of 250 ms. */
+/** The time guaranteed to each kind. Budgeted work thus takes about 180 ms at most, below the leader timeout. */
 const MIN_KIND_MS = 40;
 
 export class PeerWorkBudget {

@@ -95,7 +95,7 @@ function addFollower(drafts: readonly Draft[], group: Draft, follower: Draft): v
   for (const draft of drafts) if (draft.component === component) draft.component = group.component;
 }
 
-/** Rounds up first the groups that already have the extra partition, then those whose nodes lost most by rounding. */
+/** Rounds the groups' sizes to whole partitions. The rounding first avoids moves, and then balances the nodes. */
 function withPartitionCounts(
   drafts: readonly Draft[],
   before: readonly Int32Array[],
