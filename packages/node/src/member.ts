@@ -52,7 +52,7 @@ import { RingView } from './membership/ring-view.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import { DEFAULT_CLIENT_DRAIN_MS } from './moves/member-queries.ts';
-import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS, type PinnedTopology, ReplicaMover } from './moves/replica-mover.ts';
+import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS, ReplicaMover } from './moves/replica-mover.ts';
 import { GossipedNodeStatusSource } from './gossiped-node-status-source.ts';
 import { CrossNodePubSubRelay } from './pubsub/cross-node-pubsub-relay.ts';
 import { Cursors } from './scan/cursor.ts';
@@ -97,8 +97,8 @@ export interface JoinRingOptions {
    * clients time to reconnect to other nodes.
    */
   readonly drainMs?: number | undefined;
-  /** Lets a simulation keep the topology that it has set up. */
-  readonly pinned?: PinnedTopology | undefined;
+  /** `false` lets a simulation keep the voters that it has set up. Default: `true`. */
+  readonly repairsVoters?: boolean | undefined;
   /** The ACL users, if clients log in to this node. They are kept in sync with the other members. */
   readonly users?: SharedDocumentReplica;
   /** The function libraries, if clients can load them on this node. They are kept in sync like the users. */
@@ -320,7 +320,7 @@ function moverOf(
   {
     spareAfterMs = DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS,
     drainMs = DEFAULT_CLIENT_DRAIN_MS,
-    pinned = {},
+    repairsVoters = true,
   }: JoinRingOptions,
 ): ReplicaMover {
   return new ReplicaMover({
@@ -332,7 +332,7 @@ function moverOf(
     pacer,
     spareAfterMs,
     drainMs,
-    pinned,
+    repairsVoters,
   });
 }
 

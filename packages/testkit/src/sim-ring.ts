@@ -46,7 +46,7 @@ export interface SimRingOptions
     Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
     Pick<SimServerSettings, 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
-    Pick<NonNullable<MemberOverrides['membership']>, 'pinned' | 'withoutMajority'>,
+    Pick<NonNullable<MemberOverrides['membership']>, 'withoutMajority'>,
     Pick<MemberOverrides, 'wrapTransport'>,
     Partial<Pick<NodeOptions, 'levels' | 'limits' | 'treeSizes' | 'workMemory'>> {
   readonly seed?: number | string;
@@ -289,12 +289,12 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
     { levels: options.levels, limits, workMemory, ...(treeSizes && { treeSizes }) },
     { keyScope, multiOverSlots, sentinelMinority },
   ];
-  const { pinned = { format: true, voters: options.voters !== undefined } } = options;
-  if (options.isStressed === true) return { node, membership: { pinned, withoutMajority }, server, wrapTransport };
+  const membership = { repairsVoters: options.voters === undefined, withoutMajority };
+  if (options.isStressed === true) return { node, membership, server, wrapTransport };
   return {
     node: { ...node, engine: IN_MEMORY_ENGINE },
     // `undefined` selects the product's default.
-    membership: { pinned, withoutMajority, partitionsPerMember, drainMs: undefined },
+    membership: { ...membership, partitionsPerMember, drainMs: undefined },
     server: {
       ...server,
       timeoutMs: DEFAULT_RING_API_OPTIONS.deadlineMs,

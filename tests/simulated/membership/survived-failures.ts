@@ -75,7 +75,6 @@ export async function startRing(shape: Shape): Promise<SimRing> {
     editTopology: () => topologyOf(shape),
     partitionBits: 0,
     partitionsPerMember: 0,
-    pinned: {},
     hasFixedLatency: true,
   });
   await ring.world.until(() => usesReplicaVotes(ring.world.topology) || !needsReplicaVotes(ring.world.topology));

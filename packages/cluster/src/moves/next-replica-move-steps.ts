@@ -32,7 +32,6 @@ import {
   type PlacementClassTargetReplicas,
   replicaSpreadPenalty,
   type TargetPlacement,
-  MIN_REPLICAS_TO_USE_SPARE_NODE,
 } from '../placement/target-placement.ts';
 import {
   concernsWholeRing,
@@ -51,6 +50,12 @@ export const MAX_CONCURRENT_REPLICA_REBUILDS = 16;
  * election in that partition.
  */
 const MAX_REORDERED = 32;
+
+/**
+ * The minimum replica count at which a failed replica can be rebuilt on a substitute node. With fewer replicas, losing
+ * one leaves no majority, and therefore no leader to copy the data from.
+ */
+const MIN_REPLICAS_TO_USE_SPARE_NODE = 3;
 
 /**
  * How much free disk space a member has. With `little`, it gets no new replicas. With `none`, replica transfers to it

@@ -16,12 +16,6 @@ import {
 } from '../topology/topology.ts';
 
 /**
- * The minimum replica count at which a failed replica can be rebuilt on a substitute node. With fewer replicas, losing
- * one leaves no majority, and therefore no leader to copy the data from.
- */
-export const MIN_REPLICAS_TO_USE_SPARE_NODE = 3;
-
-/**
  * The penalty score for placing two replicas of a partition on one host. It is larger than any penalty for an uneven
  * spread over racks or data centres.
  */
@@ -110,11 +104,4 @@ export function replicaSpreadPenalty({ domains }: PlacementClassTargetReplicas, 
     }
   }
   return sum;
-}
-
-/** Whether the ring has spare nodes, on which the replicas of a member that is down could be rebuilt. */
-export function hasSpareNodes(targetPlacement: TargetPlacement): boolean {
-  return [...targetPlacement.values()].some(
-    ({ domains }) => domains.replicas >= MIN_REPLICAS_TO_USE_SPARE_NODE && domains.nodes.length > domains.replicas,
-  );
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { hasSpareNodes, targetPlacementOf } from '../../src/placement/target-placement.ts';
+import { targetPlacementOf } from '../../src/placement/target-placement.ts';
 import {
   MAX_CONCURRENT_REPLICA_REBUILDS,
   nextReplicaMoveSteps,
@@ -225,7 +225,6 @@ describe('the steps of a replica move', () => {
   it("picks no spare on a host that has one of the partition's target replicas", () => {
     const ring = new Ring(['d/r/h1', 'd/r/h1', 'd/r/h2', 'd/r/h3'], 3);
     assert.deepEqual(ring.run({ away: [1] }), []);
-    assert.ok(!hasSpareNodes(targetPlacementOf(new Ring(3).first)));
   });
 
   it('starts fewer rebuilds if the caller lowers the limit', () => {

@@ -8,7 +8,6 @@
 import type { Timer } from '@torc/base/ports/clock';
 import { mayHaveMemberChangeToComplete, nextMemberChangeCompletionStep } from '@torc/cluster/moves/change-completion';
 import {
-  hasSpareNodes,
   type TargetPlacement,
   targetPlacementCacheKey,
   targetPlacementOf,
@@ -71,20 +70,13 @@ const PROPOSE_MS = 5000;
 /** Below this pace (`move-pace.ts`), steps are taken only every `POLL_MS.resting`. */
 const FAST_PACE = 0.5;
 
-/** The parts of the topology that are not improved automatically. */
-export interface PinnedTopology {
-  readonly voters?: boolean;
-  /** If set, the format is upgraded only when spares need it, and votes by replicas are never enabled. */
-  readonly format?: boolean;
-}
-
 export interface ReplicaMoverDeps extends MemberQueriesDeps, PickNodeDependencies<'clock' | 'probe'> {
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChangeProposer;
   readonly pacer: Pick<BackgroundWorkPacer, 'noteMoves' | 'ringLoad'>;
   /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
   readonly spareAfterMs: number;
-  readonly pinned: PinnedTopology;
+  readonly repairsVoters: boolean;
 }
 
 type NumberOf = (placementClass: string, partition: number) => number;
@@ -94,7 +86,7 @@ export class ReplicaMover {
   readonly #deps: ReplicaMoverDeps;
   readonly #watch: MemberAvailabilityTracker;
   readonly #voterRepair: VoterRepair | undefined;
-  readonly #votesSwitch: RingVotesSwitch | undefined;
+  readonly #votesSwitch: RingVotesSwitch;
   readonly #plantedBugs: SimulatorPlantedReplicaMoveBugs;
   #known:
     | { readonly topology: Topology; readonly key: string | undefined; readonly targetPlacement: TargetPlacement }
@@ -109,8 +101,8 @@ export class ReplicaMover {
   constructor(deps: ReplicaMoverDeps) {
     this.#deps = deps;
     this.queries = new MemberQueries(deps);
-    this.#voterRepair = deps.pinned.voters === true ? undefined : new VoterRepair({ ...deps, queries: this.queries });
-    this.#votesSwitch = deps.pinned.format === true ? undefined : new RingVotesSwitch(deps);
+    this.#voterRepair = deps.repairsVoters ? new VoterRepair({ ...deps, queries: this.queries }) : undefined;
+    this.#votesSwitch = new RingVotesSwitch(deps);
     this.#watch = new MemberAvailabilityTracker(deps.spareAfterMs);
     this.#plantedBugs = {
       countsUnfilled: deps.probe.planted('move-counted-unfilled'),
@@ -188,7 +180,7 @@ export class ReplicaMover {
     if (this.#voterRepair?.isDue(presence.down) === true) await this.#voterRepair.propose();
     if (this.#isClosed) return;
     if (this.#deps.ring.topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES) return this.#allowMoves();
-    if (this.#votesSwitch?.next(this.#deps.ring.topology) !== undefined) await this.#switchVotes();
+    if (this.#votesSwitch.next(this.#deps.ring.topology) !== undefined) await this.#switchVotes();
     if (this.#isClosed) return;
     await this.#step(presence);
     await this.#endChange(presence);
@@ -196,7 +188,7 @@ export class ReplicaMover {
 
   async #switchVotes(): Promise<void> {
     const { changes, clock } = this.#deps;
-    await changes.propose((now) => this.#votesSwitch?.next(now), clock.monotonicMs() + PROPOSE_MS);
+    await changes.propose((now) => this.#votesSwitch.next(now), clock.monotonicMs() + PROPOSE_MS);
   }
 
   /**
@@ -204,9 +196,9 @@ export class ReplicaMover {
    * possible. Otherwise one failed member would block every later format upgrade.
    */
   async #allowMoves(): Promise<void> {
-    const { changes, clock, peers, pinned, ring } = this.#deps;
+    const { changes, clock, peers, ring } = this.#deps;
     const { members } = ring.topology;
-    if (!usesTopologyVoting(ring.topology) || (pinned.format === true && !this.#mayUseSpares())) return;
+    if (!usesTopologyVoting(ring.topology)) return;
     if (!members.every(({ actor }) => actor === ring.actor || peers.isConnected(actor))) return;
     if (!(await this.mayAllowMoves())) return;
     await changes.propose(
@@ -216,11 +208,6 @@ export class ReplicaMover {
           : undefined,
       clock.monotonicMs() + PROPOSE_MS,
     );
-  }
-
-  #mayUseSpares(): boolean {
-    const { ring, spareAfterMs } = this.#deps;
-    return Number.isFinite(spareAfterMs) && hasSpareNodes(this.#homePlanOf(ring.topology));
   }
 
   async #step(presence: MemberAvailability): Promise<void> {

@@ -42,7 +42,7 @@ const DRAIN_MS = 50;
 /** Replaces settings that the simulator otherwise chooses to provoke rare cases. */
 export interface MemberOverrides {
   readonly node?: Partial<NodeOptions>;
-  readonly membership?: Pick<JoinRingOptions, 'drainMs' | 'partitionsPerMember' | 'pinned' | 'withoutMajority'>;
+  readonly membership?: Pick<JoinRingOptions, 'drainMs' | 'partitionsPerMember' | 'repairsVoters' | 'withoutMajority'>;
   readonly server?: SimServerSettings;
   readonly diskFaults?: Partial<FaultRates>;
   /** Without costs, code takes no time. */
@@ -321,7 +321,6 @@ export class SimMember {
         const charged = overrides.cpu === undefined ? opened : chargeMessages(opened, clock, overrides.cpu);
         return overrides.wrapTransport?.(charged, this.id) ?? charged;
       },
-      pinned: { format: true },
       ...overrides.membership,
     };
   }
