@@ -96,7 +96,7 @@ test('without a majority, locks in a strict database fail, but a cache stays ava
 });
 
 test(
-  'levels survive a restore and the growth of a standalone node, which refuses counts above one',
+  'levels survive a restore and a conversion to a ring, and a standalone node rejects levels that need two replicas',
   options,
   async () => {
     await using source = await TorcRing.start({ flags: FEW_PARTITIONS });

@@ -84,7 +84,7 @@ test('a standalone node grows in its zone, and with its own --replicas unless to
 });
 
 test(
-  'a conversion that is interrupted leaves a standalone node, or a ring with the options of torc add',
+  'after a crash during torc add, a node restarts either standalone or as a ring with the requested options',
   LIMIT,
   async () => {
     await using ring = new TorcRing();

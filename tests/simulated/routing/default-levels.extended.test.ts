@@ -124,3 +124,54 @@ test('the plan of an evacuation warns of a level that the remaining replicas can
   const plan = await ring.world.settle(apiOf(ring, 'a1').dcs.plan({ action: 'evacuate', dc: 'b' }));
   assert.match('warnings' in plan ? plan.warnings.join() : plan.message, /would have 2: its commands fail/);
 });
+
+test('a local level fails only on the nodes of a data centre without replicas', async () => {
+  const members = [...nodesInDc('a', 1), ...nodesInDc('b', 1)];
+  const settings = ['0 WRITE local_one', '1 WRITE local_quorum', '2 WRITE each_quorum'];
+  const ring = await startRing({ members, replicaCount: 1 }, ...settings);
+  for (const db of [0, 1, 2]) {
+    for (const { id } of members) {
+      const isMet = db === 2 || ring.replicas('k', db).includes(id);
+      await expectReplies(ring.pipeline(id), [`SELECT ${db}; SET k v`, isMet ? 'OK' : 'LEVEL']);
+    }
+  }
+});
+
+test('a blocking read goes to the leader, which confirms its leadership at strict and all', async () => {
+  const read = 'XREAD BLOCK 10000 STREAMS s 0';
+  for (const [ofDatabase, ofConnection, role, expected] of [
+    ['one', 'default', 'follower', 'UNAVAILABLE'],
+    ['one', 'default', 'leader', 's,1-0,f,v'],
+    ['strict', 'default', 'leader', 'UNAVAILABLE'],
+    ['all', 'default', 'leader', 'UNAVAILABLE'],
+    ['strict', 'quorum', 'leader', 's,1-0,f,v'],
+    ['default', 'all', 'leader', 'UNAVAILABLE'],
+  ] as const) {
+    const ring = await startRing({}, `0 READ ${ofDatabase} WRITE all`);
+    const id = ring.replicas('s').find((one) => (one === ring.leader('s')) === (role === 'leader')) as string;
+    const client = ring.pipeline(id);
+    await expectReplies(client, [`XADD s 1 f v; ${read}`, 's,1-0,f,v']);
+    // A leader's lease is still valid just after the cut.
+    ring.cutOff(id);
+    await expectReplies(client, [`TORC.LEVEL READ ${ofConnection}; ${read}`, expected]);
+  }
+});
+
+test('a starting member fetches the levels that it missed, or keeps its stored levels if it is cut off', async () => {
+  const ring = await startRing({});
+  const writeLevelAtStart = async (): Promise<unknown> => {
+    await ring.startNode('n3');
+    const { levels, node } = ring.node('n3');
+    return ring.world.settle(levels.catchUp().then(() => node.levels.of(0).write));
+  };
+  await ring.stopNode('n3');
+  assert.equal(await setLevels(ring, '0 WRITE strict'), 'OK');
+  assert.equal(await writeLevelAtStart(), 'strict');
+  await ring.stopNode('n3');
+  assert.equal(await setLevels(ring, '0 WRITE all'), 'OK');
+  const cut = ring.cutOff('n3');
+  assert.equal(await writeLevelAtStart(), 'strict');
+  cut.heal();
+  await ring.world.pass(FAILOVER_MS);
+  await expectReplies(ring.pipeline('n3'), ['TORC.LEVEL', 'read quorum write all']);
+});

@@ -59,7 +59,7 @@ function readsAtLeader({ node, session }: Call): boolean {
 /** A blocking read goes to the leader, because a follower may not yet have the entry that woke the client. */
 export function blockingReadLevelIn({ node, session }: Client, db: number): Level {
   if (session.readLevel === undefined) return leaderLevelOf(node.levels.of(db).read);
-  return session.readLevel === 'strict' ? 'strict' : 'quorum';
+  return session.readLevel === 'strict' || session.readLevel === 'all' ? session.readLevel : 'quorum';
 }
 
 /** `local_quorum` cannot become `quorum`, whose fallback may read fewer replicas. */

@@ -17,9 +17,11 @@ export function requireAchievableLevels({ readLevel, writeLevel }: LevelFlags, t
   const count = topology === undefined ? 1 : replicationFactorOf(topology).replicaCount;
   for (const [flag, level] of Object.entries({ '--read-level': readLevel, '--write-level': writeLevel })) {
     if (level === undefined || minReplicasFor(level) <= count) continue;
-    const store = topology === undefined ? 'a standalone node' : 'the ring';
+    const need = `${flag} ${level} needs ${minReplicasFor(level)} replicas`;
+    if (topology === undefined) throw new LevelError(`${need}, but a standalone node has 1: choose a lower level`);
+    // A joining node learns N only when it is admitted, and the ring then waits for it.
     throw new LevelError(
-      `${flag} ${level} needs ${minReplicasFor(level)} replicas, but ${store} has ${count}: choose a lower level`,
+      `${need}, but the ring has ${count}: this node is already a member, so start it again with the same data directory and a lower level`,
     );
   }
 }
