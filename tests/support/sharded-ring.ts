@@ -1,5 +1,6 @@
 /** Options for simulated rings with predictable leaders and timing, and an operator's actions on them. */
 import assert from 'node:assert/strict';
+import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import type { RingApi } from '@torc/node/ring-api';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import type { SimRing, SimRingOptions } from '@torc/testkit/sim-ring';
@@ -11,10 +12,12 @@ export const SHARDED: SimRingOptions = { unsharded: [], buckets: DEFAULT_BUCKETS
 export const ONE_PARTITION: SimRingOptions = {
   ...SHARDED,
   partitionBits: 0,
+  partitionsPerMember: 0,
   editTopology: (topology) => ({
-    ...topology,
+    ...withTargetPlacement(topology),
     classes: topology.classes.map((placed) => ({
       ...placed,
+      homes: placed.placements.map(({ replicas }) => replicas.map((_, at) => at + 1)),
       placements: placed.placements.map((one) => ({
         ...one,
         replicas: one.replicas.map((replica, at) => ({ ...replica, actor: at + 1 })),

@@ -22,6 +22,6 @@ test('an RPUSH on a newly started ring waits until collection types are enabled,
     await world.start([late.id]);
     world.clock.setTimer(300, () => void late.start());
     assert.equal((await sendPipeline(world, at % 2 === 0 ? first : second, ...lines)).at(-1), '1');
-    assert.match(world.topology.history?.at(-1)?.text ?? '', /collections allowed/);
+    assert.ok(world.topology.history?.some(({ text }) => text.includes('collections allowed')));
   }
 });

@@ -2,11 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import {
-  pendingShardingLayoutSwitchOf,
-  hasShardingLayoutStagingClass,
-  shardingLayoutChangeRequestsOf,
-} from '@torc/cluster/layout/change-state';
+import { pendingShardingLayoutSwitchOf, hasShardingLayoutStagingClass } from '@torc/cluster/layout/change-state';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { requireDiskSpace } from '@torc/node/layout/requests';
 import { nodesInDc, SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
@@ -120,8 +116,9 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
 
 test('unsharding is refused, leaving the topology unchanged, while a member runs release 0.2', async () => {
   const world = await filledRing(3, ['layout-changes']);
+  const before = world.topology;
   assert.match(await ask(world, (api) => api.setLayout([0], 'unsharded')), /a2 runs a release .*upgrade every member/);
-  assert.deepEqual([world.topology.formatNumber, shardingLayoutChangeRequestsOf(world.topology)], [2, []]);
+  assert.deepEqual(world.topology, before);
 });
 
 test('unsharding is refused if a member could not hold the whole database', () => {
