@@ -25,7 +25,8 @@ test('a database cannot be unsharded while a member runs an earlier release', as
   await world.start();
   await world.pass(2500);
   const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);
+  const before = world.topology;
   const refusal = await world.settle(at.serve(() => api.setLayout([0], 'unsharded')));
   assert.match(JSON.stringify(refusal), /n2 runs a release without unsharded databases: upgrade/);
-  assert.equal(world.topology.formatNumber, 2);
+  assert.deepEqual(world.topology, before);
 });

@@ -18,6 +18,9 @@ const HEAL_MS = 4000;
 const CHECK_INTERVAL_MS = 20;
 const FIRST_ELEMENTS = 80;
 
+/** At scale 1, one copy of the list can fill all eight memtables, so that the next write fails with `OOM`. */
+const ENGINE_SCALE = 8;
+
 const PUSH = "return redis.call('RPUSH', KEYS[1], ARGV[1])";
 
 export interface ListCopyWorkloadResult {
@@ -29,7 +32,13 @@ export interface ListCopyWorkloadResult {
 export function runListCopyWorkload(seed: number, planted: readonly PlantedBug[]): Promise<ListCopyWorkloadResult> {
   const always = ['command-runs-long', 'tiny-slices'];
   return new ListCopyWorkload(
-    createSmallRingFixture(seed, 'copies', { planted, always, racks: ['a1', 'a2', 'a3'], partitionBits: 1 }),
+    createSmallRingFixture(seed, 'copies', {
+      planted,
+      always,
+      racks: ['a1', 'a2', 'a3'],
+      partitionBits: 1,
+      engineScale: ENGINE_SCALE,
+    }),
   ).run();
 }
 
