@@ -3,7 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
-import { checkSurvival, type Shape, startRing, survivedFailuresOf } from './survived-failures.ts';
+import { holdsReplicas } from '@torc/cluster/topology/topology';
+import { RingApi } from '@torc/node/ring-api';
+import type { SimRing } from '@torc/testkit/sim-ring';
+import { checkSurvival, checkSurvivalOf, type Shape, startRing, survivedFailuresOf } from './survived-failures.ts';
 
 function inDcs(counts: Readonly<Record<string, number>>): NonNullable<Shape['replicas']> {
   const replicaCountByDc = Object.entries(counts).map(([dc, replicaCount]) => ({ dc, replicaCount }));
@@ -26,6 +29,61 @@ for (const [name, failureCount, shape] of SHAPES) {
     assert.equal(failures.length, failureCount);
     for (const lost of failures) await t.test(`without ${lost.join(', ')}`, () => checkSurvival(shape, lost));
   });
+}
+
+for (const places of ['Ea1 Ea2 Ea3 Ea4', 'Ea1 Ea2 Ea3 Ea4 Ea5 Ea6']) {
+  const count = places.split(' ').length;
+  test(`a ring of ${count} survives one more failure after spares have replaced failed voters`, async () => {
+    const ring = await startRing({ places }, { spareAfterMs: 5000 });
+    const lost = ['n1', 'n2', 'n3'].slice(0, count / 2);
+    for (const id of lost.slice(0, -1)) {
+      const { actor } = ring.sim(id);
+      assert.ok(ring.world.topology.voters.includes(actor));
+      ring.sim(id).crash('process');
+      await ring.world.until(() => !holdsReplicas(ring.world.topology, actor), { stepMs: 200 });
+    }
+    await ring.world.pass(3000);
+    assert.equal(apiAt(ring, 'n4').growth.replicationStatus().survives.hosts, 1);
+    await checkSurvivalOf(ring, lost);
+  });
+}
+
+test('a ring survives the loss of a host after a data centre was fenced', async () => {
+  const ring = await startRing({ places: 'Ea1 Ea2 Wa1 Wa2 Na1', replicas: inDcs({ E: 2, N: 1, W: 2 }) });
+  for (const id of ['n1', 'n2']) ring.sim(id).crash('process');
+  await ring.world.pass(3000);
+  await takeOutOfService(ring, 'fence', 'E');
+  ring.sim('n3').crash('process');
+  await checkRingMajority(ring, 'n5');
+});
+
+test('a ring survives the loss of a zone after a data centre was evacuated', async () => {
+  const ring = await startRing({ places: 'Ea1 Ea2 Eb1 Ec1 Wa1' });
+  await takeOutOfService(ring, 'evacuate', 'W');
+  assert.ok(apiAt(ring, 'n4').growth.replicationStatus().survives.anyRack);
+  for (const id of ['n1', 'n2']) ring.sim(id).crash('process');
+  await checkRingMajority(ring, 'n4');
+});
+
+function apiAt(ring: SimRing, id: string): RingApi {
+  return new RingApi(ring.node(id), ring.sim(id).clock);
+}
+
+async function takeOutOfService(ring: SimRing, action: 'evacuate' | 'fence', dc: string): Promise<void> {
+  const outcome = await ring.world.settle(apiAt(ring, 'n4').dcs.apply({ action, dc }));
+  assert.ok(!('refused' in outcome), JSON.stringify(outcome));
+  const members = ring.world.topology.members.filter((member) => member.dc === dc);
+  await ring.world.until(() => !members.some(({ actor }) => holdsReplicas(ring.world.topology, actor)), {
+    stepMs: 200,
+  });
+  await ring.world.pass(3000);
+}
+
+async function checkRingMajority(ring: SimRing, id: string): Promise<void> {
+  await ring.world.pass(3000);
+  const [quorum, setting] = await ring.pipeline(id)('SENTINEL ckquorum mymaster', 'CONFIG SET maxmemory 1gb');
+  assert.match(String(quorum), /^OK/);
+  assert.equal(setting, 'OK');
 }
 
 test('a zone with most of the members has no majority when it is cut off', async () => {

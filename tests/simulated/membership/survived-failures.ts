@@ -12,7 +12,7 @@ import { firstTopology } from '@torc/node/membership/first-topology';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { readFromJointSnapshot } from '@torc/sim/cluster/transactions/joint-snapshot-reader';
-import { type Pipeline, SimRing } from '@torc/testkit/sim-ring';
+import { type Pipeline, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
 const KEYS = Array.from({ length: 24 }, (_, n) => `key${n}`);
 
@@ -41,7 +41,11 @@ export function survivedFailuresOf(shape: Shape): string[][] {
 }
 
 export async function checkSurvival(shape: Shape, lost: readonly string[]): Promise<void> {
-  const ring = await startRing(shape);
+  await checkSurvivalOf(await startRing(shape), lost);
+}
+
+/** `lost` also names the members that are down already. */
+export async function checkSurvivalOf(ring: SimRing, lost: readonly string[]): Promise<void> {
   const survivors = ring.world.members.map(({ id }) => id).filter((id) => !lost.includes(id));
   const last = survivors.at(-1) as string;
   const membership = new MembershipApi(ring.node(last), ring.sim(last).clock);
@@ -50,7 +54,7 @@ export async function checkSurvival(shape: Shape, lost: readonly string[]): Prom
   assert.match(String(await client('TORC.LEVEL READ strict WRITE strict')), /strict.*strict/);
   await incrementEach(client, 1);
 
-  for (const id of lost) ring.sim(id).crash('process');
+  for (const id of lost) if (ring.sim(id).member !== undefined) ring.sim(id).crash('process');
   await ring.world.pass(3000);
 
   await incrementEach(client, 2);
@@ -70,8 +74,9 @@ export async function checkSurvival(shape: Shape, lost: readonly string[]): Prom
   await incrementEach(ring.pipeline(last), 3);
 }
 
-export async function startRing(shape: Shape): Promise<SimRing> {
+export async function startRing(shape: Shape, options: SimRingOptions = {}): Promise<SimRing> {
   const ring = await SimRing.start({
+    ...options,
     editTopology: () => topologyOf(shape),
     partitionBits: 0,
     partitionsPerMember: 0,

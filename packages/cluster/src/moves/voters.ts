@@ -32,19 +32,19 @@ export function chooseVoters(topology: Topology, up: ReadonlySet<number>): reado
   return choices.find((voters) => voters.length > 0 && isTolerant(voters)) ?? spread;
 }
 
-/** Whether a failure that the current replicas survive would leave the voters without a majority. */
-function hasFragileVoters(topology: Topology): boolean {
-  return !toleranceCheckOf(topology, countedRows(topology))(topology.voters);
-}
-
 /**
- * Returns new voters if the current ones would lose their majority in a failure that the data survives. The new voters
+ * Returns new voters if the current ones would lose their majority in a failure that the data survives, either with all
+ * members or with only those that are `up`. The two differ once spares have replaced a voter's replicas. The new voters
  * must all be `up` and survive every such failure, so that one repair never triggers another.
  */
 export function repairedVoters(topology: Topology, up: ReadonlySet<number>): readonly number[] | undefined {
-  if (!hasFragileVoters(topology)) return undefined;
-  const voters = chooseVoters(topology, up);
-  return voters.every((actor) => up.has(actor)) && !hasFragileVoters({ ...topology, voters }) ? voters : undefined;
+  const rows = countedRows(topology);
+  const isUp = (actor: number): boolean => up.has(actor);
+  const checks = [toleranceCheckOf(topology, rows), toleranceCheckOf(topology, rows, isUp)];
+  const isTolerant = (voters: readonly number[]): boolean => checks.every((check) => check(voters));
+  if (isTolerant(topology.voters)) return undefined;
+  const voters = chooseVoters({ ...topology, voters: topology.voters.filter(isUp) }, up);
+  return voters.length > 0 && voters.every(isUp) && isTolerant(voters) ? voters : undefined;
 }
 
 /**
@@ -100,14 +100,20 @@ function candidatesOf(topology: Topology): Member[] {
   return membersInService(topology).filter(({ state }) => state === 'active');
 }
 
-/** Returns a check that voters survive the same failures as the replicas in `rows`, within the limit on voters. */
-function toleranceCheckOf({ members }: Topology, rows: Groups): (voters: readonly number[]) => boolean {
-  const survives = faultToleranceOf(
-    members,
-    rows.filter(({ length }) => length > 0),
-  );
-  const hosts = Math.min(survives.hosts, MAX_LOST_VOTERS);
-  return (voters) => lossesFatalToVoters({ members, voters }, { ...survives, hosts }).length === 0;
+/**
+ * Returns a check that voters survive the same failures as the replicas in `rows`, within the limit on voters. Members
+ * that `isUp` rejects have failed already.
+ */
+function toleranceCheckOf(
+  { members }: Topology,
+  rows: Groups,
+  isUp: (actor: number) => boolean = () => true,
+): (voters: readonly number[]) => boolean {
+  const groups = rows.filter(({ length }) => length > 0);
+  const available = groups.map((group) => group.filter(isUp));
+  const survives = faultToleranceOf(members, groups, available);
+  const required = { ...survives, hosts: Math.min(survives.hosts, MAX_LOST_VOTERS) };
+  return (voters) => lossesFatalToVoters({ members, voters }, required, voters.filter(isUp)).length === 0;
 }
 
 /** The limits of 15 replicas and 5 voters allow 3,003 subsets at most. */

@@ -106,12 +106,13 @@ function dcWarnings({ members }: Topology, rows: Groups, survives: FaultToleranc
   });
 }
 
-/** Describes the failures in `survives` that would leave these voters without a majority. */
+/** Describes the failures in `survives` that would leave these voters without a majority of `available` ones. */
 export function lossesFatalToVoters(
   { members, voters }: Pick<Topology, 'members' | 'voters'>,
   survives: FaultTolerance,
+  available: readonly number[] = voters,
 ): string[] {
-  const { anyRack, hosts, dcs } = faultToleranceOf(members, [voters]);
+  const { anyRack, hosts, dcs } = faultToleranceOf(members, [voters], [available]);
   const losses = [
     ...(hosts < survives.hosts ? [`${hosts + 1} of their hosts`] : []),
     ...survives.dcs.filter((dc) => !dcs.includes(dc)),

@@ -5,6 +5,7 @@
 import { countedRows, faultToleranceOf } from '../placement/fault-tolerance.ts';
 import { withTargetPlacement } from '../placement/target-placement.ts';
 import { labelOf, withLabel } from '../topology/labels.ts';
+import { membersInService } from '../topology/out-of-service.ts';
 import type { Member, Topology } from '../topology/topology.ts';
 
 const LABEL = 'ring-votes';
@@ -18,17 +19,26 @@ export function withReplicaVotes(topology: Topology, isEnabled: boolean): Topolo
   return withLabel(withTargetPlacement(topology), LABEL, isEnabled ? BY_REPLICAS : undefined);
 }
 
-/** Whether a failure that the data survives can include half of the members or more. */
-export function needsReplicaVotes(topology: Topology): boolean {
+/**
+ * Whether a further failure that the data survives can leave at most half of the members. Members that are `down`, or
+ * whose data centre is out of service, count as lost already.
+ */
+export function needsReplicaVotes(topology: Topology, down: ReadonlySet<number> = new Set()): boolean {
   const { members } = topology;
+  const inService = membersInService(topology);
+  const left = inService.filter(({ actor }) => !down.has(actor));
+  // The others may only be cut off. They would not learn of the label, and would keep their majority by members.
+  if (2 * left.length < inService.length) return false;
   const rows = countedRows(topology).filter(({ length }) => length > 0);
-  const { anyRack, dcs, hosts } = faultToleranceOf(members, rows);
+  const available = rows.map((row) => row.filter((actor) => !down.has(actor)));
+  if (rows.some((row, at) => 2 * (available[at]?.length ?? 0) <= row.length)) return false;
+  const { anyRack, dcs, hosts } = faultToleranceOf(members, rows, available);
   const lostCounts = [
-    countInLargestDomains(members, hosts, ({ host }) => host),
-    countInLargestDomains(members, anyRack ? 1 : 0, ({ dc, rack }) => `${dc}/${rack}`),
-    ...dcs.map((lost) => members.filter(({ dc }) => dc === lost).length),
+    countInLargestDomains(left, hosts, ({ host }) => host),
+    countInLargestDomains(left, anyRack ? 1 : 0, ({ dc, rack }) => `${dc}/${rack}`),
+    ...dcs.map((lost) => left.filter(({ dc }) => dc === lost).length),
   ];
-  return 2 * Math.max(...lostCounts) >= members.length;
+  return 2 * (left.length - Math.max(...lostCounts)) <= members.length;
 }
 
 function countInLargestDomains(members: readonly Member[], count: number, domainOf: (one: Member) => string): number {

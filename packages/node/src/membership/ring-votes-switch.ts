@@ -13,24 +13,26 @@ type Deps = PickNodeDependencies<'peers' | 'ring'>;
 export class RingVotesSwitch {
   readonly #deps: Deps;
   /** Caches a negative result of `needsReplicaVotes`, which reads every partition. */
-  #unneededIn: Topology | undefined;
+  #unneeded: { readonly topology: Topology; readonly downKey: string } | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
   /** Returns the topology to propose, if a switch is due. */
-  next(topology: Topology): Topology | undefined {
+  next(topology: Topology, down: ReadonlySet<number>): Topology | undefined {
     const { peers, ring } = this.#deps;
     const { knownFeatures } = peers;
+    const downKey = [...down].join();
+    if (topology === this.#unneeded?.topology && downKey === this.#unneeded.downKey) return undefined;
     // Any edit would make the attempt to switch a database's layout fail.
-    if (topology === this.#unneededIn || pendingShardingLayoutSwitchOf(topology) !== undefined) return undefined;
+    if (pendingShardingLayoutSwitchOf(topology) !== undefined) return undefined;
     if (usesReplicaVotes(topology))
       return knownFeatures.lacking(FEATURE_RELEASE_0_5).length > 0 ? withReplicaVotes(topology, false) : undefined;
     if (!topology.members.every(({ actor }) => actor === ring.actor || knownFeatures.has(actor, FEATURE_RELEASE_0_5)))
       return undefined;
-    if (needsReplicaVotes(topology)) return withReplicaVotes(topology, true);
-    this.#unneededIn = topology;
+    if (needsReplicaVotes(topology, down)) return withReplicaVotes(topology, true);
+    this.#unneeded = { topology, downKey };
     return undefined;
   }
 }

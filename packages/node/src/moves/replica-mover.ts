@@ -180,15 +180,16 @@ export class ReplicaMover {
     if (this.#voterRepair?.isDue(presence.down) === true) await this.#voterRepair.propose();
     if (this.#isClosed) return;
     if (this.#deps.ring.topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES) return this.#allowMoves();
-    if (this.#votesSwitch.next(this.#deps.ring.topology) !== undefined) await this.#switchVotes();
+    await this.#switchVotesIfDue(presence.down);
     if (this.#isClosed) return;
     await this.#step(presence);
     await this.#endChange(presence);
   }
 
-  async #switchVotes(): Promise<void> {
-    const { changes, clock } = this.#deps;
-    await changes.propose((now) => this.#votesSwitch.next(now), clock.monotonicMs() + PROPOSE_MS);
+  async #switchVotesIfDue(down: ReadonlySet<number>): Promise<void> {
+    const { changes, clock, ring } = this.#deps;
+    if (this.#votesSwitch.next(ring.topology, down) === undefined) return;
+    await changes.propose((now) => this.#votesSwitch.next(now, down), clock.monotonicMs() + PROPOSE_MS);
   }
 
   /**

@@ -1,6 +1,7 @@
 /**
  * Replaces voters that would lose their majority in a failure that the data survives. A ring can have such voters from
- * its first topology, after its members have recorded their zones, and after a choice during an outage.
+ * its first topology, after its members have recorded their zones, after a choice during an outage, and after spares
+ * have replaced a failed voter's replicas.
  */
 import { pendingShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import { repairedVoters } from '@torc/cluster/moves/voters';
