@@ -66,6 +66,22 @@ for (const [layout, options] of Object.entries({ unsharded: {}, sharded: { unsha
   });
 }
 
+test('a flush does not take its list of keys from a stale replica', async () => {
+  const ring = await startRing({ unsharded: [] }, '0 READ one', '1 WRITE strict');
+  const cut = ring.cutOff('n3');
+  await ring.world.pass(FAILOVER_MS);
+  await expectReplies(ring.pipeline('n1'), ['SET k v', 'OK'], ['SELECT 1; SET k v', 'OK']);
+  await expectReplies(ring.pipeline('n3'), ['SELECT 1; FLUSHDB', 'UNAVAILABLE']);
+  cut.heal();
+  await ring.world.pass(FAILOVER_MS);
+
+  const lag = ring.cutOff('n3');
+  await expectReplies(ring.pipeline('n1'), ['SET late v', 'OK']);
+  ring.world.clock.setTimer(100, () => lag.heal());
+  await expectReplies(ring.pipeline('n3'), ['FLUSHDB', 'OK']);
+  await expectReplies(ring.pipeline('n1'), ['TORC.LEVEL READ strict; EXISTS k late', '0']);
+});
+
 test('a change reaches open connections, an absent member and a new one, and survives a crash', async () => {
   const ring = await startRing({}, '0 READ one WRITE one');
   const changed = ['TORC.LEVEL', 'read quorum write strict'] as const;

@@ -56,3 +56,15 @@ test('no read fails or misses its key while the near replica crashes and returns
   assert.ok(Math.max(...(await timeReads(ring, ask, keys))) < 10, 'a refusal ends the delay');
   assert.ok(replicaReads['same-zone'] > before);
 });
+
+test('a scan at level one needs no other zone', async () => {
+  const { ring, keys } = await startZonedRing();
+  const ask = ring.pipeline('a1');
+  await ask('TORC.LEVEL READ one');
+  ring.world.network.slow(['a1'], ['b1', 'b2', 'c1', 'c2'], { latencyFactor: 100 });
+  const { clock } = ring.sim('a1');
+  const startMs = clock.monotonicMs();
+  const [found] = await ask('KEYS *');
+  assert.deepEqual(new Set(found as string[]), new Set(keys));
+  assert.ok(clock.monotonicMs() - startMs < 20, `${clock.monotonicMs() - startMs} ms`);
+});

@@ -16,7 +16,7 @@ interface LaggingReplica {
   readonly store: Store;
 }
 
-/** Raises a string and a hash field from 100 to 150, and pushes a job. A follower misses this for `LAG_MS`. */
+/** Raises a string and a hash field from 100 to 150. A follower misses this for `LAG_MS`. */
 async function startLaggingReplica(options: SimRingOptions): Promise<LaggingReplica> {
   const ring = await SimRing.start({ ...options, hasFixedLatency: true, levels: { read: 'one', write: 'one' } });
   const leader = ring.leader('a') as string;
@@ -24,7 +24,7 @@ async function startLaggingReplica(options: SimRingOptions): Promise<LaggingRepl
   const store = await connectTo(ring, follower);
   await ring.pipeline(leader)('TORC.LEVEL WRITE all', 'SET a 100', 'HSET {a}hash f 100');
   const cut = ring.cutOff(follower);
-  await ring.pipeline(leader)('INCRBY a 50', 'HINCRBY {a}hash f 50', 'RPUSH {a}jobs 7');
+  await ring.pipeline(leader)('INCRBY a 50', 'HINCRBY {a}hash f 50');
   assert.deepEqual(await ring.pipeline(follower)('GET a', 'HGET {a}hash f'), ['100', '100']);
   ring.world.clock.setTimer(LAG_MS, () => cut.heal());
   return { ring, follower, store };
@@ -94,8 +94,13 @@ for (const [layout, options] of Object.entries({ unsharded: {}, sharded: { unsha
     assert.deepEqual(await ring.pipeline(follower)(`EVAL_RO "return redis.call('GET', KEYS[1])" 1 a`), ['150']);
   });
 
-  test(`${layout}: a waiting pop gets an element that the replica lacks`, async () => {
-    const { ring, store } = await start();
-    assert.equal(await ring.world.settle(store.list('{a}jobs').shift({ waitMs: 10 })), 7);
+  test(`${layout}: a waiting pop gets an element that reaches its replica late`, async () => {
+    const { ring, follower, store } = await start();
+    const popped = store.list('{a}jobs').shift({ waitMs: 5000 });
+    await ring.world.pass(2 * LAG_MS);
+    const cut = ring.cutOff(follower);
+    await ring.pipeline(ring.leader('a') as string)('RPUSH {a}jobs 7');
+    ring.world.clock.setTimer(LAG_MS, () => cut.heal());
+    assert.equal(await ring.world.settle(popped), 7);
   });
 }

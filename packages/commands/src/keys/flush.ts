@@ -14,7 +14,7 @@ import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderError, ERROR_PREFIX_BY_REJECTION_CODE, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { writeLevelIn } from '../routing/levels.ts';
+import { flushScanLevelOf, writeLevelIn } from '../routing/levels.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
@@ -177,7 +177,7 @@ async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Prom
   };
   // Skip the scan if it would have to step over many records that the last flush has hidden.
   if (!engine.flushMarks.has(db) || engine.valueCount(db) <= limits.flushKeys) {
-    const failed = await scanRingKeys(call, ringHost.ring, { db, take });
+    const failed = await scanRingKeys(call, ringHost.ring, { db, level: flushScanLevelOf(call, db), take });
     if (failed !== undefined) return textOfRejection(failed);
     if (!isLarge()) return deleteViaLeaders(call, ringHost, db, keys);
   }
@@ -233,7 +233,7 @@ async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Prom
     problem = await deleteViaLeaders(call, ringHost, db, keys);
     return problem !== undefined;
   };
-  const failed = await scanRingKeys(call, ringHost.ring, { db, take });
+  const failed = await scanRingKeys(call, ringHost.ring, { db, level: flushScanLevelOf(call, db), take });
   return failed === undefined ? problem : textOfRejection(failed);
 }
 

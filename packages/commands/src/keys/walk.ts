@@ -1,6 +1,6 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { ringPositionOf } from '@torc/base/position';
-import { firstCursorAtRingPosition, type RejectedOutcome, type RingApi } from '@torc/node/ring-api';
+import { firstCursorAtRingPosition, type Level, type RejectedOutcome, type RingApi } from '@torc/node/ring-api';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
@@ -48,7 +48,8 @@ export async function forEachAclReadableKey(
   const take = (keys: readonly Uint8Array[]): boolean =>
     keys.some((key) => (to !== undefined && ringPositionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
   const isWanted = to === undefined ? keyFilterForSlotsLedByThisNode(ringHost, db) : undefined;
-  const failed = await scanRingKeys(call, ringHost.ring, { db, from, isWanted, take });
+  const level = scanConsistencyLevelOf(call);
+  const failed = await scanRingKeys(call, ringHost.ring, { db, level, from, isWanted, take });
   return failed && renderRejectedRequest(failed);
 }
 
@@ -70,6 +71,7 @@ const ENDED: RejectedOutcome = {
 
 export interface RingScanOptions {
   readonly db: number;
+  readonly level: Level;
   /** The ring position (key hash) at which the scan starts. Default: 0. */
   readonly from?: number;
   /** Selects the positions to scan. Default: all. */
@@ -84,9 +86,8 @@ export interface RingScanOptions {
 export async function scanRingKeys(
   call: Call,
   ring: RingApi,
-  { db, from = 0, isWanted, take }: RingScanOptions,
+  { db, level, from = 0, isWanted, take }: RingScanOptions,
 ): Promise<RejectedOutcome | undefined> {
-  const level = scanConsistencyLevelOf(call, db);
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let cursor = firstCursorAtRingPosition(from);
   do {

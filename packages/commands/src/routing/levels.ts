@@ -52,6 +52,15 @@ export function scanConsistencyLevelOf(call: Call, db: number = call.db): Level 
   return readsAtLeader(call) ? 'strict' : readLevelIn(call, db);
 }
 
+/**
+ * The level at which a flush lists the keys that it deletes. A stale list would spare keys, so the write level counts
+ * too. A scan treats `local_quorum` as `quorum`, so their combination need not be `strict`.
+ */
+export function flushScanLevelOf(call: Call, db: number): Level {
+  const levels = [scanConsistencyLevelOf(call, db), writeLevelIn(call, db)];
+  return strongestLevel(levels.map((level) => (level === 'local_quorum' ? 'quorum' : level)));
+}
+
 function readsAtLeader({ node, session }: Call): boolean {
   return session.isWatching && !node.probe.planted('watched-read-from-replica');
 }

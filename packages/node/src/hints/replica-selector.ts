@@ -4,15 +4,17 @@ import type { RingView } from '../membership/ring-view.ts';
 
 export type ReplicaDistance = 'same-zone' | 'other-zone' | 'other-dc';
 
+type Locations = Pick<RingView, 'member' | 'self'>;
+
 const RANKS: Readonly<Record<ReplicaDistance, number>> = { 'same-zone': 0, 'other-zone': 1, 'other-dc': 2 };
 
 export class ReplicaSelector {
-  readonly #ring: Pick<RingView, 'member' | 'self'>;
+  readonly #ring: Locations;
   readonly #counts: Record<ReplicaDistance, number>;
   readonly #timers = new Map<number, HedgeTimer>();
 
   /** Each fetch is added to `counts`. */
-  constructor(ring: Pick<RingView, 'member' | 'self'>, counts: Record<ReplicaDistance, number>) {
+  constructor(ring: Locations, counts: Record<ReplicaDistance, number>) {
     this.#ring = ring;
     this.#counts = counts;
   }
@@ -21,7 +23,7 @@ export class ReplicaSelector {
   nearestFirst(nodes: readonly number[], nowMs: number): number[] {
     const ranked = nodes.map((node) => {
       const timer = this.#timerOf(node);
-      const rank = RANKS[this.#distanceTo(node)];
+      const rank = RANKS[distanceTo(this.#ring, node)];
       return { node, isOverdue: timer.isOverdue(nowMs), rank, delayMs: timer.delayMs(nowMs) };
     });
     ranked.sort((a, b) => Number(a.isOverdue) - Number(b.isOverdue) || a.rank - b.rank || a.delayMs - b.delayMs);
@@ -32,7 +34,7 @@ export class ReplicaSelector {
   onSent(node: number, count: number, nowMs: number): number {
     const timer = this.#timerOf(node);
     timer.onSent(count, nowMs);
-    this.#counts[this.#distanceTo(node)] += 1;
+    this.#counts[distanceTo(this.#ring, node)] += 1;
     return nowMs + timer.delayMs(nowMs);
   }
 
@@ -50,10 +52,15 @@ export class ReplicaSelector {
     if (timer === undefined) this.#timers.set(node, (timer = new HedgeTimer()));
     return timer;
   }
+}
 
-  #distanceTo(node: number): ReplicaDistance {
-    const [own, other] = [this.#ring.self, this.#ring.member(node)];
-    if (own?.dc !== other?.dc) return 'other-dc';
-    return own?.rack === other?.rack ? 'same-zone' : 'other-zone';
-  }
+/** Sorts nodes by their distance from this one. Nodes at the same distance keep their order. */
+export function sortedByDistance(ring: Locations, nodes: readonly number[]): number[] {
+  return nodes.toSorted((a, b) => RANKS[distanceTo(ring, a)] - RANKS[distanceTo(ring, b)]);
+}
+
+function distanceTo(ring: Locations, node: number): ReplicaDistance {
+  const [own, other] = [ring.self, ring.member(node)];
+  if (own?.dc !== other?.dc) return 'other-dc';
+  return own?.rack === other?.rack ? 'same-zone' : 'other-zone';
 }

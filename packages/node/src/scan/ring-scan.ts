@@ -13,6 +13,7 @@ import { STRING, type ValueType } from '@torc/base/record/value-type';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { RingPositionRange } from '@torc/wire/peer/messages';
+import { sortedByDistance } from '../hints/replica-selector.ts';
 import { unknownBucketRejection, rejectedOutcome, type RejectedOutcome } from '../outcome.ts';
 import type { ReplyBody, NoReplyReason } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -184,7 +185,7 @@ export class RingScan {
 
   /**
    * Chooses the node to query for a partition's keys. This is normally the leader. If the consistency level allows any
-   * replica, it is this node first, provided that it has a replica, and a different replica on each retry.
+   * replica, it is the nearest one, which may be this node, and a different one on each retry.
    */
   #sourceOf({ bucket, level }: ScanPageRequest, position: number, attempt: number): Source {
     const { leaders, ring, router } = this.#deps;
@@ -199,7 +200,7 @@ export class RingScan {
     const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
     const fromAnyReplica = canElectLeader(this.#deps, replicas) ? isOne && !isHinted : isOne || mayFallBack;
     if (!fromAnyReplica) return { actor: router.routes.to(partition) ?? NO_NODE, fromAnyReplica };
-    const others = reachableReplicas(this.#deps, replicas).filter((actor) => actor !== ring.actor);
+    const others = sortedByDistance(ring, reachableReplicas(this.#deps, replicas)).filter((one) => one !== ring.actor);
     const candidates = leaders.hasCompleteReplica(partition) ? [ring.actor, ...others] : others;
     return { actor: candidates[attempt % candidates.length] ?? NO_NODE, fromAnyReplica };
   }
