@@ -10,7 +10,7 @@ import type { RefusedTopologyChange } from '@torc/node/membership/change-results
 import type { RingApi } from '@torc/node/ring-api';
 import { composeNode } from '@torc/node/compose';
 import type { JoinRingOptions } from '@torc/node/member';
-import type { ReplicationFactor } from '@torc/node/membership/initial-replicas';
+import { type ReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
@@ -378,7 +378,7 @@ async function openNode(
   enrolled: JoinRingOptions | undefined,
   parts: Pick<JoinRingOptions, 'users' | 'functions' | 'diskListener'>,
 ): Promise<TorcNode> {
-  requireAchievableLevels(options, enrolled?.topology);
+  requireAchievableLevels(options, enrolled && replicationFactorOf(enrolled.topology));
   const membership = enrolled && applyServeOptionsToMembership(enrolled, options, parts);
   // A server always passes its eviction flags, because removing them restores the defaults.
   const node = await composeNode(runtime.ports, runtime.listener, { maxmemory: {}, ...runtime.options }, membership);

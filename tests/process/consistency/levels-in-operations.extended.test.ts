@@ -1,4 +1,4 @@
-/** Default levels when an operator exports data or adds a node. */
+/** Default levels when an operator exports data, adds a node or checks a configuration. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { awaitOutput } from '@torc/testkit/processes/await-output';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import type { ShellResult } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { FEW_PARTITIONS, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 
@@ -38,7 +39,22 @@ test('a joining node with a level above N exits with advice, and joins with a lo
   const flags = ['--port', String(await freePortRange(1)), '--join', `127.0.0.1:${ring.node(1).port}`, '--node', 'n4'];
   await using joiner = await TorcProcess.begin(...flags, '--write-level', '4');
   assert.notEqual(await joiner.ended(), 0);
-  assert.match(joiner.output, /needs 4 replicas, but the ring has 3: this node is already a member, so start it again/);
+  assert.match(
+    joiner.output,
+    /needs 4 replicas, but the ring has 3: start with a lower level and the same data directory/,
+  );
   await joiner.restartWith(...flags, '--write-level', '3');
   await waitUntilJoined(joiner);
+});
+
+test("--config-check compares a founder's levels with --replicas, and a member's with its ring", options, async () => {
+  await using ring = await TorcRing.start({ flags: FEW_PARTITIONS });
+  const check = (flags: string): Promise<ShellResult> =>
+    ring.place.sh(`torc start --config-check --write-level 4 --node n1 ${flags}`);
+  const peers = [1, 2, 3, 4, 5].map((n) => `n${n}=127.0.0.${n}:17379`).join();
+  assert.match((await check(`--bootstrap --peers ${peers} --replicas 5`)).text, /configuration is valid/);
+  assert.match((await check(`--bootstrap --peers ${peers}`)).err, /needs 4 replicas, but the ring has 3/);
+
+  const { err } = await check(`--data ${ring.node(1).folder} --peers ${ring.peers}`);
+  assert.match(err, /needs 4 replicas, but the ring has 3/);
 });

@@ -5,14 +5,20 @@
 import type { Advice } from '@torc/base/advice';
 import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { enrolDataDirectory, requireStandaloneDirectory } from '@torc/node/membership/enrol';
+import {
+  enrolDataDirectory,
+  identityOf,
+  readMemberTopology,
+  requireStandaloneDirectory,
+} from '@torc/node/membership/enrol';
+import { replicationFactorOf } from '@torc/node/membership/initial-replicas';
 import { requireNoMembersFile } from './members-file.ts';
 import { requireNoCheckpointInSubdirectory } from './saved-checkpoints.ts';
 import { damagedStateFiles, type NodeStart } from './state-files.ts';
-import { membershipFromPeerList, type PeerListEntry } from '../settings/peer-list.ts';
+import { membershipFromPeerList, type PeerListEntry, type RingCreationSettings } from '../settings/peer-list.ts';
 import { type LevelFlags, requireAchievableLevels } from '../settings/level-flags.ts';
 
-interface MemberSettings {
+interface MemberSettings extends RingCreationSettings {
   readonly node: string;
   readonly members: readonly PeerListEntry[];
   readonly mayFound: boolean;
@@ -51,11 +57,12 @@ export async function requireStartableDataDirectory(
     requireNonMemberDirectory(disk);
     return requireAchievableLevels(levels, undefined);
   }
-  const { node, members, mayFound } = member;
+  const expected = membershipFromPeerList(member.members, member.node, member.mayFound, member);
   try {
-    const { topology } = await enrolDataDirectory(disk, membershipFromPeerList(members, node, mayFound));
-    requireAchievableLevels(levels, topology);
+    await enrolDataDirectory(disk, expected);
   } catch (error) {
     if (!(error instanceof ReadOnlyDiskError)) throw error;
   }
+  const isMember = identityOf(disk) !== undefined;
+  requireAchievableLevels(levels, isMember ? replicationFactorOf(readMemberTopology(disk)) : expected.replicas);
 }

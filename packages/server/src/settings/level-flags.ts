@@ -1,7 +1,6 @@
 /** Checks `--read-level` and `--write-level` against the number of replicas. */
 import { type Level, LevelError, minReplicasFor } from '@torc/base/consistency-level';
-import { replicationFactorOf } from '@torc/node/membership/initial-replicas';
-import type { Topology } from '@torc/node/ring-api';
+import type { ReplicationFactor } from '@torc/node/membership/initial-replicas';
 
 export interface LevelFlags {
   /** The consistency levels used when the call, the connection and the database set none. Default: `quorum`. */
@@ -11,17 +10,18 @@ export interface LevelFlags {
 
 /**
  * Throws a `LevelError` if a level needs more replicas than the ring's N. A ring that merely lacks hosts passes, so
- * that its nodes can start. A standalone node has no `topology`.
+ * that its nodes can start. A standalone node has no `factor`.
  */
-export function requireAchievableLevels({ readLevel, writeLevel }: LevelFlags, topology: Topology | undefined): void {
-  const count = topology === undefined ? 1 : replicationFactorOf(topology).replicaCount;
-  for (const [flag, level] of Object.entries({ '--read-level': readLevel, '--write-level': writeLevel })) {
+export function requireAchievableLevels(levels: LevelFlags, factor: ReplicationFactor | undefined): void {
+  const count = factor?.replicaCount ?? 1;
+  for (const [flag, level] of Object.entries({
+    '--read-level': levels.readLevel,
+    '--write-level': levels.writeLevel,
+  })) {
     if (level === undefined || minReplicasFor(level) <= count) continue;
     const need = `${flag} ${level} needs ${minReplicasFor(level)} replicas`;
-    if (topology === undefined) throw new LevelError(`${need}, but a standalone node has 1: choose a lower level`);
-    // A joining node learns N only when it is admitted, and the ring then waits for it.
-    throw new LevelError(
-      `${need}, but the ring has ${count}: this node is already a member, so start it again with the same data directory and a lower level`,
-    );
+    if (factor === undefined) throw new LevelError(`${need}, but a standalone node has 1: choose a lower level`);
+    // A joining node learns N only when it is admitted. The ring then waits for it, so it must keep its directory.
+    throw new LevelError(`${need}, but the ring has ${count}: start with a lower level and the same data directory`);
   }
 }
