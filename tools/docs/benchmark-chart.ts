@@ -1,4 +1,4 @@
-/** Draws the headline chart of the benchmarks page from that page's first table, so the figures have one source. */
+/** Draws the chart of the benchmarks page from its table on the sharded ring, so the figures have one source. */
 
 export const BENCHMARKS_PAGE = 'docs/reference/benchmarks.md';
 export const BENCHMARKS_CHART = 'docs/reference/benchmarks.svg';

@@ -55,7 +55,7 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
   textSetting(
     'zone',
     'name',
-    'availability zone, which is reported to clients and becomes the rack of this member; unlike --rack, it works with --peers and may change between starts; once all members have one, replicas move to spread over the zones',
+    'availability zone, which is reported to clients and becomes the rack of this member; unlike --rack, it needs no entry in --peers and may change between starts; once all members have one, replicas move to spread over the zones',
     undefined,
     (zone) => ({ zone: validName(zone) }),
   ),

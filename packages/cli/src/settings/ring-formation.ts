@@ -46,7 +46,7 @@ export function ringCreateOrJoinOptionsOf(settings: RelatedSettings): RingCreate
     if (listed !== undefined) return requireSameAttributes(listed, settings);
     if ([dc, rack, hostLabel, weight].every((value) => value === undefined)) return undefined;
     return refuse(
-      '--dc, --rack, --host-label and --weight require --expect, --join or --standby; with --peers, set them in the peer list instead',
+      '--dc, --rack, --host-label and --weight require --expect, --join or --standby, or a matching entry for this node in --peers',
     );
   }
   if (settings.buckets !== undefined) return refuse('--bucket requires --peers, and must be the same on every node');

@@ -43,7 +43,7 @@ test('conflicting settings for creating or joining a ring are rejected with the 
     [{ join: ENDPOINT, expect: 3 }, /--join cannot be combined with --bootstrap or --expect/],
     [{ join: ENDPOINT, members: [] }, /--peers cannot be combined/],
     [{ join: ENDPOINT, partitions: 16 }, /--partitions requires --peers/],
-    [{ node: 'n1', members: [], dc: 'd' }, /set them in the peer list/],
+    [{ node: 'n1', members: [], dc: 'd' }, /a matching entry for this node in --peers/],
   ] as const) {
     assert.throws(
       () => ringCreateOrJoinOptionsOf(settings),

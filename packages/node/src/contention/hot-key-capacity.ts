@@ -1,7 +1,7 @@
 /** The throughput of commands across slots that share one key. */
 
 /**
- * The measured capacity for commands that cross slots and all write one key, in each layout: the scripts of the job
+ * The approximate capacity for commands that cross slots and all write one key, in each layout: the scripts of the job
  * queue in `docs/reference/benchmarks.md`. The threshold for automatic sharding and the expected slowdown follow from
  * it. All three are published in `docs/using/databases.md`.
  */

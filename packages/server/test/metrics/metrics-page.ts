@@ -36,6 +36,7 @@ const INTRODUCTION = `# Metrics
 | \`/ready\` | 200 if the node is ready for clients, otherwise 503. A ring member is ready once the reachable members have accepted it, and stays ready if another member fails |
 | \`/caught-up\` | Check after each start in a rolling restart. 200 if the node is ready and its replicas have all writes of their leaders. Partitions whose majority is down are ignored; if that applies to all partitions, the status is 503 |
 | \`/can-stop\` | Check before each stop in a rolling restart. 503 if stopping this node would leave a partition without a majority, because another member is down, behind or quiesced. Partitions that already lack a majority, or have fewer than three replicas, are ignored |
+| \`/can-stop/host\` | Check before a reboot. Like \`/can-stop\`, for all members with this node's host label together |
 
 Without the flag there is no HTTP server. Port 0 picks a free port, which the node prints on standard output as
 \`torc metrics http://…\`.
