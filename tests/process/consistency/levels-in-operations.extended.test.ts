@@ -41,7 +41,7 @@ test('a joining node with a level above N exits with advice, and joins with a lo
   assert.notEqual(await joiner.ended(), 0);
   assert.match(
     joiner.output,
-    /needs 4 replicas, but the ring has 3: start with a lower level and the same data directory/,
+    /needs 4 replicas, but the ring has 3 .*: start with a lower level and the same data directory/,
   );
   await joiner.restartWith(...flags, '--write-level', '3');
   await waitUntilJoined(joiner);
@@ -55,6 +55,8 @@ test("--config-check compares a founder's levels with --replicas, and a member's
   assert.match((await check(`--bootstrap --peers ${peers} --replicas 5`)).text, /configuration is valid/);
   assert.match((await check(`--bootstrap --peers ${peers}`)).err, /needs 4 replicas, but the ring has 3/);
 
-  const { err } = await check(`--data ${ring.node(1).folder} --peers ${ring.peers}`);
-  assert.match(err, /needs 4 replicas, but the ring has 3/);
+  for (const flags of [`--peers ${ring.peers}`, `--join 127.0.0.1:${ring.node(2).port}`]) {
+    const { err } = await check(`--data ${ring.node(1).folder} ${flags}`);
+    assert.match(err, /needs 4 replicas, but the ring has 3/, flags);
+  }
 });

@@ -11,10 +11,14 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { findLockHolder } from '@torc/server/directory/directory-lock';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
-import { requireIntactDirectory, requireStartableDataDirectory } from '@torc/server/directory/directory-check';
+import {
+  requireIntactDirectory,
+  requireRejoinableDataDirectory,
+  requireStartableDataDirectory,
+} from '@torc/server/directory/directory-check';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { MembershipError, requireNotRemovedFromRing } from '@torc/server/join/peer-network';
+import { MembershipError } from '@torc/server/join/peer-network';
 import { requireRecoverableDirectory } from '@torc/storage/inspect/dry-run-recovery';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
 import { startErrorMessage } from './start-error-message.ts';
@@ -34,7 +38,7 @@ export async function checkStartConfig({ start }: StartPlan): Promise<string> {
     const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom(), probe: NO_OP_PROBE };
     requireIntactDirectory({ ports, salvage, hasMemberList: peering !== undefined });
     if (start.forming === undefined) await requireStartableDataDirectory(disk, peering, start.options);
-    else requireNotRemovedFromRing(disk);
+    else requireRejoinableDataDirectory(disk, start.options);
     if (!isNew && !isInUse) requireRecoverableDirectory(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });
   } catch (error) {
     const isKnown = [DiskError, MembershipError, PeerListError, DamageError, LevelError].some(

@@ -7,7 +7,7 @@ import { pickOddNumberOfVoters } from '../topology/edits.ts';
 import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
 import { membersInService } from '../topology/out-of-service.ts';
 import { replicationFactorOf } from '../topology/replication-factor.ts';
-import type { Member, Topology } from '../topology/topology.ts';
+import { holdsReplicas, type Member, type Topology } from '../topology/topology.ts';
 
 /** With fewer hosts, no choice of voters survives the loss of each host. */
 const MIN_HOSTS_TO_LOSE_ONE = 3;
@@ -33,18 +33,16 @@ export function chooseVoters(topology: Topology, up: ReadonlySet<number>): reado
 }
 
 /**
- * Returns new voters if the current ones would lose their majority in a failure that the data survives, either with all
- * members or with only those that are `up`. The two differ once spares have replaced a voter's replicas. The new voters
- * must all be `up` and survive every such failure, so that one repair never triggers another.
+ * Returns new voters if the current ones would lose their majority in a failure that the data survives. A voter that is
+ * not `up` and has no replicas, as after a move to spares, counts as lost already, because the data no longer needs it.
+ * The new voters must all be `up` and survive every such failure, so that one repair never triggers another.
  */
 export function repairedVoters(topology: Topology, up: ReadonlySet<number>): readonly number[] | undefined {
-  const rows = countedRows(topology);
-  const isUp = (actor: number): boolean => up.has(actor);
-  const checks = [toleranceCheckOf(topology, rows), toleranceCheckOf(topology, rows, isUp)];
-  const isTolerant = (voters: readonly number[]): boolean => checks.every((check) => check(voters));
-  if (isTolerant(topology.voters)) return undefined;
-  const voters = chooseVoters({ ...topology, voters: topology.voters.filter(isUp) }, up);
-  return voters.length > 0 && voters.every(isUp) && isTolerant(voters) ? voters : undefined;
+  const isTolerant = toleranceCheckOf(topology, countedRows(topology));
+  const left = topology.voters.filter((actor) => up.has(actor) || holdsReplicas(topology, actor));
+  if (isTolerant(topology.voters, left)) return undefined;
+  const voters = chooseVoters({ ...topology, voters: left }, up);
+  return voters.length > 0 && voters.every((actor) => up.has(actor)) && isTolerant(voters) ? voters : undefined;
 }
 
 /**
@@ -100,20 +98,17 @@ function candidatesOf(topology: Topology): Member[] {
   return membersInService(topology).filter(({ state }) => state === 'active');
 }
 
-/**
- * Returns a check that voters survive the same failures as the replicas in `rows`, within the limit on voters. Members
- * that `isUp` rejects have failed already.
- */
+/** Returns a check that voters survive the same failures as the replicas in `rows`, within the limit on voters. */
 function toleranceCheckOf(
   { members }: Topology,
   rows: Groups,
-  isUp: (actor: number) => boolean = () => true,
-): (voters: readonly number[]) => boolean {
-  const groups = rows.filter(({ length }) => length > 0);
-  const available = groups.map((group) => group.filter(isUp));
-  const survives = faultToleranceOf(members, groups, available);
+): (voters: readonly number[], available?: readonly number[]) => boolean {
+  const survives = faultToleranceOf(
+    members,
+    rows.filter(({ length }) => length > 0),
+  );
   const required = { ...survives, hosts: Math.min(survives.hosts, MAX_LOST_VOTERS) };
-  return (voters) => lossesFatalToVoters({ members, voters }, required, voters.filter(isUp)).length === 0;
+  return (voters, available) => lossesFatalToVoters({ members, voters }, required, available).length === 0;
 }
 
 /** The limits of 15 replicas and 5 voters allow 3,003 subsets at most. */

@@ -106,7 +106,10 @@ function dcWarnings({ members }: Topology, rows: Groups, survives: FaultToleranc
   });
 }
 
-/** Describes the failures in `survives` that would leave these voters without a majority of `available` ones. */
+/**
+ * Describes the failures in `survives` that would leave these voters without a majority. Voters that are not in
+ * `available` have failed already.
+ */
 export function lossesFatalToVoters(
   { members, voters }: Pick<Topology, 'members' | 'voters'>,
   survives: FaultTolerance,

@@ -20,17 +20,18 @@ export function withReplicaVotes(topology: Topology, isEnabled: boolean): Topolo
 }
 
 /**
- * Whether a further failure that the data survives can leave at most half of the members. Members that are `down`, or
- * whose data centre is out of service, count as lost already.
+ * Whether a further failure that the data survives can leave at most half of the members with a vote. The votes of
+ * members that are `down`, or whose data centre is out of service, count as lost already.
  */
 export function needsReplicaVotes(topology: Topology, down: ReadonlySet<number> = new Set()): boolean {
   const { members } = topology;
   const inService = membersInService(topology);
   const left = inService.filter(({ actor }) => !down.has(actor));
-  // The others may only be cut off. They would not learn of the label, and would keep their majority by members.
+  // The unreachable members may still be running, without the label and with a majority of their own.
   if (2 * left.length < inService.length) return false;
   const rows = countedRows(topology).filter(({ length }) => length > 0);
   const available = rows.map((row) => row.filter((actor) => !down.has(actor)));
+  // Once a partition has lost its majority, no further failure counts as survivable.
   if (rows.some((row, at) => 2 * (available[at]?.length ?? 0) <= row.length)) return false;
   const { anyRack, dcs, hosts } = faultToleranceOf(members, rows, available);
   const lostCounts = [

@@ -52,13 +52,10 @@ export function scanConsistencyLevelOf(call: Call, db: number = call.db): Level 
   return readsAtLeader(call) ? 'strict' : readLevelIn(call, db);
 }
 
-/**
- * The level at which a flush lists the keys that it deletes. A stale list would spare keys, so the write level counts
- * too. A scan treats `local_quorum` as `quorum`, so their combination need not be `strict`.
- */
+/** A flush lists its keys at its write level if that includes the read level, because a stale list would omit keys. */
 export function flushScanLevelOf(call: Call, db: number): Level {
-  const levels = [scanConsistencyLevelOf(call, db), writeLevelIn(call, db)];
-  return strongestLevel(levels.map((level) => (level === 'local_quorum' ? 'quorum' : level)));
+  const [read, write] = [scanConsistencyLevelOf(call, db), writeLevelIn(call, db)];
+  return strongestLevel([read, write]) === write ? write : read;
 }
 
 function readsAtLeader({ node, session }: Call): boolean {

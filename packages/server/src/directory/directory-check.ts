@@ -9,9 +9,10 @@ import {
   enrolDataDirectory,
   identityOf,
   readMemberTopology,
+  requireNotRemovedFromRing,
   requireStandaloneDirectory,
 } from '@torc/node/membership/enrol';
-import { replicationFactorOf } from '@torc/node/membership/initial-replicas';
+import { type ReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
 import { requireNoMembersFile } from './members-file.ts';
 import { requireNoCheckpointInSubdirectory } from './saved-checkpoints.ts';
 import { damagedStateFiles, type NodeStart } from './state-files.ts';
@@ -63,6 +64,16 @@ export async function requireStartableDataDirectory(
   } catch (error) {
     if (!(error instanceof ReadOnlyDiskError)) throw error;
   }
-  const isMember = identityOf(disk) !== undefined;
-  requireAchievableLevels(levels, isMember ? replicationFactorOf(readMemberTopology(disk)) : expected.replicas);
+  requireAchievableLevels(levels, storedFactorOf(disk) ?? expected.replicas);
+}
+
+/** Like `requireStartableDataDirectory`, for a node without a member list. A new one learns N only when it joins. */
+export function requireRejoinableDataDirectory(disk: Disk, levels: LevelFlags): void {
+  requireNotRemovedFromRing(disk);
+  const factor = storedFactorOf(disk);
+  if (factor !== undefined) requireAchievableLevels(levels, factor);
+}
+
+function storedFactorOf(disk: Disk): ReplicationFactor | undefined {
+  return identityOf(disk) && replicationFactorOf(readMemberTopology(disk));
 }
