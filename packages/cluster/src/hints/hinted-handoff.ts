@@ -411,8 +411,9 @@ export class HintedHandoff {
     const { store, replicas } = this.#context;
     const { partition, id } = hint;
     const role = replicas.get(partition)?.role;
-    if (role?.kind !== 'leader' || !role.state.serves || role.state.isHolding || role.state.isFrozen) return false;
+    if (role?.kind !== 'leader') return false;
     const { state } = role;
+    if (!state.serves || state.isHolding || state.isSuperseded || state.isFrozen) return false;
     // Do not merge a hint that is older than the tombstone garbage-collection threshold. Such a hint has already been
     // delivered, and merging it again could resurrect a deleted key whose tombstone has been dropped.
     const horizon = this.#context.flaws.horizonIgnored ? 0 : tombstonePurgeHorizonOf(state.replica.copy);

@@ -97,10 +97,6 @@ function reads(stream: OutgoingStream, progress: FollowerProgress): boolean {
   return progress.phase === 'catching-up' || (progress.phase === 'sending-pieces' && stream.acked >= progress.number);
 }
 
-function hasMajority({ group, replica, serves }: LeaderState): boolean {
-  return serves && (group?.followers.length ?? 0) + 1 >= replica.majority;
-}
-
 interface UnacknowledgedData {
   readonly partition: number;
   readonly number: number;
@@ -174,7 +170,7 @@ export class CatchUpSender implements CatchUpDriver {
         role.state.progressMs = this.#context.nowMs;
         continue;
       }
-      const mayLoad = isPiece || (progress.phase === 'catching-up' && hasMajority(role.state));
+      const mayLoad = isPiece || (progress.phase === 'catching-up' && role.state.hasMajority);
       const isFull = sentBytes > (isPiece ? PIECES_BYTES : CATCH_UPS_BYTES) || (mayLoad && loading >= MAX_LOADING);
       if (isFull || turnBytes > TURN_BYTES || !this.#attempt(stream, role.state, progress)) {
         role.state.progressMs = Math.max(role.state.progressMs, stream.ackedSentMs);
@@ -197,7 +193,7 @@ export class CatchUpSender implements CatchUpDriver {
       progress.phase === 'catching-up' &&
       this.#context.nowMs - state.beganMs < LATE_VOTER_MS &&
       state.backlog.reaches(progress.inventory.commit);
-    if (reads(stream, progress) && hasMajority(state) && !isLateVoter)
+    if (reads(stream, progress) && state.hasMajority && !isLateVoter)
       return this.#context.pace('catch-up', () => this.#step(stream, state, progress));
     this.#step(stream, state, progress);
     return true;
@@ -268,7 +264,7 @@ export class CatchUpSender implements CatchUpDriver {
   #commitsAdvance(state: LeaderState): boolean {
     const { nowMs, options, timeouts } = this.#context;
     const waitedMs = nowMs - Math.max(state.waitingSinceMs, state.group?.advancedMs ?? 0);
-    return hasMajority(state) && waitedMs < (options.stuckMs + timeouts.extraMs) / 2;
+    return state.hasMajority && waitedMs < (options.stuckMs + timeouts.extraMs) / 2;
   }
 
   #isRecent({ backlog, replica }: LeaderState, commit: LogPosition): boolean {

@@ -50,6 +50,8 @@ export class LeaderState {
    * meanwhile.
    */
   isLeaving = false;
+  /** Whether a follower has promised a higher term. The leader then only finishes the commands that it has started. */
+  isSuperseded = false;
   /** Whether nothing may run or be merged, because a database is about to leave this partition. */
   isFrozen = false;
   /** Deadline of the hand-over. */
@@ -79,7 +81,14 @@ export class LeaderState {
   }
 
   get runsCommands(): boolean {
-    return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving && !this.isFrozen;
+    return (
+      this.serves && !this.isHolding && !this.isDraining && !this.isLeaving && !this.isSuperseded && !this.isFrozen
+    );
+  }
+
+  /** Whether the leader serves, and has enough caught-up followers to commit. */
+  get hasMajority(): boolean {
+    return this.serves && (this.group?.followers.length ?? 0) + 1 >= this.replica.majority;
   }
 
   /** Whether a follower is getting a full copy, and so may lack the base of a patch. */
@@ -99,9 +108,9 @@ export class LeaderState {
 
   /**
    * Whether the partition has pending work: its leader is not serving yet, is holding back commands, has commands
-   * waiting for a commit, or is transferring leadership.
+   * waiting for a commit, or is about to step down.
    */
   get isBusy(): boolean {
-    return !this.serves || this.isHolding || this.waits.length > 0 || this.successor !== undefined;
+    return !this.serves || this.isHolding || this.waits.length > 0 || this.successor !== undefined || this.isSuperseded;
   }
 }

@@ -502,7 +502,7 @@ export class Leader {
 
   /**
    * Does the work that was waiting for a commit in this partition. A new leader starts to serve commands, waiting
-   * operations are notified, and a pending leadership transfer is completed.
+   * operations are notified, and a pending leadership transfer or step-down is completed.
    */
   #runCommitWaiters(state: LeaderState): void {
     const { flaws, nowMs, outbox } = this.#context;
@@ -522,7 +522,9 @@ export class Leader {
       if (typeof token === 'number') outbox.notify({ type: 'committed', token });
       else token();
     }
-    if (successor !== undefined && waits.length === 0 && isCommitted(state, state.touched)) {
+    const isQuiet = waits.length === 0 && isCommitted(state, state.touched);
+    if (state.isSuperseded && (isQuiet || !state.hasMajority)) return this.stepDown(state.replica);
+    if (successor !== undefined && isQuiet) {
       const stream = this.streamTo(successor);
       if (stream?.isCaughtUp(partition) && stream.acked >= state.touched) this.stepDown(state.replica, successor);
     }
@@ -546,7 +548,7 @@ export class Leader {
     const progress = stream.progressOf(partition);
     if (state === undefined || progress === undefined || this.#context.flaws.rejectionIgnored) return;
     state.replica.observeTerm(term);
-    if (compareTerms(term, state.term) > 0) return this.stepDown(state.replica);
+    if (compareTerms(term, state.term) > 0) return this.#onHigherTerm(stream, state);
     // The follower's rejection is stale if it was sent before the follower received the catch-up message, or the
     // awaited piece of a full copy. Ignore it in that case.
     const { phase } = progress;
@@ -559,6 +561,20 @@ export class Leader {
       fromMs: this.#context.nowMs + this.#context.options.leaseMs / 10,
     });
     this.#regroup(partition);
+  }
+
+  /**
+   * Steps down as soon as the running commands are committed without this follower, so that their outcome is known. The
+   * follower is often a rival that lost the same election. Any winner of a higher term needs the vote of a replica that
+   * has these commits, so the delay is safe.
+   */
+  #onHigherTerm(stream: OutgoingStream, state: LeaderState): void {
+    if (!state.serves) return this.stepDown(state.replica);
+    this.#context.probe.reached('leader: superseded while serving');
+    state.isSuperseded = true;
+    stream.setProgress(state.partition, { phase: 'needs-probe', fromMs: Number.POSITIVE_INFINITY });
+    this.#markBusy(state);
+    this.#regroup(state.partition);
   }
 
   #regroup(partition: number): void {

@@ -227,6 +227,27 @@ test('a leader steps down when a follower reports a higher term (§5.1)', () => 
   assert.equal(group.termOf(0), undefined);
 });
 
+test('a leader that one follower rejects commits its running write before it steps down', () => {
+  const group = RaftGroup.elected();
+  assert.equal(group.requestVote(2, term(2, 1)), 'granted');
+  group.stalledDisks.add(1);
+  const isAcknowledged = group.write(0, 'a', 'second');
+  group.pass(LEASE_MS / 2);
+  assert.deepEqual([group.serves(0), group.termOf(0), isAcknowledged()], [false, term(1, 0), false]);
+  group.stalledDisks.clear();
+  group.pass(5);
+  assert.deepEqual([group.termOf(0), isAcknowledged()], [undefined, true]);
+  group.until(() => group.valueAt(2, 'a') === 'second');
+});
+
+test('a leader that most followers reject steps down at once', () => {
+  const group = RaftGroup.elected();
+  for (const voter of [1, 2]) assert.equal(group.requestVote(voter, term(2, 3 - voter)), 'granted');
+  const isAcknowledged = group.write(0, 'a', 'second');
+  group.pass(LEASE_MS / 2);
+  assert.deepEqual([group.termOf(0), isAcknowledged()], [undefined, false]);
+});
+
 test('a leader that gets no reply from a majority stops serving commands, and later steps down', () => {
   const group = RaftGroup.elected();
   group.drops = () => true;
