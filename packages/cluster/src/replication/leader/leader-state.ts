@@ -50,7 +50,7 @@ export class LeaderState {
    * meanwhile.
    */
   isLeaving = false;
-  /** Whether a follower has promised a higher term. The leader then only finishes the commands that it has started. */
+  /** Whether a follower has promised a higher term. The leader then only commits the writes that it has appended. */
   isSuperseded = false;
   /** Whether nothing may run or be merged, because a database is about to leave this partition. */
   isFrozen = false;

@@ -540,8 +540,8 @@ export class Leader {
   }
 
   /**
-   * Handles a follower's rejection of a partition. The leader steps down if the follower has promised a higher term,
-   * and otherwise probes the follower again.
+   * Handles a follower's rejection of a partition. If the follower has promised a higher term, this leadership ends.
+   * Otherwise the follower is probed again.
    */
   #onRejected(stream: OutgoingStream, { partition, term }: PartitionTerm, acked: number): void {
     const state = this.byPartition.get(partition);
@@ -564,14 +564,16 @@ export class Leader {
   }
 
   /**
-   * Steps down as soon as the running commands are committed without this follower, so that their outcome is known. The
+   * Steps down once the appended writes are committed without this follower, so that their outcome is known. The
    * follower is often a rival that lost the same election. Any winner of a higher term needs the vote of a replica that
    * has these commits, so the delay is safe.
    */
   #onHigherTerm(stream: OutgoingStream, state: LeaderState): void {
-    if (!state.serves) return this.stepDown(state.replica);
-    this.#context.probe.reached('leader: superseded while serving');
+    // Check before regrouping, which can make a committed write look uncommitted.
+    if (!state.serves || isCommitted(state, state.touched)) return this.stepDown(state.replica);
+    this.#context.probe.reached('leader: superseded with uncommitted writes');
     state.isSuperseded = true;
+    // Stop counting this follower, and do not probe it again.
     stream.setProgress(state.partition, { phase: 'needs-probe', fromMs: Number.POSITIVE_INFINITY });
     this.#markBusy(state);
     this.#regroup(state.partition);

@@ -240,6 +240,17 @@ test('a leader that one follower rejects commits its running write before it ste
   group.until(() => group.valueAt(2, 'a') === 'second');
 });
 
+test('a leader with only committed writes steps down at once, even if its other follower lags', () => {
+  const group = RaftGroup.elected();
+  group.stalledDisks.add(1);
+  group.commit(0, 'a', 'second');
+  group.pass(2 * LEASE_MS);
+  assert.equal(group.requestVote(2, term(2, 1)), 'granted');
+  group.readStrictly(0, 'a');
+  group.pass(LEASE_MS / 2);
+  assert.equal(group.termOf(0), undefined);
+});
+
 test('a leader that most followers reject steps down at once', () => {
   const group = RaftGroup.elected();
   for (const voter of [1, 2]) assert.equal(group.requestVote(voter, term(2, 3 - voter)), 'granted');
