@@ -22,7 +22,7 @@ const START_WITHIN_MS = 2000;
 const RETRY_TIMEOUT_MS = 1000;
 
 export interface SuspendedRequestsDeps {
-  readonly node: Pick<NodeParts, 'keyLocks' | 'ports' | 'recordStore'>;
+  readonly node: Pick<NodeParts, 'keyLocks' | 'ports' | 'recordStore' | 'scheduler'>;
   isReachable(node: number): boolean;
   isHintable(body: Uint8Array): boolean;
   /** Whether this node leads the request's partition, but would return this attempt to its sender. */
@@ -119,6 +119,8 @@ export class SuspendedRequests {
   #scheduleTick(): void {
     if (this.#isTickSet || this.#byId.size === 0) return;
     this.#isTickSet = true;
+    // Only reads that finish before the next tick show progress.
+    this.#deps.node.scheduler.takeOldestLoaded();
     this.#deps.node.ports.clock.setTimer(REPORT_MS, () => {
       this.#isTickSet = false;
       this.#tick(this.#nowMs);
@@ -127,12 +129,15 @@ export class SuspendedRequests {
   }
 
   #tick(nowMs: number): void {
+    const oldestLoaded = this.#deps.node.scheduler.takeOldestLoaded();
     for (const { request, command } of this.#byId.values()) {
       // A command has no reason if its awaited work has failed.
       if (command.reason === undefined || command.reason === 'sender') continue;
       // A retry must join a flush that is still running, instead of starting another.
       if (this.#deps.isReachable(request.node) || !command.isCancellable) request.deadlineMs = nowMs + START_WITHIN_MS;
-      if (this.#isReported(command.reason)) this.#report(request, nowMs);
+      // A long queue for the disk is reported while earlier reads finish. There are finitely many of them.
+      const hasAdvanced = command.reason === 'disk' && oldestLoaded < command.waitNumber;
+      if (hasAdvanced || this.#isReported(command.reason)) this.#report(request, nowMs);
     }
     this.#withdraw(({ deadlineMs }) => deadlineMs <= nowMs, 'left');
   }

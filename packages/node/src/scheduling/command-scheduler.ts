@@ -31,6 +31,8 @@ export class CommandScheduler {
   readonly #queues = new Set<CommandQueue>();
   readonly #withPrecedence = new Set<WaitingCommand>();
   #lastArrival = 0;
+  #lastWaitNumber = 0;
+  #oldestLoaded = Number.POSITIVE_INFINITY;
   #isWakeSet = false;
 
   constructor(clock: Clock, budget: TurnBudget) {
@@ -39,6 +41,7 @@ export class CommandScheduler {
     this.#registry = {
       add: (command, wait) => this.#add(command, wait),
       delete: (command, wait) => this.#delete(command, wait),
+      onLoaded: ({ waitNumber }) => (this.#oldestLoaded = Math.min(this.#oldestLoaded, waitNumber)),
       onError: (error) => handleBackgroundError(clock, error),
     };
     // Without this call, new commands could fill every turn before the waiting ones.
@@ -61,6 +64,13 @@ export class CommandScheduler {
     return new WaitingCommand(this.#registry, this.#lastArrival);
   }
 
+  /** Returns the `waitNumber` of the oldest wait for the disk that has finished since the last call, or Infinity. */
+  takeOldestLoaded(): number {
+    const oldest = this.#oldestLoaded;
+    this.#oldestLoaded = Number.POSITIVE_INFINITY;
+    return oldest;
+  }
+
   /** Whether a lock that this command opened now could delay commands that must go first. */
   mustDelayLock(arrival: number): boolean {
     const open = this.#openQueues();
@@ -79,6 +89,8 @@ export class CommandScheduler {
 
   #add(command: WaitingCommand, { reason, queue }: Wait<unknown>): void {
     this.#counts[reason] += 1;
+    this.#lastWaitNumber += 1;
+    command.waitNumber = this.#lastWaitNumber;
     if (command.hasPrecedence) this.#withPrecedence.add(command);
     if (queue === undefined) return;
     queue.add(command);

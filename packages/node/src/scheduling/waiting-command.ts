@@ -46,6 +46,8 @@ export function waitIn<Step>(queue: CommandQueue, next: Step): Wait<Step> {
 export interface WaitRegistry {
   add(command: WaitingCommand, wait: Wait<unknown>): void;
   delete(command: WaitingCommand, wait: Wait<unknown>): void;
+  /** Called when the command's keys have been read from disk. */
+  onLoaded(command: WaitingCommand): void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -54,6 +56,8 @@ const KEEPS_PRECEDENCE: ReadonlySet<WaitReason> = new Set(['disk', 'turn', 'send
 
 export class WaitingCommand<Step = unknown> implements QueuedCommand {
   readonly arrival: number;
+  /** The position of the latest wait among all waits on this node, in the order in which they began. */
+  waitNumber = 0;
   /** The point at which the next attempt continues. */
   step: Step | undefined = undefined;
   /** Whether a lock has delayed the command, which therefore goes before new locks. */
@@ -106,6 +110,7 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
   resume(): void {
     const { reason } = this;
     assert(reason !== undefined, 'only a waiting command can resume');
+    if (reason === 'disk') this.#registry.onLoaded(this);
     this.#endWait();
     this.hasPrecedence ||= reason === 'key-lock' || reason === 'new-lock';
     this.onResume();

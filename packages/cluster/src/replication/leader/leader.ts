@@ -11,6 +11,7 @@
  * 4. When the leader steps down in a partition, it says so in its next append to each follower. Otherwise the follower
  *    would apply that append's commit index to the partition too, and treat its uncommitted entries as committed.
  */
+// oxlint-disable max-lines -- appends, commits and the end of a term share one state, and call each other
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { RecordChangesByteRange } from '../changes.ts';
