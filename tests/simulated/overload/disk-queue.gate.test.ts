@@ -29,9 +29,20 @@ test("a forwarded read does not time out while the reads of the leader's own cli
   assert.ok(tookMs > 5000, `the queue was too short for this test: ${tookMs} ms`);
 });
 
-test("a forwarded read ends within its timeout if the leader's disk hangs", async () => {
-  const { ring, follower } = await startColdRing(100_000);
-  const startMs = ring.world.scheduler.nowMs();
-  await ring.pipeline(follower)('GET last');
-  assert.ok(ring.world.scheduler.nowMs() - startMs < 4000);
+test('forwarded reads that wait for the disk keep the request window full', async () => {
+  const { ring, follower } = await startColdRing(500);
+  for (const key of [...KEYS, ...KEYS]) ring.openSocket(follower, () => {}).receive(Buffer.from(`GET ${key}\r\n`));
+  await ring.world.pass(800);
+  assert.ok(ring.node(follower).router.isSaturatedFor(undefined));
+});
+
+test('a forwarded read whose disk read hangs times out, even while later reads finish', async () => {
+  const { ring, leader, follower } = await startColdRing(100_000);
+  let reply = '';
+  ring.openSocket(follower, (bytes) => (reply += Buffer.from(bytes).toString())).receive(Buffer.from('GET last\r\n'));
+  await ring.world.pass(50);
+  ring.sim(leader).disk.faults.set({ laterMs: [50, 50] });
+  const client = ring.pipeline(leader);
+  for (const key of KEYS.slice(0, 80)) assert.deepEqual(await client(`GET ${key}`), [VALUE]);
+  assert.match(reply, /^-UNAVAILABLE/);
 });

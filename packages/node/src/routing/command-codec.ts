@@ -77,7 +77,7 @@ export interface ForwardedCommand {
  * - `short`: the command did not run, because fewer followers are caught up than its consistency level requires.
  * - `fetched`: the request asked a replica for the raw records of some keys, and the reply holds them. The reply is
  *   empty if the node has no complete replica.
- * - `running`: the command is long, or waits for a long one. Another result follows.
+ * - `running`: the command is long, or waits for a long one or for the disk. Another result follows.
  * - `behind`: the command did not run, because it must wait for the result of the command that it follows, or for its
  *   sender's hints.
  * - `cross-slot`: the command did not run, because it uses other slots. It must be sent again with that role.
@@ -191,6 +191,9 @@ export function writeResultsHeader(writer: ByteWriter, nowMs: number, count: num
   writer.varint(nowMs);
   writer.varint(count);
 }
+
+/** The `leader` field of a `running` result whose command is queued for the disk. */
+export const WAITS_FOR_DISK = 1;
 
 export function writeResult(writer: ByteWriter, { count, attempt, kind, leader, reply }: ForwardedResult): void {
   let at = writer.grow(MAX_COMMAND_MESSAGE_HEADER_BYTES);

@@ -46,7 +46,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import type { RequestOutcomeMetricLabel, RequestCounts } from './request-counts.ts';
 import { EarliestDeadline } from '../time/earliest-deadline.ts';
-import type { ForwardedResult } from './command-codec.ts';
+import { type ForwardedResult, WAITS_FOR_DISK } from './command-codec.ts';
 import {
   RequestBatch,
   canRunLeaderlessWithoutReordering,
@@ -309,7 +309,7 @@ export class CommandCoordinator {
         return this.#onKeyInDoubt(request);
       case 'running':
       case 'offered':
-        return this.#onStillRunning(request);
+        return this.#onStillRunning(request, kind === 'running' && leader === WAITS_FOR_DISK);
       case 'pause-writes':
         // The router handles this kind.
         return;
@@ -681,8 +681,9 @@ export class CommandCoordinator {
     request.isStalled = isStalled;
   }
 
-  #onStillRunning(request: RoutedRequest): void {
-    this.#setStalled(request, true);
+  #onStillRunning(request: RoutedRequest, waitsForDisk: boolean): void {
+    // A queue for the disk is load, so it must keep filling the request window.
+    this.#setStalled(request, !waitsForDisk);
     request.sentMs = this.#leaderTimeout.awakeMs;
     if (!request.hasLeaderReported && request.role === 'command') request.reportingLeaderCount += 1;
     request.hasLeaderReported = true;

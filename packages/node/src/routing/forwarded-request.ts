@@ -8,7 +8,7 @@ import type { RequestId } from '@torc/cluster/replication/messages';
 import type { MemoryHolding } from '../memory/stage-memory.ts';
 import type { CommandResult, RequestRole, SlotRanges } from '../request.ts';
 import type { WaitingCommand } from '../scheduling/waiting-command.ts';
-import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-codec.ts';
+import { type ResultKind, type ForwardedCommand, type ForwardedResult, WAITS_FOR_DISK } from './command-codec.ts';
 import type { ReadRepliesAwaitingReplication } from './read-replies-awaiting-replication.ts';
 
 /** The node that forwarded a message of commands. All commands in the message share one instance. */
@@ -141,8 +141,9 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   }
 
   /** Tells the sender that the request is still in progress. */
-  reportRunning(): void {
-    this.#sender.onEnd({ count: this.count, attempt: this.attempt, kind: 'running', reply: EMPTY_RANGE, leader: 0 });
+  reportRunning(waitsForDisk = false): void {
+    const leader = waitsForDisk ? WAITS_FOR_DISK : 0;
+    this.#sender.onEnd({ count: this.count, attempt: this.attempt, kind: 'running', reply: EMPTY_RANGE, leader });
   }
 
   /** Sends a result that has no reply. */

@@ -9,7 +9,7 @@ import { assert } from '@torc/base/assert';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { NodeParts } from '../node-parts.ts';
-import type { WaitingCommand, WaitReason } from '../scheduling/waiting-command.ts';
+import type { WaitingCommand } from '../scheduling/waiting-command.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 
 /** The interval between reports. It is below the time after which a silent leader is suspected. */
@@ -119,7 +119,7 @@ export class SuspendedRequests {
   #scheduleTick(): void {
     if (this.#isTickSet || this.#byId.size === 0) return;
     this.#isTickSet = true;
-    // Only reads that finish before the next tick show progress.
+    // Forget the waits that ended while no tick was set.
     this.#deps.node.scheduler.takeOldestLoaded();
     this.#deps.node.ports.clock.setTimer(REPORT_MS, () => {
       this.#isTickSet = false;
@@ -135,22 +135,23 @@ export class SuspendedRequests {
       if (command.reason === undefined || command.reason === 'sender') continue;
       // A retry must join a flush that is still running, instead of starting another.
       if (this.#deps.isReachable(request.node) || !command.isCancellable) request.deadlineMs = nowMs + START_WITHIN_MS;
-      // A long queue for the disk is reported while earlier reads finish. There are finitely many of them.
-      const hasAdvanced = command.reason === 'disk' && oldestLoaded < command.waitNumber;
-      if (hasAdvanced || this.#isReported(command.reason)) this.#report(request, nowMs);
+      if (this.#isReported(command, oldestLoaded)) this.#report(request, nowMs);
     }
     this.#withdraw(({ deadlineMs }) => deadlineMs <= nowMs, 'left');
   }
 
-  /** A wait that a hung disk or an absent member could prolong is not reported, so the sender's timeouts apply. */
-  #isReported(reason: WaitReason): boolean {
+  /**
+   * A wait that a hung disk or an absent member could prolong is not reported, so the sender's timeouts apply. A wait
+   * for the disk is reported only if an earlier one has just finished, which can happen only finitely often.
+   */
+  #isReported({ reason, waitNumber }: WaitingCommand, oldestLoaded: number): boolean {
     const { keyLocks, recordStore } = this.#deps.node;
     if (reason === 'preparation' || reason === 'transaction') return keyLocks.any || recordStore.slotLocks.any;
-    return reason !== 'disk' && reason !== 'pause';
+    return reason === 'disk' ? oldestLoaded < waitNumber : reason !== 'pause';
   }
 
   #report(request: ForwardedRequest, nowMs: number): void {
-    request.reportRunning();
+    request.reportRunning(request.waiting?.reason === 'disk');
     // A write that its sender may turn into a hint keeps its time limit, because the sender relies on that limit.
     request.mayBecomeHint ??= request.writes && request.role === 'command' && this.#deps.isHintable(request.body);
     if (!request.mayBecomeHint) request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
