@@ -27,7 +27,7 @@ export function needsReplicaVotes(topology: Topology, down: ReadonlySet<number> 
   const { members } = topology;
   const inService = membersInService(topology);
   const left = inService.filter(({ actor }) => !down.has(actor));
-  // The unreachable members may still be running, without the label and with a majority of their own.
+  // If most members are only cut off, they keep their majority, and the label would create a second one here.
   if (2 * left.length < inService.length) return false;
   const rows = countedRows(topology).filter(({ length }) => length > 0);
   const available = rows.map((row) => row.filter((actor) => !down.has(actor)));

@@ -52,7 +52,7 @@ export function scanConsistencyLevelOf(call: Call, db: number = call.db): Level 
   return readsAtLeader(call) ? 'strict' : readLevelIn(call, db);
 }
 
-/** A flush lists its keys at its write level if that includes the read level, because a stale list would omit keys. */
+/** The level at which a flush lists its keys: the write level if that is stronger, since a stale list omits keys. */
 export function flushScanLevelOf(call: Call, db: number): Level {
   const [read, write] = [scanConsistencyLevelOf(call, db), writeLevelIn(call, db)];
   return strongestLevel([read, write]) === write ? write : read;

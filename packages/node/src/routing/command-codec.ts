@@ -192,7 +192,7 @@ export function writeResultsHeader(writer: ByteWriter, nowMs: number, count: num
   writer.varint(count);
 }
 
-/** The `leader` field of a `running` result whose command is queued for the disk. */
+/** A `running` result names no leader. This value in its `leader` field means that the command waits for the disk. */
 export const WAITS_FOR_DISK = 1;
 
 export function writeResult(writer: ByteWriter, { count, attempt, kind, leader, reply }: ForwardedResult): void {

@@ -682,7 +682,7 @@ export class CommandCoordinator {
   }
 
   #onStillRunning(request: RoutedRequest, waitsForDisk: boolean): void {
-    // A queue for the disk is load, so it must keep filling the request window.
+    // Commands that wait for the disk still count against the request window, which limits the backlog.
     this.#setStalled(request, !waitsForDisk);
     request.sentMs = this.#leaderTimeout.awakeMs;
     if (!request.hasLeaderReported && request.role === 'command') request.reportingLeaderCount += 1;

@@ -119,7 +119,7 @@ export class SuspendedRequests {
   #scheduleTick(): void {
     if (this.#isTickSet || this.#byId.size === 0) return;
     this.#isTickSet = true;
-    // Forget the waits that ended while no tick was set.
+    // Reset the record of finished disk waits, so that the next tick does not take old ones for progress.
     this.#deps.node.scheduler.takeOldestLoaded();
     this.#deps.node.ports.clock.setTimer(REPORT_MS, () => {
       this.#isTickSet = false;

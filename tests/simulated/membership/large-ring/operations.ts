@@ -46,7 +46,7 @@ export async function runOperations(from: number, to: number, report: (line: str
   await phase('return of the zone', 0.01, () => startAll(ring));
   await writer.verify();
   const keys = writer.acknowledged.map((key) => ({ db: 0, key }));
-  // Leaderships still return to the restarted zone, so a partition may be between two leaders.
+  // A hand-over briefly leaves a partition without a leader, so allow up to 10 s for any that are in progress.
   for (let waits = 0; waits < 100 && convergenceProblems(world, []).length > 0; waits += 1) await world.pass(100);
   assert.deepEqual(convergenceProblems(world, keys), []);
 }

@@ -50,7 +50,7 @@ export class LeaderState {
    * meanwhile.
    */
   isLeaving = false;
-  /** Whether a follower has promised a higher term. The leader then only commits the writes that it has appended. */
+  /** Whether a follower has reported a higher term. New commands are then held back until the leader steps down. */
   isSuperseded = false;
   /** Whether nothing may run or be merged, because a database is about to leave this partition. */
   isFrozen = false;
@@ -86,7 +86,7 @@ export class LeaderState {
     );
   }
 
-  /** Whether the leader serves, and has enough caught-up followers to commit. */
+  /** Whether the term's first append is committed, and enough followers are caught up to commit further writes. */
   get hasMajority(): boolean {
     return this.serves && (this.group?.followers.length ?? 0) + 1 >= this.replica.majority;
   }

@@ -570,7 +570,7 @@ export class Leader {
    * has these commits, so the delay is safe.
    */
   #onHigherTerm(stream: OutgoingStream, state: LeaderState): void {
-    // Check before regrouping, which can make a committed write look uncommitted.
+    // Check this first: once the follower is no longer counted, writes that it helped to commit look uncommitted.
     if (!state.serves || isCommitted(state, state.touched)) return this.stepDown(state.replica);
     this.#context.probe.reached('leader: superseded with uncommitted writes');
     state.isSuperseded = true;
