@@ -25,6 +25,7 @@ import {
   type TypedBlockHandle,
 } from '../sstable/block-io.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
+import { isStubEnoughForListing } from '../sstable/block-stub.ts';
 import { BLOCK_TYPE_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 import { InlineIoPolicy } from '../inline-io-policy.ts';
@@ -81,7 +82,10 @@ export class BlockStore implements BlockSource {
       this.peek(owner, handle) ?? (this.mayBlockFor(handle) ? this.#readInto(owner, handle) : undefined),
   };
   /** A block source for listing keys. Its readers may use only the header of a record that has no siblings. */
-  readonly keysOnly: BlockSource = { allowsStubs: true, peek: (owner, handle) => this.peek(owner, handle) };
+  readonly keysOnly: BlockSource = {
+    acceptsStub: isStubEnoughForListing,
+    peek: (owner, handle) => this.peek(owner, handle),
+  };
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
   readonly #buffers = new BlockReadBuffers();

@@ -15,6 +15,7 @@ import type { Memtable } from '../memtable/memtable.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
 import type { BlockSource } from '../sstable/block-source.ts';
+import { withStubsOutside } from '../sstable/block-stub.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
 import type { Version } from '../version/version-set.ts';
 import type { SortedRun } from '../version/version.ts';
@@ -98,8 +99,9 @@ export class Snapshot {
   /** Returns a cursor over the range, in engine key order. After `CURSOR_NEEDS_DISK_READ`, call `Engine.provide`. */
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
+    const source = withStubsOutside([range], blocks);
     const runs = this.#version.runs.map((run) =>
-      cursorOverSortedRun(run, blocks, this.#skipsMoved ? this.#parts : undefined),
+      cursorOverSortedRun(run, source, this.#skipsMoved ? this.#parts : undefined),
     );
     const stored = new BoundedCursor(new MergeCursor([...this.#inMemory(true), ...runs]), range, []);
     return hideFlushedRecords(stored, this.#flushStamps);
@@ -134,10 +136,11 @@ export class Snapshot {
  * Returns a cursor over the stored records, including those that are hidden or not durable yet. The engine must not be
  * written to while the cursor is in use.
  */
-export function cursorOverCurrentData(parts: EngineParts, range: KeyRange): Cursor {
+export function cursorOverCurrentData(parts: EngineParts, range: KeyRange, blocks: BlockSource = parts.blocks): Cursor {
   const { memtables, versionSet } = parts;
   const sources = [memtables.active, ...memtables.frozen].map(({ memtable }) => new MemtableCursor(memtable));
-  const runs = versionSet.current.runs.map((run) => cursorOverSortedRun(run, parts.blocks));
+  const source = withStubsOutside([range], blocks);
+  const runs = versionSet.current.runs.map((run) => cursorOverSortedRun(run, source));
   return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
 }
 

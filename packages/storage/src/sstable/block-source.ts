@@ -20,8 +20,8 @@ export interface TableIdentity {
 }
 
 export interface BlockSource {
-  /** If true, a cursor may return only the header of a large record without siblings (`block-stub.ts`). */
-  readonly allowsStubs?: boolean;
+  /** Whether a cursor may return this stub (`block-stub.ts`), which has only the header of a large record. */
+  acceptsStub?(stub: Uint8Array): boolean;
   /**
    * Returns the verified, decompressed block if it is in memory. A cached block is valid until the end of the
    * event-loop turn. A block that the source loads itself may be overwritten by the next `peek`.

@@ -1,6 +1,6 @@
 /**
- * A *stub* stands in for a data block with one large record when only keys are listed. It is a data block itself, with
- * the key and the record's header. Reading just the start of the real block would skip its checksum.
+ * A *stub* stands in for a data block with one large record when a scan does not need the value. It is a data block
+ * itself, with the key and the record's header. Reading just the start of the real block would skip its checksum.
  *
  * The stub is appended to the block's separator, which stays a valid separator for releases that know no stubs:
  *
@@ -12,10 +12,10 @@
 import { readU16, readU32, writeU16, writeU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
-import { siblingCount, winningSiblingType } from '@torc/base/record/encoded-record';
-import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
-import { KEY_PREFIX_BYTES } from '../key.ts';
-import { ENTRY_OVERHEAD_BYTES, writeVarint } from './data-entry.ts';
+import { siblingCount } from '@torc/base/record/encoded-record';
+import { compareKeys, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
+import type { BlockSource } from './block-source.ts';
+import { DataEntry, ENTRY_OVERHEAD_BYTES, writeVarint } from './data-entry.ts';
 import { INDEX_ENTRY_BYTES, indexEntryAt, indexEntryEnd, readBlockHandleOffset } from './index-block.ts';
 import { checksumSeedForOffset } from './table-format.ts';
 
@@ -30,10 +30,9 @@ export function isWorthStub(recordBytes: number, blockBytes: number): boolean {
   return recordBytes > 4 * Math.max(blockBytes, 2 * RECORD_HEADER_BYTES);
 }
 
-/** Returns `undefined` if the record gets no stub. With siblings, the header does not say whether the key is live. */
+/** Returns `undefined` if the key is too long. */
 export function encodeStub(key: Uint8Array, record: Uint8Array, recordStart: number): Uint8Array | undefined {
-  if (key.length > MAX_STUB_KEY_BYTES || siblingCount(record, recordStart) !== 1) return undefined;
-  if (winningSiblingType(record, recordStart) === COLLECTION_PAGE_VALUE_TYPE) return undefined;
+  if (key.length > MAX_STUB_KEY_BYTES) return undefined;
   const stub = new Uint8Array(ENTRY_OVERHEAD_BYTES + key.length + RECORD_HEADER_BYTES + RESTART_ARRAY_BYTES);
   let at = 0;
   for (const number of [0, key.length, 2 * RECORD_HEADER_BYTES]) at = writeVarint(stub, at, number);
@@ -71,4 +70,28 @@ export function stubOfBlock(index: Uint8Array, count: number, block: number, see
   if (readU32(index, end - RESTART_ARRAY_BYTES) !== 0 || readU32(index, end - 4) !== 1) return undefined;
   const crc = crc32c(index, start, end, checksumSeedForOffset(seed, readBlockHandleOffset(index, entry)));
   return crc === readU32(index, end + 2) ? index.subarray(start, end) : undefined;
+}
+
+/** Whether the stub shows if its key is live. With siblings, the record's header does not. */
+export function isStubEnoughForListing(stub: Uint8Array): boolean {
+  return siblingCount(stub, stub.length - RESTART_ARRAY_BYTES - RECORD_HEADER_BYTES) === 1;
+}
+
+/**
+ * Returns a source whose cursors do not read large records outside the ranges. A scan passes the record before a range
+ * and stops at the one after it, so scans of many empty ranges would otherwise read the same large block each time.
+ */
+export function withStubsOutside(ranges: readonly KeyRange[], blocks: BlockSource): BlockSource {
+  const isOutside = (key: Uint8Array): boolean =>
+    ranges.every(({ from, to }) => compareKeys(key, from) < 0 || (to !== undefined && compareKeys(key, to) >= 0));
+  return {
+    peek: (owner, handle) => blocks.peek(owner, handle),
+    acceptsStub: (stub) => blocks.acceptsStub?.(stub) === true || isOutside(keyOfStub(stub)),
+  };
+}
+
+function keyOfStub(stub: Uint8Array): Uint8Array {
+  const entry = new DataEntry();
+  entry.read(stub, 0, stub.length);
+  return stub.subarray(entry.suffixStart, entry.suffixEnd);
 }

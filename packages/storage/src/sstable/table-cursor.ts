@@ -204,7 +204,7 @@ export class TableCursor implements Cursor {
     }
     this.#isInHole = this.#holes.hasBlock(index, partition, block);
     if (!this.#isInHole) {
-      const stub = this.#source.allowsStubs === true ? stubOfBlock(index, count, block, this.#table.seed) : undefined;
+      const stub = this.#acceptedStub(index, count, block);
       const bytes = stub ?? this.#fetch(index, indexEntryAt(index, count, block), BLOCK_TYPE_DATA);
       if (bytes === undefined) return false;
       this.#spare.load(bytes, this.#handle.offset, stub === undefined && this.#ownsBlock);
@@ -213,6 +213,12 @@ export class TableCursor implements Cursor {
     this.#toBlock = block;
     this.#toBlocks = count;
     return true;
+  }
+
+  #acceptedStub(index: Uint8Array, count: number, block: number): Uint8Array | undefined {
+    if (this.#source.acceptsStub === undefined) return undefined;
+    const stub = stubOfBlock(index, count, block, this.#table.seed);
+    return stub !== undefined && this.#source.acceptsStub(stub) ? stub : undefined;
   }
 
   #fetchIndex(partition: number): Uint8Array | undefined {

@@ -6,7 +6,9 @@ import { SimRandom } from '@torc/sim/random';
 import { CURSOR_AT_END, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
 import { keyText } from '../../src/inspect/key-text.ts';
 import { TableIntegrityCheck } from '../../src/inspect/table-check.ts';
-import { encodeStub, separatorWithStub } from '../../src/sstable/block-stub.ts';
+import { compareKeys } from '../../src/key.ts';
+import type { BlockSource } from '../../src/sstable/block-source.ts';
+import { encodeStub, isStubEnoughForListing, separatorWithStub, withStubsOutside } from '../../src/sstable/block-stub.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import {
   compressor,
@@ -130,24 +132,29 @@ test('stubs replace large records, except where they would mislead a reader', ()
     { key: engineKey('{t}b'), record: large, hasStub: true },
     { key: engineKey('{t}c'), record: large },
     { key: engineKey('{t}c\0'), record: large, hasStub: true },
-    { key: engineKey('{t}d long'), record: withSiblings },
+    { key: engineKey('{t}d long'), record: withSiblings, hasStub: true },
     { key: engineKey('{t}e'.padEnd(2000)), record: large },
     { key: imitation, record: medium },
-    { key: engineKey('{t}g'), record: large },
+    { key: engineKey('{t}g long'), record: large, hasStub: true },
+    { key: engineKey('{t}h'.padEnd(12, '\0')), record: large },
   ];
   const world = new World();
   writeTable(world.disk, entries, SMALL_BLOCKS, { ...LIMITS, entries: 4 });
   const table = openTable(world.disk);
-  for (const allowsStubs of [true, false]) {
-    const cursor = new TableCursor(table, {
-      allowsStubs,
-      peek: (owner, handle) => loadBlock(table, { owner, handle }),
-    });
+  const whole: BlockSource = { peek: (owner, handle) => loadBlock(table, { owner, handle }) };
+  const range = { from: engineKey('{t}b'), to: engineKey('{t}d long') };
+  const readers: [source: BlockSource, mayGetStub: (key: Uint8Array, record: Uint8Array) => boolean][] = [
+    [whole, () => false],
+    [{ ...whole, acceptsStub: isStubEnoughForListing }, (_key, record) => record !== withSiblings],
+    [withStubsOutside([range], whole), (key) => compareKeys(key, range.to) >= 0],
+  ];
+  for (const [source, mayGetStub] of readers) {
+    const cursor = new TableCursor(table, source);
     for (const [first, { key: sought }] of entries.entries()) {
       cursor.seek(sought, 0, sought.length);
       for (const { key, record, hasStub } of entries.slice(first)) {
         assert.deepEqual(cursor.keyBytes.slice(0, cursor.keyEnd), key);
-        const expected = allowsStubs && hasStub === true ? record.slice(0, RECORD_HEADER_BYTES) : record;
+        const expected = hasStub === true && mayGetStub(key, record) ? record.slice(0, RECORD_HEADER_BYTES) : record;
         assert.deepEqual(cursor.recordBytes.slice(cursor.recordStart, cursor.recordEnd), expected);
         cursor.next();
       }

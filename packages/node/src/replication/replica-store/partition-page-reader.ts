@@ -11,6 +11,7 @@ import type { Engine } from '@torc/storage/engine';
 import { type Cursor, CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
+import { withStubsOutside } from '@torc/storage/sstable/block-stub';
 import { isCursorKeyBelowUpperBound } from '../../store/ranges.ts';
 import { ChangeListWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
@@ -63,7 +64,7 @@ export class PartitionPageReader {
       const { blocks, compressor } = this.#engine.parts;
       // Read ahead, because each read on the thread pool takes a turn, and an overloaded node's turns are long.
       const readAhead = new ScanBlockSource(blocks, compressor, { fillsCache: true });
-      const cursor = snapshot.cursor(undefined, readAhead);
+      const cursor = snapshot.cursor(undefined, withStubsOutside(this.#ranges, readAhead));
       for (const range of this.#ranges) {
         let isFirst = true;
         while (sizeBytes < PARTITION_SCAN_PAGE_BYTES) {

@@ -10,6 +10,7 @@ import {
 import type { KeyRange } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
+import { withStubsOutside } from '@torc/storage/sstable/block-stub';
 import { enclosingKeyRangeOf, isCursorKeyBelowUpperBound } from '../../store/ranges.ts';
 
 /**
@@ -28,12 +29,13 @@ export class RangeScan {
    * `NEEDS_DISK_ERROR` once this event-loop turn's budget for blocking disk reads is spent.
    */
   constructor(engine: Engine, ranges: readonly KeyRange[], mayWait: boolean) {
-    this.cursor = cursorOverCurrentData(engine.parts, enclosingKeyRangeOf(ranges));
+    const { parts } = engine;
+    this.cursor = cursorOverCurrentData(parts, enclosingKeyRangeOf(ranges), withStubsOutside(ranges, parts.blocks));
     this.#engine = engine;
     this.#mayWait = mayWait;
   }
 
-  /** Moves to the first record of the next range, tombstones included. Returns whether there is one. */
+  /** Moves to the first record, or tombstone, of the next of the constructor's ranges. Returns whether there is one. */
   begin(range: KeyRange): boolean {
     const { from } = range;
     this.#range = range;
