@@ -8,7 +8,12 @@ import { keyText } from '../../src/inspect/key-text.ts';
 import { TableIntegrityCheck } from '../../src/inspect/table-check.ts';
 import { compareKeys } from '../../src/key.ts';
 import type { BlockSource } from '../../src/sstable/block-source.ts';
-import { encodeStub, isStubEnoughForListing, separatorWithStub, withStubsOutside } from '../../src/sstable/block-stub.ts';
+import {
+  encodeStub,
+  isStubEnoughForListing,
+  separatorWithStub,
+  withStubsOutside,
+} from '../../src/sstable/block-stub.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import {
   compressor,

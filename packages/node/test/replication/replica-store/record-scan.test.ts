@@ -14,7 +14,10 @@ test('scans of many ranges read each large record only for the range that contai
   const { engine } = await world.open();
   const random = new SimRandom(1);
   for (let n = 0; n < LARGE_KEYS; n += 1)
-    world.write(`large ${n}`, Uint8Array.from({ length: VALUE_BYTES }, () => random.below(256)));
+    world.write(
+      `large ${n}`,
+      Uint8Array.from({ length: VALUE_BYTES }, () => random.below(256)),
+    );
   // The last block of a table has no stub, so the table should end with a small record.
   for (let n = 0; n < 100; n += 1) world.write(`small ${n}`, 'v');
   await world.scheduler.settle(engine.flush());
