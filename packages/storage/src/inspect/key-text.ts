@@ -54,16 +54,21 @@ function hasStub(key: Uint8Array): boolean {
   return hasZeros && readU32BigEndian(key, 2) !== ringPositionOf(key, KEY_PREFIX_BYTES, key.length);
 }
 
-/** A key of another length is a bound of a range, and is shown in hex. */
+/** Shows the bound of a range in hex, without a stub. A bound that follows a key has one more byte than that key. */
+function boundText(bound: Uint8Array, keyBytes: number): string {
+  return encodeHex(bound.subarray(2, KEY_PREFIX_BYTES + keyBytes + 1));
+}
+
 function pageText(key: Uint8Array): string {
-  if (key.length !== KEY_PREFIX_BYTES + PAGE_KEY_BYTES) return `pages@${encodeHex(key.subarray(2))}`;
+  if (key.length !== KEY_PREFIX_BYTES + PAGE_KEY_BYTES) return `pages@${boundText(key, PAGE_KEY_BYTES)}`;
   const numberIn = (from: number, to: number): number =>
     key.subarray(KEY_PREFIX_BYTES + from, KEY_PREFIX_BYTES + to).reduce((sum, byte) => sum * 256 + byte, 0);
   return `page ${numberIn(12, 18)} of collection ${numberIn(0, 4)}:${numberIn(4, 12)}`;
 }
 
 function transactionRecordText(key: Uint8Array): string {
-  if (key.length !== KEY_PREFIX_BYTES + TRANSACTION_KEY_BYTES) return `transactions@${encodeHex(key.subarray(2))}`;
+  if (key.length !== KEY_PREFIX_BYTES + TRANSACTION_KEY_BYTES)
+    return `transactions@${boundText(key, TRANSACTION_KEY_BYTES)}`;
   return `transaction ${readU32BigEndian(key, KEY_PREFIX_BYTES + 4)} in slot ${slotOf(readU32BigEndian(key, 2))}`;
 }
 

@@ -50,6 +50,11 @@ export class BlockCursor {
     if (this.#restartOffset(0) !== 0) throw this.#damaged();
   }
 
+  /** Returns the current block if it is large and has this offset in its file. Its bytes will not change. */
+  largeBlockAt(offset: number): Uint8Array | undefined {
+    return offset === this.#offset && this.#block.length > KEEP_BYTES ? this.#block : undefined;
+  }
+
   /** Drops the reference to a large block, so that its memory can be freed before the next `load`. */
   unloadLarge(): void {
     if (this.#block.length <= KEEP_BYTES) return;

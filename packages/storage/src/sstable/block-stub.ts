@@ -78,8 +78,8 @@ export function isStubEnoughForListing(stub: Uint8Array): boolean {
 }
 
 /**
- * Returns a source whose cursors do not read large records outside the ranges. A scan passes the record before a range
- * and stops at the one after it, so scans of many empty ranges would otherwise read the same large block each time.
+ * Returns a source whose cursors return only the header of a large record outside the ranges. A scan stops at the
+ * record after a range, so scans of many empty ranges would otherwise read the same large block each time.
  */
 export function withStubsOutside(ranges: readonly KeyRange[], blocks: BlockSource): BlockSource {
   const isOutside = (key: Uint8Array): boolean =>

@@ -239,6 +239,9 @@ export class TableCursor implements Cursor {
     if (offset === this.#indexOffset) return this.#index;
     const held = this.#heldOffsets.indexOf(offset);
     if (held >= 0) return this.#held[held];
+    // A merge repeats its seeks on all runs, and the cache is too small for the largest blocks.
+    const current = type === BLOCK_TYPE_DATA ? this.#current.largeBlockAt(offset) : undefined;
+    if (current !== undefined) return current;
     this.#ownsBlock = false;
     const found = this.#source.peek(this.#table, this.#handle);
     if (found !== undefined) return found;

@@ -8,7 +8,7 @@
  * After a `DiskError`, only `abandon` may be called. The caller renames the file and syncs the directory.
  */
 import { assert } from '@torc/base/assert';
-import { dataViewOf, readU32BigEndian } from '@torc/base/bytes';
+import { compareBytes, dataViewOf, readU32BigEndian } from '@torc/base/bytes';
 import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
@@ -17,7 +17,7 @@ import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import type { BlockedBloomFilter } from '../filter/blocked-bloom-filter.ts';
 import { buildFilter } from '../filter/bloom.ts';
 import { engineKeyHash } from '../key-hash.ts';
-import { compareKeys, KEY_PREFIX_BYTES } from '../key.ts';
+import { KEY_PREFIX_BYTES } from '../key.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import type { BlockHandle } from './block-source.ts';
 import { encodeStub, isWorthStub, separatorWithStub } from './block-stub.ts';
@@ -239,23 +239,19 @@ export class TableWriter {
   }
 
   #indexBlock(next: Uint8Array, nextStart: number, nextBytes: number, shared: number): void {
-    const taken = shortSeparatorLength(this.#lastKeyBytes, shared, nextBytes);
+    const { offset, storedBytes } = this.#unindexedBlock as BlockHandle;
     const due = this.#partitionEntries >= this.#limits.entries || this.#partitionBytes >= this.#limits.dataBytes;
-    const lastKey = this.#lastKey.subarray(0, this.#lastKeyBytes);
-    let separator = taken > 0 ? next.subarray(nextStart, nextStart + taken) : lastKey;
+    // A prefix of the next key would direct all seeks between the two keys to a large block. It also has no room for a
+    // stub if that key continues with zeros.
+    const isLarge = this.#stub !== undefined || storedBytes > LARGE_BUFFER_BYTES;
+    const taken = isLarge ? 0 : shortSeparatorLength(this.#lastKeyBytes, shared, nextBytes);
+    let separator =
+      taken > 0 ? next.subarray(nextStart, nextStart + taken) : this.#lastKey.subarray(0, this.#lastKeyBytes);
     if (this.#stub !== undefined) {
-      const nextKey = next.subarray(nextStart, nextStart + nextBytes);
-      // A prefix of the next key has no room for the stub if that key continues with zeros.
-      separator = this.#withStub(separator, nextKey) ?? this.#withStub(lastKey, nextKey) ?? separator;
+      const longer = separatorWithStub(separator, this.#stub, this.#file.seed, offset);
+      if (compareBytes(longer, 0, longer.length, next, nextStart, nextStart + nextBytes) < 0) separator = longer;
     }
     this.#addIndexEntry(separator, 0, separator.length, due);
-  }
-
-  /** Appends the last block's stub to a separator. Returns `undefined` if the result is not below the next key. */
-  #withStub(separator: Uint8Array, nextKey: Uint8Array): Uint8Array | undefined {
-    const { offset } = this.#unindexedBlock as BlockHandle;
-    const longer = separatorWithStub(separator, this.#stub as Uint8Array, this.#file.seed, offset);
-    return compareKeys(longer, nextKey) < 0 ? longer : undefined;
   }
 
   /** Adds the last data block to the index with the given separator, and ends the partition if `partitionDue`. */

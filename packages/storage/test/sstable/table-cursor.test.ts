@@ -175,3 +175,28 @@ test('a separator with a stub is displayed as a position', () => {
   const stub = encodeStub(key, encodeRecord(recordOf(5, 'x')), 0) as Uint8Array;
   assert.match(keyText(separatorWithStub(key.subarray(0, 4), stub, 0, 0)), /^0:@[0-9a-f]{4}0000$/);
 });
+
+test('a large block without a stub is read once for repeated seeks, and not for a seek beyond its key', () => {
+  const random = new SimRandom(3);
+  const value = Buffer.from(Array.from({ length: 1_100_000 }, () => random.below(128))).toString();
+  const [before, large, beyond] = ['{t}a', '{t}b'.padEnd(2000), '{t}c'].map((name) => engineKey(name));
+  const world = new World();
+  writeTable(world.disk, [
+    { key: large, record: encodeRecord(recordOf(5, value)).slice() },
+    { key: engineKey('{t}z long'), record: encodeRecord(recordOf(5, 'x')).slice() },
+  ]);
+  const table = openTable(world.disk);
+  let largeReads = 0;
+  const cursor = new TableCursor(table, {
+    peek(owner, handle) {
+      largeReads += Number(handle.storedBytes > value.length / 2);
+      return loadBlock(table, { owner, handle });
+    },
+  });
+  for (const key of [beyond, before, before, large]) assert.equal(cursor.seek(key, 0, key.length), CURSOR_AT_ENTRY);
+  assert.equal(largeReads, 1);
+  assert.equal(
+    Buffer.from(cursor.recordBytes.subarray(cursor.recordEnd - value.length, cursor.recordEnd)).toString(),
+    value,
+  );
+});

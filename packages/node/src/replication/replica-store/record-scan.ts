@@ -35,7 +35,10 @@ export class RangeScan {
     this.#mayWait = mayWait;
   }
 
-  /** Moves to the first record, or tombstone, of the next of the constructor's ranges. Returns whether there is one. */
+  /**
+   * Moves to the first record or tombstone in `range`, and returns whether there is one. The range must be one of the
+   * constructor's, because large records outside them are truncated.
+   */
   begin(range: KeyRange): boolean {
     const { from } = range;
     this.#range = range;
