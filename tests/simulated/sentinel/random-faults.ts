@@ -4,9 +4,15 @@
  * 1. A node without a majority reports the master as down.
  * 2. All nodes with a majority name the same master, which has a majority too.
  * 3. Each node's events form a chain that ends at the master that it names.
- * 4. The master has not changed if the same majority could reach it throughout.
+ * 4. The master has not changed if the same majority could reach it throughout. The exception is a master that must
+ *    forward every command, which yields to a member with a replica.
+ *
+ * A majority is counted by members, or by replicas once a failure has made the ring do so
+ * (`docs/internals/majorities.md`).
  */
 import assert from 'node:assert/strict';
+import { usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
+import { memberOf, type Topology } from '@torc/cluster/topology/topology';
 import { SimRandom } from '@torc/sim/random';
 import { SimRing } from '@torc/testkit/sim-ring';
 import { ONE_PARTITION, SHARDED } from '../../support/sharded-ring.ts';
@@ -18,18 +24,20 @@ const SETTLE_MS = 20_000;
 
 export async function checkAgreement(seed: number): Promise<void> {
   const names = NAMES.slice(0, 3 + (seed % 3));
+  const hasOnePartition = seed % 2 === 0;
   const ring = await SimRing.start({
-    ...(seed % 2 === 0 ? ONE_PARTITION : { ...SHARDED, partitionBits: 1 }),
+    ...(hasOnePartition ? ONE_PARTITION : { ...SHARDED, partitionBits: 1 }),
     nodes: names.length,
   });
   // A new ring first moves replicas, which may change the master.
   await ring.world.pass(SETTLE_MS);
-  await new FaultRun(ring, names, seed).run();
+  await new FaultRun(ring, names, hasOnePartition, seed).run();
 }
 
 class FaultRun {
   readonly #ring: SimRing;
   readonly #names: readonly string[];
+  readonly #hasOnePartition: boolean;
   readonly #random: SimRandom;
   readonly #history: string[];
   /** For each running node, the old and the new master of its events since the last check. */
@@ -38,9 +46,10 @@ class FaultRun {
   readonly #named = new Map<string, string>();
   readonly #cuts = new Set<string>();
 
-  constructor(ring: SimRing, names: readonly string[], seed: number) {
+  constructor(ring: SimRing, names: readonly string[], hasOnePartition: boolean, seed: number) {
     this.#ring = ring;
     this.#names = names;
+    this.#hasOnePartition = hasOnePartition;
     this.#random = new SimRandom(seed);
     this.#history = [`seed ${seed}`];
   }
@@ -50,6 +59,7 @@ class FaultRun {
     let master = await this.#check();
     for (let burst = 0; burst < BURSTS; burst += 1) {
       let supporters = this.#reachedBy(master);
+      const before = this.#ring.world.topology;
       for (let left = this.#random.below(3); left >= 0; left -= 1) {
         await this.#fault(master);
         const reached = this.#reachedBy(master);
@@ -57,9 +67,12 @@ class FaultRun {
         await this.#ring.world.pass(this.#random.pick([1, 3, 50, 1000, 1200]));
       }
       await this.#ring.world.pass(SETTLE_MS);
-      if (this.#isMajority(supporters)) {
+      if (isMajority(supporters, before) && isMajority(supporters, this.#ring.world.topology)) {
         const others = [...this.#switches.values()].flat().map(([, to]) => to);
-        for (const to of others) this.#require(to === master, `${to} has replaced the healthy master ${master}`);
+        for (const to of others) {
+          const isFitter = this.#mustForward(master) && !this.#mustForward(to);
+          this.#require(to === master || isFitter, `${to} has replaced the healthy master ${master}`);
+        }
       }
       master = await this.#check();
     }
@@ -110,13 +123,13 @@ class FaultRun {
       }
       this.#require(master === (this.#named.get(name) ?? master), `${name} has not announced ${master}`);
       const reached = this.#reachedBy(name);
-      const hasMajority = this.#isMajority(reached);
+      const hasMajority = this.#hasMajority(name);
       this.#require(isHealthy === (hasMajority && reached.includes(master)), `${name} calls ${master} ${fields[9]}`);
       if (!hasMajority) continue;
       this.#named.set(name, master);
       agreed ??= master;
       this.#require(master === agreed, `${name} names ${master} instead of ${agreed}`);
-      this.#require(this.#isMajority(this.#reachedBy(master)), `the master ${master} has no majority`);
+      this.#require(this.#hasMajority(master), `the master ${master} has no majority`);
     }
     this.#history.push(`master ${agreed}`);
     return agreed;
@@ -127,11 +140,21 @@ class FaultRun {
     return [...this.#switches.keys()].filter((other) => !this.#cuts.has(`${name} ${other}`));
   }
 
-  #isMajority({ length }: readonly string[]): boolean {
-    return 2 * length > this.#names.length;
+  #mustForward(name: string | undefined): boolean {
+    return this.#hasOnePartition && !this.#ring.replicas('any key', 0).some((replica) => replica === name);
+  }
+
+  #hasMajority(name: string): boolean {
+    return this.#switches.has(name) && isMajority(this.#reachedBy(name), this.#ring.node(name).ring.topology);
   }
 
   #require(holds: boolean, problem: string): void {
     assert.ok(holds, `${problem}, after: ${this.#history.join(', ')}`);
   }
+}
+
+function isMajority(names: readonly string[], topology: Topology): boolean {
+  const replicas = topology.classes.flatMap(({ placements }) => placements.flatMap((one) => one.replicas));
+  const votes = usesReplicaVotes(topology) ? replicas.filter(({ counted }) => counted) : topology.members;
+  return 2 * votes.filter(({ actor }) => names.includes(memberOf(topology, actor)?.id ?? '')).length > votes.length;
 }
