@@ -179,7 +179,7 @@ test('a separator with a stub is displayed as a position', () => {
 test('a large block without a stub is read once for repeated seeks, and not for a seek beyond its key', () => {
   const random = new SimRandom(3);
   const value = Buffer.from(Array.from({ length: 1_100_000 }, () => random.below(128))).toString();
-  const [before, large, beyond] = ['{t}a', '{t}b'.padEnd(2000), '{t}c'].map((name) => engineKey(name));
+  const [before, large, beyond] = [engineKey('{t}a'), engineKey('{t}b'.padEnd(2000)), engineKey('{t}c')];
   const world = new World();
   writeTable(world.disk, [
     { key: large, record: encodeRecord(recordOf(5, value)).slice() },
