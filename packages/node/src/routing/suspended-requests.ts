@@ -119,7 +119,7 @@ export class SuspendedRequests {
   #scheduleTick(): void {
     if (this.#isTickSet || this.#byId.size === 0) return;
     this.#isTickSet = true;
-    // Reset the record of finished disk waits, so that the next tick does not take old ones for progress.
+    // Discard disk waits that finished earlier. The next tick would otherwise count them as progress.
     this.#deps.node.scheduler.takeOldestLoaded();
     this.#deps.node.ports.clock.setTimer(REPORT_MS, () => {
       this.#isTickSet = false;

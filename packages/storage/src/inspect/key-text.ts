@@ -54,7 +54,7 @@ function hasStub(key: Uint8Array): boolean {
   return hasZeros && readU32BigEndian(key, 2) !== ringPositionOf(key, KEY_PREFIX_BYTES, key.length);
 }
 
-/** Shows the bound of a range in hex, without a stub. A bound that follows a key has one more byte than that key. */
+/** Shows a range bound in hex. It is truncated one byte after the key, which omits any appended stub. */
 function boundText(bound: Uint8Array, keyBytes: number): string {
   return encodeHex(bound.subarray(2, KEY_PREFIX_BYTES + keyBytes + 1));
 }

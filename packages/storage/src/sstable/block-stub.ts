@@ -72,7 +72,7 @@ export function stubOfBlock(index: Uint8Array, count: number, block: number, see
   return crc === readU32(index, end + 2) ? index.subarray(start, end) : undefined;
 }
 
-/** Whether the stub shows if its key is live. With siblings, the record's header does not. */
+/** Whether the record has no siblings. Only then does its header show whether the key is deleted or expired. */
 export function isStubEnoughForListing(stub: Uint8Array): boolean {
   return siblingCount(stub, stub.length - RESTART_ARRAY_BYTES - RECORD_HEADER_BYTES) === 1;
 }

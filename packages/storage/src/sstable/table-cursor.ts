@@ -239,7 +239,7 @@ export class TableCursor implements Cursor {
     if (offset === this.#indexOffset) return this.#index;
     const held = this.#heldOffsets.indexOf(offset);
     if (held >= 0) return this.#held[held];
-    // A merge repeats its seeks on all runs, and the cache is too small for the largest blocks.
+    // A seek often returns to the current block. A large one may not fit the cache, so reuse it instead of rereading.
     const current = type === BLOCK_TYPE_DATA ? this.#current.largeBlockAt(offset) : undefined;
     if (current !== undefined) return current;
     this.#ownsBlock = false;

@@ -241,8 +241,8 @@ export class TableWriter {
   #indexBlock(next: Uint8Array, nextStart: number, nextBytes: number, shared: number): void {
     const { offset, storedBytes } = this.#unindexedBlock as BlockHandle;
     const due = this.#partitionEntries >= this.#limits.entries || this.#partitionBytes >= this.#limits.dataBytes;
-    // A prefix of the next key would direct all seeks between the two keys to a large block. It also has no room for a
-    // stub if that key continues with zeros.
+    // A large block's separator is its last key, so that seeks beyond that key do not read the block. With a shortened
+    // separator, appending the stub could also make it sort above the next key.
     const isLarge = this.#stub !== undefined || storedBytes > LARGE_BUFFER_BYTES;
     const taken = isLarge ? 0 : shortSeparatorLength(this.#lastKeyBytes, shared, nextBytes);
     let separator =
