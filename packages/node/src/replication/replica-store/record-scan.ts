@@ -1,4 +1,5 @@
 /** Synchronous scans of the current records, including those that are not durable yet. */
+import { assert } from '@torc/base/assert';
 import type { Engine } from '@torc/storage/engine';
 import {
   CURSOR_AT_ENTRY,
@@ -20,7 +21,9 @@ import { enclosingKeyRangeOf, isCursorKeyBelowUpperBound } from '../../store/ran
 export class RangeScan {
   readonly cursor: Cursor;
   readonly #engine: Engine;
+  readonly #ranges: readonly KeyRange[];
   readonly #mayWait: boolean;
+  #begunCount = 0;
   #range: KeyRange | undefined;
   #code: CursorResultCode | undefined;
 
@@ -32,14 +35,17 @@ export class RangeScan {
     const { parts } = engine;
     this.cursor = cursorOverCurrentData(parts, enclosingKeyRangeOf(ranges), withStubsOutside(ranges, parts.blocks));
     this.#engine = engine;
+    this.#ranges = ranges;
     this.#mayWait = mayWait;
   }
 
   /**
-   * Moves to the first record or tombstone in `range`, and returns whether there is one. The range must be one of the
-   * constructor's, because large records outside them are truncated.
+   * Moves to the first record or tombstone in `range`, and returns whether there is one. It must be the next of the
+   * constructor's ranges: large records outside them are truncated, and the cursor never moves back.
    */
   begin(range: KeyRange): boolean {
+    assert(range === this.#ranges[this.#begunCount], 'a scan visits its own ranges, in order');
+    this.#begunCount += 1;
     const { from } = range;
     this.#range = range;
     // Seek only if necessary: the previous range often leaves the cursor in this range, or beyond it.

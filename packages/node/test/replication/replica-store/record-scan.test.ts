@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { forEachRecordSync } from '../../../src/replication/replica-store/record-scan.ts';
+import { forEachRecordSync, RangeScan } from '../../../src/replication/replica-store/record-scan.ts';
 import { keyRangeOfRingPositions } from '../../../src/store/ranges.ts';
 import { NodeWorld } from '../../support/node-world.ts';
 
@@ -31,4 +31,14 @@ test('scans of many ranges read each large record only for the range that contai
     });
   }
   assert.deepEqual({ largeReads, largeRecords }, { largeReads: LARGE_KEYS, largeRecords: LARGE_KEYS });
+});
+
+test('a scan rejects a range that it was not created with, or has already passed', async () => {
+  const { engine } = await new NodeWorld().open();
+  const [first, last] = [keyRangeOfRingPositions(0, 0, 9), keyRangeOfRingPositions(0, 20, 29)];
+  const scan = new RangeScan(engine, [first, last], true);
+  scan.begin(first);
+  assert.throws(() => scan.begin(keyRangeOfRingPositions(0, 10, 19)), /its own ranges/);
+  assert.throws(() => scan.begin(first), /its own ranges/);
+  assert.equal(scan.begin(last), false);
 });
