@@ -8,7 +8,7 @@ import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import type { ShellResult } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { FEW_PARTITIONS, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, fetchTorcProcessStatus, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 
 const options = { skip: skipUnlessTorc, timeout: 120_000 };
 
@@ -34,17 +34,27 @@ test("an export reads at each database's level, but at least at quorum", options
   assert.deepEqual(new Set(levels), new Set(['0 quorum', '1 strict']));
 });
 
-test('a joining node with a level above N exits with advice, and joins with a lower level', options, async () => {
+test('a node with a level above N does not become a member, but joins with a lower level', options, async () => {
   await using ring = await TorcRing.start({ flags: FEW_PARTITIONS });
   const flags = ['--port', String(await freePortRange(1)), '--join', `127.0.0.1:${ring.node(1).port}`, '--node', 'n4'];
   await using joiner = await TorcProcess.begin(...flags, '--write-level', '4');
   assert.notEqual(await joiner.ended(), 0);
-  assert.match(
-    joiner.output,
-    /needs 4 replicas, but the ring has 3 .*: start with a lower level and the same data directory/,
-  );
+  assert.match(joiner.output, /n4 has --write-level 4, which needs 4 replicas, but the ring keeps 3: start it with/);
+  assert.equal((await fetchTorcProcessStatus(ring.node(1))).ring?.members.length, 3);
   await joiner.restartWith(...flags, '--write-level', '3');
   await waitUntilJoined(joiner);
+});
+
+test('torc add refuses a level above N before it converts a standalone node', options, async () => {
+  await using ring = new TorcRing();
+  const first = await ring.startStandalone();
+  const port = String(await freePortRange(1));
+  await using standby = await TorcProcess.begin('--port', port, '--standby', '--node', 'n2', '--read-level', 'three');
+  await standby.waitForOutput(/^torc forming/m);
+  const add = `torc add 127.0.0.1:${port}`;
+  assert.match((await ring.run(`${add} --replicas 2 --yes`, 1)).err, /--read-level three, which needs 3 replicas/);
+  assert.equal((await fetchTorcProcessStatus(first)).ring, undefined);
+  await ring.run(`${add} --replicas 3 --dry-run`);
 });
 
 test("--config-check compares a founder's levels with --replicas, and a member's with its ring", options, async () => {

@@ -3,6 +3,7 @@
  * The node's other attributes are then fetched from that address.
  */
 import type { MemberAddress } from '@torc/base/address';
+import { LevelError, minReplicasFor, parseLevel } from '@torc/base/consistency-level';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
@@ -10,6 +11,7 @@ import type {
   RefusedTopologyChange,
   StartedMembershipChange,
 } from '@torc/node/membership/change-results';
+import type { ReplicationFactor } from '@torc/node/membership/initial-replicas';
 import { AskError } from '../net/ask-server.ts';
 import { isLoopback } from '../net/loopback.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -49,6 +51,34 @@ export function joinRefusalIfReleaseTooOld(
 
 export function outdatedJoinerRefusal(node: string): RefusedTopologyChange {
   return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
+}
+
+/** Refuses a node whose default level needs more than N replicas. It would exit as soon as it became a member. */
+export function joinRefusalIfLevelTooHigh(
+  { member, settings }: JoinCandidate,
+  { replicaCount }: ReplicationFactor,
+): RefusedTopologyChange | undefined {
+  for (const flag of ['read-level', 'write-level'] as const) {
+    const level = settings?.[flag];
+    if (level === undefined) continue;
+    const needed = minReplicasForReported(level);
+    if (needed <= replicaCount) continue;
+    return {
+      refused: 'invalid',
+      message: `${member.node} has --${flag} ${level}, which needs ${needed} replicas, but the ring keeps ${replicaCount}: start it with a lower level`,
+    };
+  }
+  return undefined;
+}
+
+function minReplicasForReported(level: string): number {
+  try {
+    return minReplicasFor(parseLevel(level));
+  } catch (error) {
+    if (!(error instanceof LevelError)) throw error;
+    // A later release may have more levels, and checks them itself when it starts.
+    return 1;
+  }
 }
 
 /** Warns of a probably forgotten `--host-label` while it can still be corrected. `all` may include `joiner`. */

@@ -25,5 +25,7 @@ export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
     autoscale: options.autoscale && 'yes',
     replicas: options.replicas && formatReplicationFactor(options.replicas),
     zone: options.zone,
+    'read-level': options.readLevel?.toString(),
+    'write-level': options.writeLevel?.toString(),
   };
 }

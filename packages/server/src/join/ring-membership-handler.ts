@@ -43,6 +43,7 @@ import {
   hostLabelNotes,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
+  joinRefusalIfLevelTooHigh,
   joinRefusalIfReleaseTooOld,
   outdatedJoinerRefusal,
   soleFounderNote,
@@ -141,7 +142,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     if (!this.#deps.mayJoin(asker.node)) return this.#waitForAdd(asker);
     const joiners = [{ ...description, member: asker, freeBytes }];
     const options = this.#joinOptions(joiners);
-    const refusal = this.#refusalIfTooOld(joiners) ?? this.#addressConflict([asker]);
+    const refusal = this.#refusalIfIncompatible(joiners) ?? this.#addressConflict([asker]);
     const outcome = refusal ?? (await this.#deps.ring.growth.admit(toJoiningNode(asker), options));
     if (!('refused' in outcome)) return joinAdmittedAnswer(outcome.topology);
     throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
@@ -168,7 +169,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const addition = additionOf(members.map(toJoiningNode));
     const request: MemberChangeRequest =
       order.kind === 'add' ? addition : { kind: 'replace', node: order.node, by: addition.node };
-    const refusal = this.#refusalIfTooOld(joiners) ?? this.#addressConflict(members);
+    const refusal = this.#refusalIfIncompatible(joiners) ?? this.#addressConflict(members);
     return refusal ?? { request, options: this.#joinOptions(joiners, order.kind === 'add' ? undefined : order.node) };
   }
 
@@ -185,11 +186,11 @@ export class RingMembershipHandler implements MembershipChangeHandler {
       addresses: this.#addresses(),
       joiners: new Map(details),
       notes: soleFounders.map((founder) => soleFounderNote(founder.node)),
-      refusalIn: (topology) => this.#refusalIfTooOld(joiners, topology),
+      refusalIn: (topology) => this.#refusalIfIncompatible(joiners, topology),
     };
   }
 
-  #refusalIfTooOld(
+  #refusalIfIncompatible(
     joiners: readonly JoinCandidate[],
     topology = this.#deps.view.topology,
   ): RefusedTopologyChange | undefined {
@@ -209,7 +210,8 @@ export class RingMembershipHandler implements MembershipChangeHandler {
         ((crossesSlots || hasNewForms) && lacks(FEATURE_TRANSACTIONS))
       )
         return outdatedJoinerRefusal(joiner.member.node);
-      const refusal = allowsCollections === true ? joinRefusalIfReleaseTooOld(joiner.member.node, joiner) : undefined;
+      const tooOld = allowsCollections === true ? joinRefusalIfReleaseTooOld(joiner.member.node, joiner) : undefined;
+      const refusal = tooOld ?? joinRefusalIfLevelTooHigh(joiner, replicationFactorOf(topology));
       if (refusal !== undefined) return refusal;
     }
     return undefined;

@@ -19,6 +19,8 @@ const NAMES = [
   'autoscale',
   'replicas',
   'zone',
+  'read-level',
+  'write-level',
 ] as const;
 
 /** The settings that were given to a node and concern the whole ring. `requirepass` and `users` are digests. */

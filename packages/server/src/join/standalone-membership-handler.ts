@@ -36,6 +36,7 @@ import {
   hostLabelNotes,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
+  joinRefusalIfLevelTooHigh,
   joinRefusalIfReleaseTooOld,
   outdatedJoinerRefusal,
   soleFounderNote,
@@ -185,8 +186,11 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const hasNewForms = node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
     const needed =
       hasNewForms || growthNeedsTransactions(node) ? FEATURE_TRANSACTIONS : FEATURE_SHARDING_LAYOUT_CHANGES;
-    const [refusal] = joiners.flatMap((one) => joinerRefusal(own, one, mayShard || hasNewForms ? [needed] : []) ?? []);
-    if (refusal !== undefined) return refusal;
+    const features = mayShard || hasNewForms ? [needed] : [];
+    for (const joiner of joiners) {
+      const refusal = joinerRefusal(own, joiner, features) ?? joinRefusalIfLevelTooHigh(joiner, replicas);
+      if (refusal !== undefined) return refusal;
+    }
     const { tableBytes, memtableUsedBytes } = node.figures().engine;
     const bytes = tableBytes + memtableUsedBytes;
     const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#deps.freeBytes() };

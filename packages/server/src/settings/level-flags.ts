@@ -21,7 +21,7 @@ export function requireAchievableLevels(levels: LevelFlags, factor: ReplicationF
     if (level === undefined || minReplicasFor(level) <= count) continue;
     const need = `${flag} ${level} needs ${minReplicasFor(level)} replicas`;
     if (factor === undefined) throw new LevelError(`${need}, but a standalone node has 1: choose a lower level`);
-    // A joining node fails here only after it has become a member, so it must restart with the same data directory.
+    // The node may already be a member, so it must keep its data directory.
     throw new LevelError(
       `${need}, but the ring has ${count} (see --replicas): start with a lower level and the same data directory`,
     );
