@@ -67,11 +67,12 @@ for (const [layout, options] of Object.entries({ unsharded: {}, sharded: { unsha
 }
 
 test('a flush does not take its list of keys from a stale replica', async () => {
-  const ring = await startRing({ unsharded: [] }, '0 READ one', '1 WRITE strict', '2 READ one WRITE local_quorum');
+  const settings = ['0 READ one', '1 WRITE strict', '2 READ one WRITE local_quorum', '3 WRITE local_quorum'];
+  const ring = await startRing({ unsharded: [] }, ...settings);
   const cut = ring.cutOff('n3');
   await ring.world.pass(FAILOVER_MS);
-  await expectReplies(ring.pipeline('n1'), ['SET k v', 'OK'], ['SELECT 1; SET k v', 'OK']);
-  await expectReplies(ring.pipeline('n3'), ['SELECT 1; FLUSHDB', 'UNAVAILABLE'], ['SELECT 2; FLUSHDB', 'UNAVAILABLE']);
+  for (const db of [0, 1, 2, 3]) await expectReplies(ring.pipeline('n1'), [`SELECT ${db}; SET k v`, 'OK']);
+  for (const db of [1, 2, 3]) await expectReplies(ring.pipeline('n3'), [`SELECT ${db}; FLUSHDB`, 'UNAVAILABLE']);
   cut.heal();
   await ring.world.pass(FAILOVER_MS);
 
