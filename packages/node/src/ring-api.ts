@@ -1,5 +1,4 @@
 /** The server's interface to the ring: scans, members and key locations. Commands with keys use `RouterApi` instead. */
-import type { ValueType } from '@torc/base/record/value-type';
 import type { Clock } from '@torc/base/ports/clock';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/consistency-level';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
@@ -23,7 +22,7 @@ import { QuiesceApi } from './balancing/quiesce-api.ts';
 import { canServeCommands, isInSyncWithMembers, routesToPreferredLeaders } from './status/readiness.ts';
 import type { RequestCounts } from './routing/request-counts.ts';
 import { firstCursorAtRingPosition } from './scan/cursor.ts';
-import type { ScannedKeys } from './scan/ring-scan.ts';
+import type { ScannedKeys, ScanPageRequest } from './scan/ring-scan.ts';
 import type { RecoveryState } from './store/recovery-status.ts';
 import type { ReplicaComparisonStats } from './anti-entropy/anti-entropy.ts';
 import { comparePartition, type PartitionComparisonReport } from './status/compare-partition.ts';
@@ -104,19 +103,9 @@ export class RingApi {
     this.replicaCounter = new WaitCommandReplicaCounter(member, clock);
   }
 
-  /**
-   * Returns one page of a database's keys, starting at `cursor` (`docs/internals/scan.md`). `isWanted` filters keys by
-   * their ring position (hash).
-   */
-  scan(
-    bucket: number,
-    cursor: number,
-    count: number,
-    level: Level,
-    isWanted?: (position: number) => boolean,
-    type?: ValueType,
-  ): Promise<ScannedKeys | RejectedOutcome> {
-    return this.#member.scans.page({ bucket, cursor, count, level, isWanted, type, deadlineMs: this.#deadlineMs() });
+  /** Returns one page of a database's keys (`docs/internals/scan.md`). */
+  scan(request: Omit<ScanPageRequest, 'deadlineMs'>): Promise<ScannedKeys | RejectedOutcome> {
+    return this.#member.scans.page({ ...request, deadlineMs: this.#deadlineMs() });
   }
 
   /** Describes a key's partition, each replica's record, and the result of a read at this level. */

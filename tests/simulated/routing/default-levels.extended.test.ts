@@ -83,6 +83,39 @@ test('a flush does not take its list of keys from a stale replica', async () => 
   await expectReplies(ring.pipeline('n1'), ['TORC.LEVEL READ strict; EXISTS k late', '0']);
 });
 
+const THREE_DCS = {
+  members: [...nodesInDc('a', 2), ...nodesInDc('b', 2), ...nodesInDc('c', 1)],
+  replicaCount: 5,
+  replicaCountByDc: Object.entries({ a: 2, b: 2, c: 1 }).map(([dc, replicaCount]) => ({ dc, replicaCount })),
+  unsharded: [],
+};
+
+for (const setting of ['0 WRITE local_quorum', '0 READ local_quorum']) {
+  test(`a flush asks the leader if only one of its levels allows the local replica: ${setting}`, async () => {
+    const ring = await startRing(THREE_DCS, setting);
+    const key = ['k', 'l', 'm', 'n', 'o', 'p'].find((one) => ring.leader(one) !== 'c1');
+    const lag = ring.cutOff('c1');
+    await expectReplies(ring.pipeline('a1'), [`TORC.LEVEL WRITE strict; SET ${key} v`, 'OK']);
+    ring.world.clock.setTimer(100, () => lag.heal());
+    await expectReplies(ring.pipeline('c1'), ['FLUSHDB', 'OK']);
+    await ring.world.pass(FAILOVER_MS);
+    await expectReplies(ring.pipeline('a1'), [`TORC.LEVEL READ strict; EXISTS ${key}`, '0']);
+  });
+}
+
+test('without a leader, scans and flushes at local_quorum need a local majority, like single reads', async () => {
+  const ring = await startRing(THREE_DCS, '0 READ local_quorum', '1 WRITE local_quorum');
+  const client = ring.pipeline('a1');
+  await expectReplies(client, ['SET k v', 'OK']);
+  await ring.world.pass(FAILOVER_MS);
+  ring.cutOff('a1', 'a2');
+  await ring.world.pass(FAILOVER_MS);
+  await expectReplies(client, ['GET k', 'v'], ['KEYS *', 'k'], ['SELECT 1; FLUSHDB', 'OK']);
+  await ring.stopNode('a2');
+  await ring.world.pass(FAILOVER_MS);
+  for (const command of ['FLUSHDB', 'SELECT 0; GET k', 'KEYS *']) await expectReplies(client, [command, 'UNAVAILABLE']);
+});
+
 test('a change reaches open connections, an absent member and a new one, and survives a crash', async () => {
   const ring = await startRing({}, '0 READ one WRITE one');
   const changed = ['TORC.LEVEL', 'read quorum write strict'] as const;

@@ -14,7 +14,7 @@ import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderError, ERROR_PREFIX_BY_REJECTION_CODE, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { flushScanLevelOf, writeLevelIn } from '../routing/levels.ts';
+import { scanConsistencyLevelOf, writeLevelIn } from '../routing/levels.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
@@ -23,7 +23,7 @@ import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { deleteViaLeaders } from './remove-keys.ts';
-import { MAX_RING_POSITION, scanRingKeys } from './walk.ts';
+import { MAX_RING_POSITION, type RingScanOptions, scanRingKeys } from './walk.ts';
 import {
   FLUSH_IN_DOUBT,
   runAtDatabaseLeader,
@@ -177,7 +177,7 @@ async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Prom
   };
   // Skip the scan if it would have to step over many records that the last flush has hidden.
   if (!engine.flushMarks.has(db) || engine.valueCount(db) <= limits.flushKeys) {
-    const failed = await scanRingKeys(call, ringHost.ring, { db, level: flushScanLevelOf(call, db), take });
+    const failed = await scanKeysToDelete(call, ringHost, { db, take });
     if (failed !== undefined) return textOfRejection(failed);
     if (!isLarge()) return deleteViaLeaders(call, ringHost, db, keys);
   }
@@ -233,8 +233,17 @@ async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Prom
     problem = await deleteViaLeaders(call, ringHost, db, keys);
     return problem !== undefined;
   };
-  const failed = await scanRingKeys(call, ringHost.ring, { db, level: flushScanLevelOf(call, db), take });
+  const failed = await scanKeysToDelete(call, ringHost, { db, take });
   return failed === undefined ? problem : textOfRejection(failed);
+}
+
+function scanKeysToDelete(
+  call: Call,
+  { ring }: RingAccess,
+  { db, take }: Pick<RingScanOptions, 'db' | 'take'>,
+): Promise<RejectedOutcome | undefined> {
+  const [level, writeLevel] = [scanConsistencyLevelOf(call, db), writeLevelIn(call, db)];
+  return scanRingKeys(call, ring, { db, level, writeLevel, take });
 }
 
 function hasValidMode(call: Call): boolean {

@@ -70,14 +70,14 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   }
   const isForScript = call.origin.crossSlot !== undefined;
   const scope = isExact || isForScript ? undefined : ringHost.scanScope?.of(db);
-  const scanned = await ringHost.ring.scan(
-    db,
-    asked.cursor,
-    asked.count,
-    scanConsistencyLevelOf(call),
-    scope,
-    asked.type,
-  );
+  const scanned = await ringHost.ring.scan({
+    bucket: db,
+    cursor: asked.cursor,
+    count: asked.count,
+    level: scanConsistencyLevelOf(call),
+    isWanted: scope,
+    type: asked.type,
+  });
   if (scanned.outcome === 'rejected') {
     if (isForScript && scanned.code !== 'bad-cursor') throw new TorcLimitError(SCAN_FAILED_ERROR);
     return renderRejectedRequest(scanned);

@@ -72,6 +72,8 @@ const ENDED: RejectedOutcome = {
 export interface RingScanOptions {
   readonly db: number;
   readonly level: Level;
+  /** The level at which the keys will be deleted, if the scan is for a flush. */
+  readonly writeLevel?: Level;
   /** The ring position (key hash) at which the scan starts. Default: 0. */
   readonly from?: number;
   /** Selects the positions to scan. Default: all. */
@@ -86,14 +88,14 @@ export interface RingScanOptions {
 export async function scanRingKeys(
   call: Call,
   ring: RingApi,
-  { db, level, from = 0, isWanted, take }: RingScanOptions,
+  { db, level, writeLevel, from = 0, isWanted, take }: RingScanOptions,
 ): Promise<RejectedOutcome | undefined> {
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let cursor = firstCursorAtRingPosition(from);
   do {
     if (call.session.closing) return ENDED;
     if (ring.monotonicMs() >= endMs) return TOO_LONG;
-    const page = await ring.scan(db, cursor, PAGE_KEYS, level, isWanted);
+    const page = await ring.scan({ bucket: db, cursor, count: PAGE_KEYS, level, writeLevel, isWanted });
     if (page.outcome === 'rejected') return page;
     if (await take(page.keys)) return undefined;
     cursor = page.cursor;

@@ -52,14 +52,6 @@ export function scanConsistencyLevelOf(call: Call, db: number = call.db): Level 
   return readsAtLeader(call) ? 'strict' : readLevelIn(call, db);
 }
 
-/** The level at which a flush lists its keys: the write level if that is stronger, since a stale list omits keys. */
-export function flushScanLevelOf(call: Call, db: number): Level {
-  const [read, write] = [scanConsistencyLevelOf(call, db), writeLevelIn(call, db)];
-  // Neither level is stronger, but `quorum` reads a stale replica where a write at `local_quorum` must fail.
-  if (read === 'quorum' && write === 'local_quorum') return write;
-  return strongestLevel([read, write]) === write ? write : read;
-}
-
 function readsAtLeader({ node, session }: Call): boolean {
   return session.isWatching && !node.probe.planted('watched-read-from-replica');
 }

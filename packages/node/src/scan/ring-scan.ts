@@ -10,6 +10,8 @@
 import type { Level } from '@torc/base/consistency-level';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
+import { isQuorumMet } from '@torc/cluster/quorum/requirements';
+import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { RingPositionRange } from '@torc/wire/peer/messages';
@@ -55,6 +57,8 @@ export interface ScanPageRequest {
   /** The approximate number of keys to return. */
   readonly count: number;
   readonly level: Level;
+  /** The write level of a flush. A stale replica omits keys, so it may answer only if both levels allow that. */
+  readonly writeLevel?: Level | undefined;
   /** Filters keys by ring position. It must return the same result for all positions of a partition. */
   readonly isWanted?: ((position: number) => boolean) | undefined;
   /** Filters keys by the type of their value. */
@@ -105,7 +109,7 @@ export class RingScan {
     const { leaders, router } = this.#deps;
     const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / CURSORS_PER_RING_POSITION));
     if (partition === undefined) return unknownBucketRejection(operation.bucket);
-    const impossible = router.routes.impossible(partition, operation.level);
+    const impossible = router.routes.impossible(partition, operation.writeLevel ?? operation.level);
     if (impossible !== undefined) return impossible;
     const count = Math.min(Math.max(Math.floor(operation.count), 1), PEER_LIMITS.pageEntries);
     const keys: Uint8Array[] = [];
@@ -187,22 +191,30 @@ export class RingScan {
    * Chooses the node to query for a partition's keys. This is normally the leader. If the consistency level allows any
    * replica, it is the nearest one, which may be this node, and a different one on each retry.
    */
-  #sourceOf({ bucket, level }: ScanPageRequest, position: number, attempt: number): Source {
+  #sourceOf({ bucket, level, writeLevel = level }: ScanPageRequest, position: number, attempt: number): Source {
     const { leaders, ring, router } = this.#deps;
     const partition = leaders.partitions.at(bucket, position) ?? 0;
     const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
-    const demand = router.routes.demandOf(partition, level);
-    const leaderless = 'impossible' in demand ? undefined : demand.leaderless;
-    const mayFallBack = leaderless !== undefined && router.withoutMajority !== 'refuse';
-    const isOne = leaderless?.count === 1 && !leaderless.isFallback;
-    // If this node holds undelivered writes (hints) for the partition, scan the leader instead of any replica. Hints
-    // are delivered to the leader, so a scan of another replica could miss those writes.
-    const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
-    const fromAnyReplica = canElectLeader(this.#deps, replicas) ? isOne && !isHinted : isOne || mayFallBack;
+    const fromAnyReplica = [level, writeLevel].every((one) => this.#allowsAnyReplica(one, partition, replicas));
     if (!fromAnyReplica) return { actor: router.routes.to(partition) ?? NO_NODE, fromAnyReplica };
     const others = sortedByDistance(ring, reachableReplicas(this.#deps, replicas)).filter((one) => one !== ring.actor);
     const candidates = leaders.hasCompleteReplica(partition) ? [ring.actor, ...others] : others;
     return { actor: candidates[attempt % candidates.length] ?? NO_NODE, fromAnyReplica };
+  }
+
+  #allowsAnyReplica(level: Level, partition: number, replicas: readonly PlacedReplica[]): boolean {
+    const { leaders, router } = this.#deps;
+    const demand = router.routes.demandOf(partition, level);
+    const leaderless = 'impossible' in demand ? undefined : demand.leaderless;
+    if (leaderless === undefined) return false;
+    const isOne = leaderless.count === 1 && !leaderless.isFallback;
+    // If this node holds undelivered writes (hints) for the partition, scan the leader instead of any replica. Hints
+    // are delivered to the leader, so a scan of another replica could miss those writes.
+    const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
+    if (canElectLeader(this.#deps, replicas)) return isOne && !isHinted;
+    if (isOne) return true;
+    if (router.withoutMajority === 'refuse') return false;
+    return leaderless.isSloppy || isQuorumMet(leaderless, reachableReplicas(this.#deps, replicas));
   }
 
   #listOfType(actor: number, ask: ListKeysRequest, operation: ScanPageRequest): Promise<Page> {
