@@ -39,22 +39,23 @@ test('a node with a level above N does not become a member, but joins with a low
   const flags = ['--port', String(await freePortRange(1)), '--join', `127.0.0.1:${ring.node(1).port}`, '--node', 'n4'];
   await using joiner = await TorcProcess.begin(...flags, '--write-level', '4');
   assert.notEqual(await joiner.ended(), 0);
-  assert.match(joiner.output, /n4 has --write-level 4, which needs 4 replicas, but the ring keeps 3: start it with/);
+  assert.match(joiner.output, /n4 has --write-level 4, which needs 4 replicas, but the replication factor is 3/);
   assert.equal((await fetchTorcProcessStatus(ring.node(1))).ring?.members.length, 3);
   await joiner.restartWith(...flags, '--write-level', '3');
   await waitUntilJoined(joiner);
 });
 
-test('torc add refuses a level above N before it converts a standalone node', options, async () => {
+test('torc add refuses a level above N before it converts a node, and notes different levels', options, async () => {
   await using ring = new TorcRing();
-  const first = await ring.startStandalone();
+  const first = await ring.startStandalone('--write-level', 'strict');
   const port = String(await freePortRange(1));
   await using standby = await TorcProcess.begin('--port', port, '--standby', '--node', 'n2', '--read-level', 'three');
   await standby.waitForOutput(/^torc forming/m);
   const add = `torc add 127.0.0.1:${port}`;
   assert.match((await ring.run(`${add} --replicas 2 --yes`, 1)).err, /--read-level three, which needs 3 replicas/);
   assert.equal((await fetchTorcProcessStatus(first)).ring, undefined);
-  await ring.run(`${add} --replicas 3 --dry-run`);
+  const { text } = await ring.run(`${add} --replicas 3 --dry-run`);
+  assert.match(text, /n2 has --read-level three instead of quorum[^]*n2 has --write-level quorum instead of strict/);
 });
 
 test("--config-check compares a founder's levels with --replicas, and a member's with its ring", options, async () => {

@@ -61,17 +61,17 @@ export function joinRefusalIfLevelTooHigh(
   for (const flag of ['read-level', 'write-level'] as const) {
     const level = settings?.[flag];
     if (level === undefined) continue;
-    const needed = minReplicasForReported(level);
+    const needed = minReplicasForReportedLevel(level);
     if (needed <= replicaCount) continue;
     return {
       refused: 'invalid',
-      message: `${member.node} has --${flag} ${level}, which needs ${needed} replicas, but the ring keeps ${replicaCount}: start it with a lower level`,
+      message: `${member.node} has --${flag} ${level}, which needs ${needed} replicas, but the replication factor is ${replicaCount}: restart the node with a lower level`,
     };
   }
   return undefined;
 }
 
-function minReplicasForReported(level: string): number {
+function minReplicasForReportedLevel(level: string): number {
   try {
     return minReplicasFor(parseLevel(level));
   } catch (error) {

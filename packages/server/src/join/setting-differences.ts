@@ -23,7 +23,7 @@ const NAMES = [
   'write-level',
 ] as const;
 
-/** The settings that were given to a node and concern the whole ring. `requirepass` and `users` are digests. */
+/** The settings that a joining node reports to the ring. `requirepass` and `users` are digests. */
 export type JoinSettings = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
 
 /** The parts of a member, or of a standalone node, that have the ring's settings. */
@@ -40,7 +40,12 @@ export function parseJoinSettings(fields: Readonly<Record<string, unknown>>): Jo
 
 /** Describes each difference between the settings of the node `name` and those of the ring, and its effect. */
 export function settingDifferences(name: string, own: JoinSettings, { node, users }: RingSettingsSource): string[] {
-  const differences = [...budgetDifferences(own, node), ...userDifferences(own, users), ...eventDifferences(own, node)];
+  const differences = [
+    ...budgetDifferences(own, node),
+    ...userDifferences(own, users),
+    ...eventDifferences(own, node),
+    ...levelDifferences(own, node),
+  ];
   return differences.map((text) => `${name} has ${text}`);
 }
 
@@ -94,6 +99,15 @@ function eventDifferences({ 'notify-keyspace-events': own = '' }: JoinSettings, 
   if (broker.eventClassesVersion === 0)
     return [`${flag} instead of "${ring}", which applies to the keys that it leads: give all nodes the same value`];
   return own === '' ? [] : [`${flag}, but the ring keeps "${ring}": use CONFIG SET to change it`];
+}
+
+/** A forgotten flag would silently weaken the consistency for the new node's clients. */
+function levelDifferences(own: JoinSettings, { levels }: TorcNode): string[] {
+  return (['read', 'write'] as const).flatMap((access) => {
+    const [level, usual] = [own[`${access}-level`] ?? 'quorum', String(levels.ofNode[access])];
+    if (level === usual) return [];
+    return `--${access}-level ${level} instead of ${usual}, which applies to its own clients: use torc db levels to set levels for the whole ring`;
+  });
 }
 
 export function digestOf(...lines: readonly string[]): string {
