@@ -1,4 +1,5 @@
 /** Connects loads to a simulated ring, and counts the work in its members. */
+import { memberOf } from '@torc/cluster/topology/topology';
 import type { RingMember } from '@torc/node/member';
 import type { RecoveryObservation } from '../checkers/liveness.ts';
 import type { ClusterWorld } from './cluster-world.ts';
@@ -23,6 +24,18 @@ export function loadTargetOf(world: ClusterWorld): LoadTarget {
       return { write: (bytes) => socket.receive(bytes), destroy: () => socket.destroy() };
     },
   };
+}
+
+/** Returns the data centre of the leader of each partition of database 0, which has the loads' keys. */
+export function leaderDcsOf({ members, topology }: ClusterWorld): (string | undefined)[] {
+  const count = 2 ** Math.max(...members.map(({ member }) => member?.leaders.partitions.bitsOfDatabase(0) ?? 0));
+  return Array.from({ length: count }, (_, index) => {
+    const leader = members.find(({ actor, member }) => {
+      const partition = member?.leaders.partitions.at(0, (index * 2 ** 32) / count);
+      return partition !== undefined && member?.router.leaderOf(partition) === actor;
+    });
+    return leader && memberOf(topology, leader.actor)?.dc;
+  });
 }
 
 export function leftoversOf({ members }: ClusterWorld): RecoveryObservation['leftovers'] {

@@ -2,10 +2,13 @@
  * The fault `overload` of a cluster run. During an episode all CPUs are slow, so that a few hundred requests are a
  * backlog of several seconds. A light load follows, still on slow CPUs, because a collapse sustains itself only under
  * load. The recovery is judged if the other faults leave the ring alone for long enough.
+ *
+ * All rates derive from the capacity at the start. A leader that moves to another data centre can lower it severalfold,
+ * so that the light load is no longer light. Such an episode is repeated with a new measurement.
  */
 import { livenessViolations, RECOVERY_MS, requestErrors, servedPerSecond } from '../checkers/liveness.ts';
 import { OpenLoopLoad } from '../load/open-loop-load.ts';
-import { leftoversOf, loadTargetOf } from './load-target.ts';
+import { leaderDcsOf, leftoversOf, loadTargetOf } from './load-target.ts';
 import { storedDataViolations, type Workload } from '../load/workload.ts';
 import { HotKeyTransfers, PlainWrites } from '../load/write-workloads.ts';
 import type { SimRandom } from '../random.ts';
@@ -24,6 +27,8 @@ const BACKLOG_SECONDS = 5;
 const FACTOR = 5;
 /** Less than half, because other faults can move the leaders, and so lower the capacity. */
 const LIGHT_SHARE = 0.25;
+/** Below this share of the measured capacity, even an ideal ring cannot work off the backlog in time. */
+const MIN_CAPACITY_SHARE = 0.5;
 const POLL_MS = 10;
 
 export interface OverloadEpisodeHost {
@@ -76,6 +81,7 @@ export class OverloadEpisodes {
     const trial = await this.#connect(workload, CAPACITY_CONCURRENCY);
     const measured = servedPerSecond(await trial.saturate(CAPACITY_CONCURRENCY, STEP_MS));
     trial.close();
+    const leaderDcs = leaderDcsOf(world);
     const capacity = Math.max(measured, MIN_CAPACITY_PER_SECOND);
     const load = await this.#connect(workload, Math.ceil(BACKLOG_SECONDS * capacity));
     const burst = await load.offer(FACTOR * capacity, overloadMs);
@@ -88,8 +94,26 @@ export class OverloadEpisodes {
     const isDue = (): boolean => this.#host.isCalmSince(world.scheduler.nowMs() - RECOVERY_MS);
     for (let waitedMs = 0; !isDue() && waitedMs < RECOVERY_MS; waitedMs += 2 * STEP_MS)
       await load.offer(lightPerSecond, 2 * STEP_MS);
-    if (isDue()) await this.#judge(load, lightPerSecond);
+    const violations = isDue() ? await this.#judge(load, lightPerSecond) : [];
+    const isOutdated = violations.length > 0 && (await this.#isCapacityOutdated(load, measured, leaderDcs));
     load.close();
+    if (isOutdated) {
+      world.probe.reached('overload: repeated after leaders changed data centre');
+      return this.#overload(workload, overloadMs);
+    }
+    for (const what of violations) this.#host.reportViolation(what);
+  }
+
+  /** A collapse does not count: the backlog must keep shrinking, and the ring must be slow even without it. */
+  async #isCapacityOutdated(
+    load: OpenLoopLoad,
+    capacity: number,
+    leaderDcs: readonly (string | undefined)[],
+  ): Promise<boolean> {
+    const hasMoved = leaderDcsOf(this.#host.world).some((dc, at) => dc !== undefined && dc !== (leaderDcs[at] ?? dc));
+    if (!hasMoved || load.pendingCount === 0) return false;
+    while (load.pendingCount > 0) if ((await load.drain(COMMAND_TIMEOUT_MS)).succeeded === 0) return false;
+    return servedPerSecond(await load.saturate(CAPACITY_CONCURRENCY, STEP_MS)) < MIN_CAPACITY_SHARE * capacity;
   }
 
   async #connect(workload: Workload, connections: number): Promise<OpenLoopLoad> {
@@ -98,18 +122,20 @@ export class OverloadEpisodes {
     return load;
   }
 
-  async #judge(load: OpenLoopLoad, offeredPerSecond: number): Promise<void> {
+  /** Reports failed requests at once, and returns the other violations, which a lower capacity could explain. */
+  async #judge(load: OpenLoopLoad, offeredPerSecond: number): Promise<string[]> {
     const { world } = this.#host;
     const beganMs = world.scheduler.nowMs();
     const counts = await load.offer(offeredPerSecond, 2 * STEP_MS);
     const late = await load.drain(COMMAND_TIMEOUT_MS);
     // With so few requests, those in progress at the end must count too.
-    const recovered = { ...counts, succeeded: counts.succeeded + late.succeeded, offeredPerSecond };
+    const recovered = { ...counts, succeeded: counts.succeeded + late.succeeded, errors: {}, offeredPerSecond };
     const leftovers = { 'unanswered requests': load.pendingCount, ...(await this.#leftovers(false)) };
-    if (!this.#host.isCalmSince(beganMs - RECOVERY_MS)) return;
+    if (!this.#host.isCalmSince(beganMs - RECOVERY_MS)) return [];
     world.probe.reached('overload: recovery judged');
-    for (const what of [...livenessViolations({ recovered, leftovers }), ...requestErrors(late)])
-      this.#host.reportViolation(`overload, at ${beganMs.toFixed(0)} ms: ${what}`);
+    const describe = (what: string): string => `overload, at ${beganMs.toFixed(0)} ms: ${what}`;
+    for (const what of [counts, late].flatMap(requestErrors)) this.#host.reportViolation(describe(what));
+    return livenessViolations({ recovered, leftovers }).map(describe);
   }
 
   /** Counts the work that stays in the ring. That is possible only while the run's other clients pause. */
