@@ -26,12 +26,14 @@ export function loadTargetOf(world: ClusterWorld): LoadTarget {
   };
 }
 
-/** Returns the data centre of the leader of each partition of database 0, which has the loads' keys. */
+/** Fixed, so that two samples remain comparable after partitions have split. */
+const SAMPLED_POSITIONS = 256;
+
+/** Samples the data centres of the leaders of database 0, which has the loads' keys, at evenly spaced ring positions. */
 export function leaderDcsOf({ members, topology }: ClusterWorld): (string | undefined)[] {
-  const count = 2 ** Math.max(...members.map(({ member }) => member?.leaders.partitions.bitsOfDatabase(0) ?? 0));
-  return Array.from({ length: count }, (_, index) => {
+  return Array.from({ length: SAMPLED_POSITIONS }, (_, index) => {
     const leader = members.find(({ actor, member }) => {
-      const partition = member?.leaders.partitions.at(0, (index * 2 ** 32) / count);
+      const partition = member?.leaders.partitions.at(0, (index * 2 ** 32) / SAMPLED_POSITIONS);
       return partition !== undefined && member?.router.leaderOf(partition) === actor;
     });
     return leader && memberOf(topology, leader.actor)?.dc;

@@ -3,10 +3,16 @@
  * backlog of several seconds. A light load follows, still on slow CPUs, because a collapse sustains itself only under
  * load. The recovery is judged if the other faults leave the ring alone for long enough.
  *
- * All rates derive from the capacity at the start. A leader that moves to another data centre can lower it severalfold,
- * so that the light load is no longer light. Such an episode is repeated with a new measurement.
+ * All rates derive from the capacity at the start. Another fault can lower it severalfold, by moving a leader to another
+ * data centre. The light load is then no longer light, so the recovery is judged by a second measurement.
  */
-import { livenessViolations, RECOVERY_MS, requestErrors, servedPerSecond } from '../checkers/liveness.ts';
+import {
+  livenessViolations,
+  type LoadCounts,
+  RECOVERY_MS,
+  requestErrors,
+  servedPerSecond,
+} from '../checkers/liveness.ts';
 import { OpenLoopLoad } from '../load/open-loop-load.ts';
 import { leaderDcsOf, leftoversOf, loadTargetOf } from './load-target.ts';
 import { storedDataViolations, type Workload } from '../load/workload.ts';
@@ -78,6 +84,7 @@ export class OverloadEpisodes {
 
   async #overload(workload: Workload, overloadMs: number): Promise<void> {
     const { world } = this.#host;
+    const beganMs = world.scheduler.nowMs();
     const trial = await this.#connect(workload, CAPACITY_CONCURRENCY);
     const measured = servedPerSecond(await trial.saturate(CAPACITY_CONCURRENCY, STEP_MS));
     trial.close();
@@ -94,26 +101,31 @@ export class OverloadEpisodes {
     const isDue = (): boolean => this.#host.isCalmSince(world.scheduler.nowMs() - RECOVERY_MS);
     for (let waitedMs = 0; !isDue() && waitedMs < RECOVERY_MS; waitedMs += 2 * STEP_MS)
       await load.offer(lightPerSecond, 2 * STEP_MS);
-    const violations = isDue() ? await this.#judge(load, lightPerSecond) : [];
-    const isOutdated = violations.length > 0 && (await this.#isCapacityOutdated(load, measured, leaderDcs));
-    load.close();
-    if (isOutdated) {
-      world.probe.reached('overload: repeated after leaders changed data centre');
-      return this.#overload(workload, overloadMs);
+    let violations = isDue() ? await this.#judge(load, lightPerSecond) : [];
+    if (violations.length > 0 && load.pendingCount > 0 && this.#hasFaultMovedLeaders(beganMs, leaderDcs)) {
+      const current = await this.#capacityAfterBacklog(load);
+      if (current !== undefined && current < MIN_CAPACITY_SHARE * measured) {
+        world.probe.reached('overload: capacity fell after leaders changed data centre');
+        violations = await this.#judge(load, LIGHT_SHARE * current);
+      }
     }
+    load.close();
     for (const what of violations) this.#host.reportViolation(what);
   }
 
-  /** A collapse does not count: the backlog must keep shrinking, and the ring must be slow even without it. */
-  async #isCapacityOutdated(
-    load: OpenLoopLoad,
-    capacity: number,
-    leaderDcs: readonly (string | undefined)[],
-  ): Promise<boolean> {
-    const hasMoved = leaderDcsOf(this.#host.world).some((dc, at) => dc !== undefined && dc !== (leaderDcs[at] ?? dc));
-    if (!hasMoved || load.pendingCount === 0) return false;
-    while (load.pendingCount > 0) if ((await load.drain(COMMAND_TIMEOUT_MS)).succeeded === 0) return false;
-    return servedPerSecond(await load.saturate(CAPACITY_CONCURRENCY, STEP_MS)) < MIN_CAPACITY_SHARE * capacity;
+  /** Elections that the overload itself caused do not count. A fault shortly before the episode does. */
+  #hasFaultMovedLeaders(beganMs: number, dcsBefore: readonly (string | undefined)[]): boolean {
+    if (this.#host.isCalmSince(beganMs - RECOVERY_MS)) return false;
+    return leaderDcsOf(this.#host.world).some((dc, at) => dc !== undefined && dc !== (dcsBefore[at] ?? dc));
+  }
+
+  /** Returns undefined if the backlog stops shrinking, a request fails, or another fault spoils the measurement. */
+  async #capacityAfterBacklog(load: OpenLoopLoad): Promise<number | undefined> {
+    const isServed = (counts: LoadCounts): boolean => counts.succeeded > 0 && requestErrors(counts).length === 0;
+    while (load.pendingCount > 0) if (!isServed(await load.drain(COMMAND_TIMEOUT_MS))) return undefined;
+    const beganMs = this.#host.world.scheduler.nowMs();
+    const counts = await load.saturate(CAPACITY_CONCURRENCY, STEP_MS);
+    return isServed(counts) && this.#host.isCalmSince(beganMs) ? servedPerSecond(counts) : undefined;
   }
 
   async #connect(workload: Workload, connections: number): Promise<OpenLoopLoad> {
