@@ -29,7 +29,7 @@ export function loadTargetOf(world: ClusterWorld): LoadTarget {
 /** Fixed, so that two samples remain comparable after partitions have split. */
 const SAMPLED_POSITIONS = 256;
 
-/** Samples the data centres of the leaders of database 0, which has the loads' keys, at evenly spaced ring positions. */
+/** Samples the data centres of the leaders of database 0, which has the loads' keys, at evenly spaced positions. */
 export function leaderDcsOf({ members, topology }: ClusterWorld): (string | undefined)[] {
   return Array.from({ length: SAMPLED_POSITIONS }, (_, index) => {
     const leader = members.find(({ actor, member }) => {

@@ -3,8 +3,8 @@
  * backlog of several seconds. A light load follows, still on slow CPUs, because a collapse sustains itself only under
  * load. The recovery is judged if the other faults leave the ring alone for long enough.
  *
- * All rates derive from the capacity at the start. Another fault can lower it severalfold, by moving a leader to another
- * data centre. The light load is then no longer light, so the recovery is judged by a second measurement.
+ * All rates derive from the capacity at the start. Another fault can lower it severalfold, by moving a leader to
+ * another data centre. The light load is then no longer light, so the recovery is judged by a second measurement.
  */
 import {
   livenessViolations,
