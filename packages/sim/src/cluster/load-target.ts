@@ -26,10 +26,10 @@ export function loadTargetOf(world: ClusterWorld): LoadTarget {
   };
 }
 
-/** Fixed, so that two samples remain comparable after partitions have split. */
+/** Independent of the partition count, so that results from before and after a split can be compared. */
 const SAMPLED_POSITIONS = 256;
 
-/** Samples the data centres of the leaders of database 0, which has the loads' keys, at evenly spaced positions. */
+/** Returns the leader's data centre at evenly spaced ring positions of database 0, which the loads use. */
 export function leaderDcsOf({ members, topology }: ClusterWorld): (string | undefined)[] {
   return Array.from({ length: SAMPLED_POSITIONS }, (_, index) => {
     const leader = members.find(({ actor, member }) => {

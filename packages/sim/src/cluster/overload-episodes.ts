@@ -113,13 +113,13 @@ export class OverloadEpisodes {
     for (const what of violations) this.#host.reportViolation(what);
   }
 
-  /** Elections that the overload itself caused do not count. A fault shortly before the episode does. */
+  /** Whether a leader changed data centre, and another fault occurred during the episode or shortly before it. */
   #hasFaultMovedLeaders(beganMs: number, dcsBefore: readonly (string | undefined)[]): boolean {
     if (this.#host.isCalmSince(beganMs - RECOVERY_MS)) return false;
     return leaderDcsOf(this.#host.world).some((dc, at) => dc !== undefined && dc !== (dcsBefore[at] ?? dc));
   }
 
-  /** Returns undefined if the backlog stops shrinking, a request fails, or another fault spoils the measurement. */
+  /** Drains the backlog, then measures the capacity. Returns undefined after a stall, an error or a new fault. */
   async #capacityAfterBacklog(load: OpenLoopLoad): Promise<number | undefined> {
     const isServed = (counts: LoadCounts): boolean => counts.succeeded > 0 && requestErrors(counts).length === 0;
     while (load.pendingCount > 0) if (!isServed(await load.drain(COMMAND_TIMEOUT_MS))) return undefined;
