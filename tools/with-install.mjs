@@ -1,7 +1,7 @@
 /**
  * The entry point of every npm script. It installs the locked dependencies if necessary, then runs the command on the
- * Node version that the repository pins (`node_modules/.bin/node`). `start` and `torc` install only the packages that
- * build and run the bundle. Progress goes to stderr, because scripts read the command's stdout (`torc ready ...`).
+ * Node version that the repository pins (`node_modules/.bin/node`). Progress goes to stderr, because scripts read the
+ * command's stdout (`torc ready ...`).
  *
  * It is plain JavaScript without dependencies, because in a fresh clone it runs on the system's Node 20. It spawns the
  * pinned Node by path: in `npm ci && node x.ts`, the shell would resolve `node` before the install had provided the
@@ -50,9 +50,9 @@ function onPinnedNode(file, args) {
   return [join(bin, 'node'), [...fromSource, file, ...args]];
 }
 
-async function installOrExit(scope) {
+async function installOrExit() {
   try {
-    await install(scope);
+    await install();
   } catch (error) {
     if (!(error instanceof InstallError)) throw error;
     process.stderr.write(`torc: ${error.message}\n`);
@@ -94,10 +94,11 @@ if (lacksArgument || !(name === 'bundle' || Object.hasOwn(commands, name))) {
   process.exit(2);
 }
 if (name === 'prepare') {
-  // npm runs `prepare` after every install, also after one without the compiler.
-  if (existsSync(join(bin, 'tsc')) && existsSync(join(bin, 'node'))) run(commands.prepare());
+  // npm runs `prepare` after every install, also after one without the compiler. Our own install needs no `dist`.
+  const canBuild = existsSync(join(bin, 'tsc')) && existsSync(join(bin, 'node'));
+  if (canBuild && process.env.TORC_INSTALLS !== '1') run(commands.prepare());
 } else {
-  await installOrExit(name === 'start' || name === 'torc' ? 'start' : 'all');
+  await installOrExit();
   if (name === 'bundle') process.stdout.write(`${checkoutBundle()}\n`);
   else run(commands[name](args));
 }

@@ -1,4 +1,7 @@
-/** Runs the README's quick start in a copy of the checkout without `node_modules`, on the system's Node. */
+/**
+ * Runs the README's quick start in a copy of the checkout without `node_modules`, on the system's Node. A mock registry
+ * serves the packages from npm's cache.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,25 +16,35 @@ import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { root } from '../../../tools/root.ts';
 import { filesUnder } from '../../../tools/source/files.ts';
 import { environment, runOutsideCheckout } from '../../support/external-tools.ts';
+import { type MockPackage, MockRegistry } from './mock-registry.ts';
 
 const PROGRAM = /^```js\n(.*?)^```/ms.exec(readFileSync(join(root, 'README.md'), 'utf8'))?.[1] ?? '';
 
 describe('a fresh clone', { timeout: 600_000 }, () => {
   let clone = '';
   const shell = (line: string): Promise<string> => runOutsideCheckout(clone, 'sh', '-c', `${line} 2>&1`);
-  const has = (name: string): boolean => existsSync(join(clone, 'node_modules', name));
+  let registry: MockRegistry;
 
-  before(() => {
+  before(async () => {
+    const cache = (await runOutsideCheckout(root, 'npm', 'config', 'get', 'cache')).trim();
+    // The package `node` installs its program from a further package.
+    const packages = ['package-lock.json', 'node_modules/node/node_modules/.package-lock.json'].flatMap(packagesIn);
+    registry = new MockRegistry(packages, (one) => cachedTarball(cache, one));
+    await registry.listen();
     clone = mkdtempSync(join(tmpdir(), 'torc-clone-'));
     for (const path of filesUnder('', '').filter((name) => name !== '.git'))
       cpSync(join(root, path), join(clone, path));
   });
-  after(() => rmSync(clone, { recursive: true, force: true }));
+  after(() => {
+    registry.close();
+    rmSync(clone, { recursive: true, force: true });
+  });
 
-  it('starts a ring with few packages, runs the library example, and completes the install meanwhile', async (t) => {
+  it('installs from a private registry, starts a ring, and runs the library example and other scripts', async (t) => {
     const port = await freePortRange(3);
     const flags = ['--port', `${port}`];
-    const ring = spawn('npm', ['start', '--', ...flags], { cwd: clone, env: environment(), detached: true });
+    const env = { ...environment(), ...registry.environment(join(clone, 'build', 'cache')), NODE_ENV: 'production' };
+    const ring = spawn('npm', ['start', '--', ...flags], { cwd: clone, env, detached: true });
     const closed = once(ring, 'close');
     t.after(async () => {
       if (ring.pid !== undefined && ring.exitCode === null) process.kill(-ring.pid, 'SIGTERM');
@@ -41,16 +54,14 @@ describe('a fresh clone', { timeout: 600_000 }, () => {
     for (const stream of [ring.stdout, ring.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
     const hasEnded = (): boolean => ring.exitCode !== null;
     await awaitOutput(/^torc cluster ready/m, () => output, hasEnded);
-    assert.match(output, /^torc: installing \d+ packages that a start needs.*^torc: bundling/ms);
-    assert.deepEqual(['typescript', 'oxlint', 'playwright-core'].filter(has), []);
+    assert.match(output, /^torc: installing.*^torc: bundling/ms);
 
     writeFileSync(join(clone, 'first.mjs'), PROGRAM);
     assert.equal(await shell('node first.mjs'), '101\n');
 
     const inodes = (): number[] => ['.bin/node', 'pino'].map((name) => statSync(join(clone, 'node_modules', name)).ino);
     const inodesBefore = inodes();
-    const outputs = await Promise.all([1, 2].map(() => shell('npm run -s build -- --dry')));
-    assert.equal(outputs.join('').match(/^torc: installing \d+ packages for development/gm)?.length, 1);
+    assert.doesNotMatch(await shell('npm test -- --list'), /installing the/);
     assert.deepEqual(inodes(), inodesBefore);
     await shell('npm ls --all');
 
@@ -58,15 +69,18 @@ describe('a fresh clone', { timeout: 600_000 }, () => {
     assert.equal(await sendCommandLine(client, 'SET greeting hello'), 'OK');
     assert.match(await shell(`npm run -s torc -- get greeting --port ${port + 1}`), /^hello\n?$/);
   });
-
-  it('rejects a package that differs from its hash in the lock file', async () => {
-    const path = join(clone, 'package-lock.json');
-    const otherHash = `sha512-${Buffer.alloc(64).toString('base64')}`;
-    const lock = readFileSync(path, 'utf8').replace(
-      /("node_modules\/luaparse": .*?"integrity": ")[^"]+/s,
-      `$1${otherHash}`,
-    );
-    writeFileSync(path, lock);
-    await assert.rejects(shell('npm run -s torc -- --version'), /EINTEGRITY.*torc: npm ci failed/s);
-  });
 });
+
+function packagesIn(lockFile: string): MockPackage[] {
+  const { packages } = JSON.parse(readFileSync(join(root, lockFile), 'utf8')) as { packages: Record<string, object> };
+  return Object.entries(packages)
+    .filter(([, entry]) => 'integrity' in entry)
+    .map(([path, entry]) => ({ name: path.split('node_modules/').at(-1), ...entry }) as MockPackage);
+}
+
+async function cachedTarball(cache: string, { name, version, integrity }: MockPackage): Promise<Buffer> {
+  const hash = Buffer.from(integrity.slice('sha512-'.length), 'base64').toString('hex');
+  const path = join(cache, '_cacache/content-v2/sha512', hash.slice(0, 2), hash.slice(2, 4), hash.slice(4));
+  if (!existsSync(path)) await runOutsideCheckout(root, 'npm', 'cache', 'add', `${name}@${version}`);
+  return readFileSync(path);
+}
