@@ -93,7 +93,8 @@ export async function connectOnPlatform(
   const url = options.url === undefined ? undefined : parseRedisUrl(options.url);
   const { nodes = url === undefined ? [] : [formatHostPort(url.host, url.port)], bucket = url?.bucket ?? 0 } = options;
   const { user = url?.user, password = url?.password, tls = url?.isTls ?? false } = options;
-  const { readLevel, writeLevel, zone, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const { readLevel, writeLevel, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const zone = options.zone ?? undefined;
   if (nodes.length === 0 || !nodes.every((address) => Number(ADDRESS.exec(address)?.[1]) < 65_536)) {
     throw new TorcError('invalid', 'no valid server address: pass nodes as host:port, pass a url, or set TORC_URL');
   }

@@ -20,7 +20,7 @@ replicationFactor: 3
 # With "any", a new pod joins the ring by itself. With "added", it waits for `torc add`.
 admit: any
 
-# Each node's budget for memtables, indexes and caches. The data may be far larger.
+# Each node's budget for memtables, indexes and caches. The data may be far larger. With null, Torc chooses it.
 memory: 1gb
 # Allow at least 1Gi more than `memory`, for the Node.js runtime, large values, client buffers and scripts.
 resources:
@@ -119,7 +119,8 @@ clusterDomain: cluster.local
 # Whether the pods have IPv6 addresses instead of IPv4 addresses.
 ipv6: false
 
-# Whether each pod needs its own machine. Use "preferred" only for trials: Torc assumes that pods fail independently.
+# Whether each pod needs its own machine. Use "preferred" or null only for trials: Torc assumes that pods fail
+# independently.
 podAntiAffinity: required
 nodeAffinity: {}
 nodeSelector: {}

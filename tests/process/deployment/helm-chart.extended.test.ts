@@ -224,20 +224,35 @@ describe('the Helm chart', { skip: helmMissing }, () => {
   test('uses the default for a name without a value', async () => {
     const all = parse(readFileSync(join(CHART, 'values.yaml'), 'utf8')) as Values;
     const { resources: _, podSecurityContext: __, zoneAware: ___, ...defaults } = all;
+    const image = { repository: 'torc', pullPolicy: null };
+    const base = { image, memory: null, podAntiAffinity: null };
     const features = {
-      ...IMAGE,
+      ...base,
       backup: { enabled: true, location: 's3://b', resources: null },
-      metrics: { serviceMonitor: { enabled: true } },
+      metrics: { serviceMonitor: { enabled: true, interval: null } },
       autoscaling: { enabled: true },
       http: { enabled: true },
       resources: null,
     };
     const textOf = async (values: object): Promise<string> =>
       JSON.stringify(await render(values), undefined, 1).replaceAll(/"(password|peer-secret)": ".{56,}"/g, 'random');
-    for (const given of [IMAGE as Values, features]) {
+    for (const given of [base as Values, features]) {
       const expected = await textOf(given);
       for (const depth of [0, 1, 2]) assert.equal(await textOf(withNulls(given, defaults, depth)), expected);
     }
+  });
+
+  test('lets null relax the anti-affinity, and leave the memory, pull policy and scrape interval unset', async () => {
+    const values = {
+      image: { repository: 'torc', pullPolicy: null },
+      memory: null,
+      resources: { requests: { memory: '1Gi' }, limits: { memory: '1Gi' } },
+      metrics: { serviceMonitor: { enabled: true, interval: null } },
+      podAntiAffinity: null,
+    };
+    const text = JSON.stringify(await render(values));
+    assert.match(text, /"podAntiAffinity":{"preferred/);
+    assert.doesNotMatch(text, /null|"TORC_MEMORY"|imagePullPolicy|"interval"/);
   });
 
   test("lets null remove the resources, a field of the security context, or a secret's key", async () => {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { cluster, type ClusterOptions, open, type OpenOptions, TorcError, type TorcErrorCode } from 'torc';
+import { connect as connectStore } from 'torc/client';
 
 const root = mkdtempSync(join(tmpdir(), 'torc-messages-'));
 after(() => rmSync(root, { recursive: true }));
@@ -54,34 +55,45 @@ test('invalid options are rejected by name, before the directory is created', as
   assert.ok(!existsSync(directory));
 });
 
-test('an address or a URL is no directory, unless the path says so or the directory exists', async (t) => {
+test('a path that looks like something else is a directory, with a warning', async (t) => {
   const previous = process.cwd();
   process.chdir(mkdtempSync(join(root, 'paths-')));
   t.after(() => process.chdir(previous));
-  const urls = [
-    'redis://app:secret@localhost',
-    'REDISS://localhost/1',
-    'unix:///run/torc',
-    new URL('redis://localhost'),
-  ];
-  const addresses = ['localhost:1', '127.0.0.1:1,127.0.0.1:2', '[::1]:1', 'db.invalid:1/0', 'redis:6379', ':7379'];
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  for (const path of ['tenant:42', '2027-01-02T10:30', './redis:6379']) await (await open(path)).close();
+  assert.equal(warn.mock.callCount(), 0);
+
   for (const [paths, remedy] of [
-    [[...urls, ...addresses], /^(?!.*secret).*call connect\(\)/],
-    [['file:data', `file://${root}`, new URL(`file://${root}`)], /fileURLToPath/],
+    [['redis://app:secret@localhost', 'localhost:1', '[::1]:1', ':7379'], /^(?!.*secret).*call connect\(\)/],
+    [['file:data'], /fileURLToPath/],
     [[':memory:', 'memory://'], /omit the directory/],
     [['~/data'], /homedir/],
+  ] as const) {
+    for (const path of paths) {
+      await (await open(path)).close();
+      assert.notDeepEqual(readdirSync(path), []);
+      assert.match(String(warn.mock.calls.at(-1)?.arguments[0]), remedy);
+    }
+  }
+  await (await cluster({ nodes: 1, directory: '~/ring' })).close();
+  assert.equal(warn.mock.callCount(), 4);
+
+  for (const [paths, remedy] of [
+    [[new URL('redis://localhost')], /call connect\(\)/],
+    [[new URL(`file://${root}`)], /fileURLToPath/],
     [[7379, ['data'], 'a\0b'], /must be a path/],
   ] as const) {
-    for (const directory of paths as readonly string[]) {
+    for (const directory of paths as readonly unknown[] as readonly string[]) {
       await fails(open(directory), 'invalid', remedy);
       await fails(cluster({ nodes: 1, directory }), 'invalid', remedy);
     }
   }
-  assert.deepEqual(readdirSync('.'), []);
+});
 
-  const warn = t.mock.method(process, 'emitWarning', () => {});
-  for (const path of ['tenant:42', '2027-01-02T10:30', './:memory:', ':memory:']) await (await open(path)).close();
-  assert.equal(warn.mock.callCount(), 1);
+test('connect takes a zone of null as no zone', async () => {
+  await using server = await open();
+  await using store = await connectStore({ url: (await server.listen()).url, zone: null } as object);
+  await store.put('key', 'value');
 });
 
 test('each entry point warns of options that it ignores', async (t) => {

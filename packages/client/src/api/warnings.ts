@@ -7,7 +7,10 @@ const MAX_WARNINGS = 256;
 const emitted = new Set<string>();
 
 /** Emits a process warning, unless one with the same text has been emitted before. */
-export function warnOnce(code: 'TORC_IGNORED_OPTION' | 'TORC_INPUT_STORED', text: string): void {
+export function warnOnce(
+  code: 'TORC_IGNORED_OPTION' | 'TORC_INPUT_STORED' | 'TORC_SUSPICIOUS_PATH',
+  text: string,
+): void {
   if (emitted.has(text) || emitted.size >= MAX_WARNINGS) return;
   emitted.add(text);
   process.emitWarning(text, { type: 'TorcWarning', code });

@@ -1,7 +1,6 @@
 /** Checks the options that `open` and `cluster` share, for callers that the compiler does not check. */
-import { existsSync } from 'node:fs';
-import process from 'node:process';
 import { TorcError } from '@torc/client/api/errors';
+import { warnOnce } from '@torc/client/api/warnings';
 
 export function invalidOption(name: string, expected: string): TorcError {
   return new TorcError('invalid', `the option ${name} must be ${expected}`);
@@ -15,7 +14,7 @@ export function requireValidTimeout(timeoutMs: number | null | undefined): void 
 const FILE_URL = 'is a file URL: convert it with fileURLToPath() from node:url';
 const ADDRESS = "looks like a server's address: to use a Torc server, call connect() from torc/client";
 
-/** Valid paths that are almost certainly meant as something else. A name such as `tenant:42` is not among them. */
+/** Valid paths that are probably meant as something else. They get a warning, because earlier releases took them. */
 const MISTAKEN_PATHS: readonly (readonly [pattern: RegExp, problem: string])[] = [
   [/^file:/i, FILE_URL],
   [/^(:memory:$|mem(ory)?:\/\/)/i, 'does not select a store in memory: omit the directory for that'],
@@ -35,8 +34,6 @@ export function requireValidDirectory(path: unknown): void {
   }
   const problem = MISTAKEN_PATHS.find(([pattern]) => pattern.test(path))?.[1];
   if (problem === undefined) return;
-  const message = `the directory ${problem}. If you mean a directory of that name, start its path with ./`;
-  if (!existsSync(path)) throw new TorcError('invalid', message);
-  // An earlier release may have stored data there.
-  process.emitWarning(message, { type: 'TorcWarning', code: 'TORC_SUSPICIOUS_PATH' });
+  const outcome = 'The data is stored in a directory of that name; if you mean that, start its path with ./';
+  warnOnce('TORC_SUSPICIOUS_PATH', `the directory ${problem}. ${outcome}`);
 }

@@ -14,7 +14,7 @@
 
 {{/* A warning if the memory limit leaves less than the 200 MiB that a busy node needs besides its budget. */}}
 {{- define "torc.memoryWarning" -}}
-{{- with dig "limits" "memory" "" .Values.resources -}}
+{{- with and .Values.memory (dig "limits" "memory" "" .Values.resources) -}}
   {{- if lt (sub (include "torc.bytes" .) (include "torc.bytes" $.Values.memory)) (mul 200 1024 1024) -}}
     WARNING: memory ({{ $.Values.memory }}) does not fit resources.limits.memory ({{ . }}), so the pods may be killed under load: a node needs at least 200Mi more than its budget. Raise the limit, or lower memory.
   {{- end -}}
@@ -39,7 +39,7 @@
   {{- fail (print "replicationFactor (" (quote .Values.replicationFactor) ") must be an unquoted number: all pods are in one data centre, whose racks are their zones") -}}
 {{- end -}}
 
-{{- with dig "limits" "memory" "" .Values.resources -}}
+{{- with and .Values.memory (dig "limits" "memory" "" .Values.resources) -}}
   {{- if ge (include "torc.bytes" $.Values.memory | int64) (include "torc.bytes" . | int64) -}}
     {{- fail (print "memory (" $.Values.memory ") must be below resources.limits.memory (" . "), or the pods would be killed: raise the limit to at least 1Gi more than the budget") -}}
   {{- end -}}

@@ -31,7 +31,9 @@
 - { name: TORC_METRICS_BIND, value: {{ $anyAddress }} }
 # Use a subdirectory, because the mount point is owned by root and may contain lost+found.
 - { name: TORC_DATA, value: /data/torc }
-- { name: TORC_MEMORY, value: {{ .Values.memory }} }
+{{- with .Values.memory }}
+- { name: TORC_MEMORY, value: {{ . }} }
+{{- end }}
 {{- with .Values.cache.maxmemory }}
 - { name: TORC_MAXMEMORY, value: {{ . }} }
 {{- end }}

@@ -48,6 +48,6 @@ spec:
     matchLabels: {{ include "torc.selector" $ }}
   # Only the peers' service has this port. It includes the pods that are not ready.
   endpoints:
-    - { port: metrics, interval: {{ .interval }} }
+    - { port: metrics{{ with .interval }}, interval: {{ . }}{{ end }} }
 {{- end }}
 {{- end }}
