@@ -158,11 +158,19 @@ describe('the systemd unit', () => {
   });
 
   it('has a template that differs only in its settings, its identity and its share of the machine', () => {
-    const own = /^(#|$|Description|Environment|StateDirectory=|User|SupplementaryGroups|MemoryMax|CPUWeight|IOWeight)/;
+    const own = /^(#|$|Description|Environment|StateDirectory=|User|SupplementaryGroups|MemoryMax|Slice|\w+Weight)/;
     const common = (text: string): string[] => text.split('\n').filter((line) => !own.test(line));
     assert.deepEqual(common(template), common(unit));
     assert.match(template, /TORC_DATA=\/var\/lib\/(\S+%i) [^]*^StateDirectory=\1$/m);
     assert.ok(Number(/^MemoryMax=(\d+)G$/m.exec(template)?.[1]) > Number(/TORC_MEMORY=(\d+)gb/.exec(template)?.[1]));
+  });
+
+  it('gives an instance of the template the same slice and weights as the plain unit', () => {
+    const shareOf = (text: string, defaultSlice: string): string[] =>
+      Object.entries({ Slice: defaultSlice, CPUWeight: '100', IOWeight: '100' }).map(
+        ([name, usual]) => new RegExp(`^${name}=(.*)$`, 'm').exec(text)?.[1] ?? usual,
+      );
+    assert.deepEqual(shareOf(template, 'system-torc.slice'), shareOf(unit, 'system.slice'));
   });
 
   it('lets the worker thread lower its priority', {
