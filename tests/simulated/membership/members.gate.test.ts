@@ -109,6 +109,23 @@ test('one request adds several nodes, or none if one of them lacks disk space', 
   assert.equal(cluster.probe.counts.get('moves: add'), 16);
 });
 
+test('one request removes the dead members of a host, and another removes the member that receives it', async () => {
+  const cluster = await ringOf(3);
+  const others = [joiner('c', { host: 'h-b' }), joiner('d'), joiner('e')];
+  await apply(cluster, 'a1', { kind: 'add', node: joiner('b'), others });
+  await settles(cluster, 'a1 a2 a3 b c d e');
+  for (const id of ['b', 'c']) cluster.sim(id).crash('dropped');
+  await cluster.world.pass(3000);
+  const request = { kind: 'remove', node: 'b', others: ['c'] } as const;
+  const started = accepted(await at(cluster, 'a1', (growth) => growth.apply(request)));
+  assert.deepEqual([started.node, started.others?.map(({ node }) => node)], ['b', ['c']]);
+  await cluster.world.until(() => listAt(cluster, 'a1').every(({ state }) => state === 'done'));
+  for (const id of ['b', 'c']) await cluster.world.settle(cluster.world.retire(cluster.sim(id)));
+  await settles(cluster, 'a1 a2 a3 d e');
+  await apply(cluster, 'a1', { kind: 'remove', node: 'a1', others: ['a2', 'a3'], allowsFewerCopies: true });
+  await settles(cluster, 'd e');
+});
+
 test('a dry run of adding a member changes nothing, and predicts the replica transfers of the real run', async () => {
   const cluster = await ringOf(3);
   const { epoch } = cluster.world.topology;

@@ -17,6 +17,14 @@ import { type CommandHelp, addExamples } from '../command-help.ts';
 
 const ADDRESS = 'host:port of a node that was started with --standby; append @peer-port if it uses a custom peer port';
 
+const parseWeight = integerParser(1, 65_535);
+
+/** Returns the arguments of `TORC.CHANGE`. `nameOf` resolves a member that may be given by its address. */
+type OrderBuilder = (
+  args: readonly string[],
+  nameOf: (typed: string) => Promise<string>,
+) => readonly string[] | Promise<readonly string[]>;
+
 export function addMemberCommand(): Command {
   const command = new Command('add')
     .summary('add members')
@@ -58,22 +66,23 @@ export function addMemberCommand(): Command {
 
 export function removeMemberCommand(): Command {
   const command = new Command('remove')
-    .summary('remove a member')
+    .summary('remove members')
     .description(
-      'Move the replicas of a member to the other members, and remove it from the ring. This also works if the member is down.',
+      'Move the replicas of members to the others, and remove them from the ring. Members that are removed together share one plan, so the data moves only once. This also works if they are down.',
     )
-    .argument('<node>', MEMBER_ARGUMENT_HELP, trimmed)
+    .argument('<node...>', MEMBER_ARGUMENT_HELP)
     .option('--fewer-copies', 'proceed even if too few hosts remain to hold all copies of each key', false);
   const examples: CommandHelp['examples'] = [
     ['torc remove n4 --dry-run', 'show the plan only'],
     ['torc remove n4 --yes', ''],
   ];
   const notes = ['The node shuts down once it is removed, and cannot be restarted with the same data directory.'];
-  return changing(command, { examples, notes }, ([node]) => [
-    'REMOVE',
-    String(node),
-    ...(command.getOptionValue('fewerCopies') === true ? ['FEWERCOPIES'] : []),
-  ]);
+  return changing(command, { examples, notes }, async (nodes, nameOf) => {
+    const names = await Promise.all(nodes.map(nameOf));
+    // In the last place, the server would take this name for the option.
+    names.sort((a, b) => Number(/^fewercopies$/i.test(b)) - Number(/^fewercopies$/i.test(a)));
+    return ['REMOVE', ...names, ...(command.getOptionValue('fewerCopies') === true ? ['FEWERCOPIES'] : [])];
+  });
 }
 
 export function replaceMemberCommand(): Command {
@@ -82,7 +91,7 @@ export function replaceMemberCommand(): Command {
     .description(
       'Add a standby node in place of a member, and remove that member. This also works if the member is down.',
     )
-    .argument('<node>', 'name or host:port of the member to replace', trimmed)
+    .argument('<node>', 'name or host:port of the member to replace')
     .argument('<address>', ADDRESS, address);
   const examples: CommandHelp['examples'] = [
     ['torc replace n3 127.0.0.1:7383 --dry-run', 'show the plan only'],
@@ -91,26 +100,38 @@ export function replaceMemberCommand(): Command {
   const notes = [
     'A member that has only lost its disk does not need replacing: restart it with the same name and --join.',
   ];
-  return changing(command, { examples, notes }, ([node, at]) => ['REPLACE', String(node), String(at)]);
+  return changing(command, { examples, notes }, async ([node = '', at = ''], nameOf) => [
+    'REPLACE',
+    await nameOf(node),
+    at,
+  ]);
 }
 
 export function setMemberWeightCommand(): Command {
   const command = new Command('weight')
     .summary("change a member's share of the data")
     .description(
-      'Set the weight of a member, and move replicas until every member holds a share proportional to its weight.',
+      'Set the weights of members, and move replicas until every member holds a share proportional to its weight.',
     )
-    .argument('<node>', MEMBER_ARGUMENT_HELP, trimmed)
+    .argument('<node>', MEMBER_ARGUMENT_HELP)
+    .argument('<weight>', 'the new weight, an integer; members start with 1 unless --weight was set', parseWeight)
     .argument(
-      '<weight>',
-      'the new weight, an integer; members start with 1 unless --weight was set',
-      integerParser(1, 65_535),
+      '[more...]',
+      'further pairs of a node and its weight; they share one plan, so the data moves only once',
+      (text, earlier?: readonly string[]) => [
+        ...(earlier ?? []),
+        (earlier?.length ?? 0) % 2 === 0 ? text : `${parseWeight(text)}`,
+      ],
     );
   const examples: CommandHelp['examples'] = [
     ['torc weight n2 2 --dry-run', 'show the plan for giving n2 a double share of the data'],
+    ['torc weight n1 2 n2 2 --dry-run', ''],
     ['torc weight n2 2 --yes --no-wait', ''],
   ];
-  return changing(command, { examples }, ([node, weight]) => ['WEIGHT', String(node), String(weight)]);
+  return changing(command, { examples }, async (args, nameOf) => {
+    if (args.length % 2 !== 0) command.error(`error: missing weight of ${args.at(-1)}`);
+    return ['WEIGHT', ...(await Promise.all(args.map(async (arg, at) => (at % 2 === 0 ? nameOf(arg) : arg))))];
+  });
 }
 
 export function rebalanceCommand(): Command {
@@ -135,15 +156,14 @@ export function addMembershipChangeOptions(command: Command): void {
   addNodeConnectionOptions(command);
 }
 
-function changing(command: Command, help: CommandHelp, order: (args: readonly string[]) => readonly string[]): Command {
+function changing(command: Command, help: CommandHelp, order: OrderBuilder): Command {
   addMembershipChangeOptions(command);
   addExamples(command, help);
   return command.action(() =>
     runAndPrintExpectedErrors(async () => {
       const flags = command.opts<MembershipChangeFlags>();
       const args = command.processedArgs.flat().map(String);
-      if (command.registeredArguments[0]?.name() === 'node') args[0] = await resolveMemberName(flags, args[0] ?? '');
-      return runMembershipChange(order(args), flags);
+      return runMembershipChange(await order(args, (typed) => resolveMemberName(flags, typed.trim())), flags);
     }),
   );
 }
@@ -155,8 +175,4 @@ function address(text: string): string {
     if (!(error instanceof PeerListError)) throw error;
     throw new InvalidArgumentError(`${error.message}.`);
   }
-}
-
-function trimmed(text: string): string {
-  return text.trim();
 }

@@ -16,7 +16,13 @@ import {
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
 import { planTargetReplicas } from '../placement/target-placement.ts';
-import { MemberChangeRefusal, type MemberChangeRequest, placementGoalOf, startMemberChange } from './requests.ts';
+import {
+  MemberChangeRefusal,
+  type MemberChangeRequest,
+  partsOf,
+  placementGoalOf,
+  startMemberChange,
+} from './requests.ts';
 import { plannedVoters } from './voters.ts';
 
 /**
@@ -75,7 +81,7 @@ export interface MemberChangePlan {
   readonly warnings: readonly string[];
   /** The databases that the change shards first. */
   readonly shards?: readonly number[];
-  /** Whether the leaving member is unreachable, in which case the change does not wait for it. */
+  /** Whether a leaving member is unreachable, in which case the change does not wait for it. */
   readonly isDead: boolean;
   /** Whether all members are reachable now, and every partition has its target number of complete replicas. */
   readonly isFullyReplicated: boolean;
@@ -128,7 +134,8 @@ export function planMemberChange(
   });
   for (const member of members) requireFreeSpace(member, transfers);
   const replicas = transfers.reduce((sum, one) => sum + one.replicas, 0);
-  const { isDead = false, node = '' } = next.changes?.at(-1) ?? {};
+  const started = next.changes?.slice(-partsOf(request).length) ?? [];
+  const dead = started.filter(({ isDead }) => isDead).map(({ node }) => node);
   const replication = request.kind === 'replicas' ? replicationPlanOf(topology, next, { rows, homes }) : undefined;
   return {
     epoch: topology.epoch,
@@ -141,10 +148,10 @@ export function planMemberChange(
     violations: violationTexts(next),
     warnings: [
       ...(replication === undefined ? [] : replicationWarnings(replication)),
-      ...warningsOf(next, silent, isDead ? node : undefined),
+      ...warningsOf(next, silent, dead),
       ...regroupingNotes(topology, next, request),
     ],
-    isDead,
+    isDead: dead.length > 0,
     isFullyReplicated: silent.length === 0 && hasAllReplicas(topology),
     ...(replication && { replication }),
   };
@@ -263,7 +270,7 @@ function imbalanceOf(members: readonly Member[], counts: ReadonlyMap<number, num
   return Math.round(1000 * (Math.max(1, ...loads) - 1)) / 1000;
 }
 
-function warningsOf(topology: Topology, silent: readonly string[], dead: string | undefined): string[] {
+function warningsOf(topology: Topology, silent: readonly string[], dead: readonly string[]): string[] {
   const { classes, members } = topology;
   const out = outOfServiceDcs(topology);
   // Members of a fenced (forcibly excluded) data centre never receive replicas, so do not warn that they are
@@ -272,9 +279,9 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
   const pairs = classes.filter(({ homes, replicaCount }) => homes?.[0]?.length === 2 && replicaCount > 2);
   return [
     ...silent
-      .filter((id) => id === dead || !fenced.includes(id))
+      .filter((id) => dead.includes(id) || !fenced.includes(id))
       .map((id) =>
-        id === dead
+        dead.includes(id)
           ? `${id} is unreachable: writes stored only as hints on it will be lost, unless it returns before it is removed`
           : `${id} is unreachable: replica moves to it will wait until it returns`,
       ),

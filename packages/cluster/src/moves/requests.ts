@@ -37,15 +37,25 @@ export interface JoiningNode extends Pick<Member, 'id' | 'host' | 'rack' | 'dc' 
   readonly address: string;
 }
 
+export interface MemberWeight {
+  readonly node: string;
+  readonly weight: number;
+}
+
 /** Without a `goal`, `placementGoalOf` chooses one. */
 export type MemberChangeRequest = RequestedChange & { readonly goal?: PlacementGoal };
 
 type RequestedChange =
-  /** `others` join in the same epoch, so that no replica moves twice. */
+  /** The changes of `others` start in the same epoch, so that no replica moves twice. */
   | { readonly kind: 'add'; readonly node: JoiningNode; readonly others?: readonly JoiningNode[] }
-  | { readonly kind: 'remove'; readonly node: string; readonly allowsFewerCopies?: boolean }
+  | {
+      readonly kind: 'remove';
+      readonly node: string;
+      readonly others?: readonly string[];
+      readonly allowsFewerCopies?: boolean;
+    }
   | { readonly kind: 'replace'; readonly node: string; readonly by: JoiningNode }
-  | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
+  | ({ readonly kind: 'weight'; readonly others?: readonly MemberWeight[] } & MemberWeight)
   | { readonly kind: 'rebalance' }
   | { readonly kind: 'replicas'; readonly factor: ReplicationFactor };
 
@@ -77,11 +87,11 @@ export interface MemberChangeRequestOrigin {
   readonly joiners?: ReadonlyMap<string, { readonly notes: readonly string[] }> | undefined;
 }
 
-/** With more, the topology could forget a finished addition while its requester still waits for the others. */
-export const MAX_JOINERS_PER_REQUEST: number = TOPOLOGY_LIMITS.endedChanges;
+/** With more, the topology could forget a finished change while its requester still waits for the others. */
+export const MAX_NODES_PER_REQUEST: number = TOPOLOGY_LIMITS.endedChanges;
 
 /**
- * Returns the next topology, with the new changes last in its list. An addition has one change for each node, with
+ * Returns the next topology, with the new changes last in its list. Each node of a request has its own change, with
  * consecutive ids, so members of every release can carry it out. `replicaBytes` is the average replica size.
  */
 export function startMemberChange(
@@ -91,13 +101,14 @@ export function startMemberChange(
   replicaBytes = 0,
 ): Topology {
   const topology = withTargetPlacement(last);
-  const change = changeOf(topology, request, origin);
+  const firstId = (topology.changes?.at(-1)?.id ?? 0) + 1;
+  const changes = partsOf(request).map((part, at) => changeOf(topology, part, firstId + at, origin));
+  const repeated = changes.find(({ node }, at) => changes.findIndex((other) => other.node === node) < at);
+  if (repeated !== undefined)
+    throw new MemberChangeRefusal('invalid', `${repeated.node} is listed twice: give each node once`);
   const next = withRequestApplied(topology, request);
-  if (change.isDead) requireOtherReplica(topology, change.node);
-  const changes =
-    request.kind === 'add'
-      ? joinersOf(request).map(({ id: node }, at) => ({ ...change, id: change.id + at, node }))
-      : [change];
+  const dead = changes.filter(({ isDead }) => isDead).map(({ node }) => node);
+  if (dead.length > 0) requireOtherReplica(topology, dead);
   const superseded = changes.flatMap((one) => changesSupersededBy(topology, one, origin));
   const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, ...changes]) };
   const logged = changes.map((one) => withSizeAndLog(listed, one, origin, replicaBytes));
@@ -114,12 +125,22 @@ export function joinersOf(request: MemberChangeRequest): readonly JoiningNode[] 
   return request.kind === 'replace' ? [request.by] : [];
 }
 
+/** Splits a request into one request for each change that it starts. */
+export function partsOf(request: MemberChangeRequest): readonly MemberChangeRequest[] {
+  if (request.kind === 'add') return joinersOf(request).map((node) => ({ kind: 'add', node }));
+  if (request.kind === 'remove')
+    return [request.node, ...(request.others ?? [])].map((node) => ({ kind: 'remove', node }));
+  if (request.kind === 'weight')
+    return [request, ...(request.others ?? [])].map(({ node, weight }) => ({ kind: 'weight', node, weight }));
+  return [request];
+}
+
 /** Only a rebalance may move most of the data. A replacement keeps the replica groups without further moves. */
 export function placementGoalOf({ goal, kind }: MemberChangeRequest): PlacementGoal {
   return goal ?? (kind === 'rebalance' ? 'regroup' : kind === 'replace' ? 'few-moves' : 'few-partners');
 }
 
-/** Returns the name of the member that a request is about, or an empty string if it concerns the whole ring. */
+/** Returns the name of the first member that a request is about, or an empty string if it concerns the whole ring. */
 export function subjectOf(request: MemberChangeRequest): string {
   if (request.kind === 'add') return request.node.id;
   return 'node' in request ? request.node : '';
@@ -159,7 +180,7 @@ export function cancelMemberChange(
   const joiner = change.kind === 'add' ? change.node : change.replacement;
   const next = withChangeUndone(topology, change, joiner);
   const isDead = origin.silent.includes(joiner);
-  if (isDead) requireOtherReplica(topology, joiner);
+  if (isDead) requireOtherReplica(topology, [joiner]);
   const cancelling = { ...change, state: 'cancelling', isDead } as const;
   const { replicas, drops } = remainingMovesOf(
     { ...next, changes: mergeMemberChanges(next, [cancelling]) },
@@ -185,6 +206,7 @@ function openChange({ changes = [] }: Topology, id: number): MemberChange {
 function changeOf(
   topology: Topology,
   request: MemberChangeRequest,
+  id: number,
   { by, silent }: MemberChangeRequestOrigin,
 ): MemberChange {
   const { kind } = request;
@@ -192,7 +214,7 @@ function changeOf(
   // If this change supersedes another one, cancelling it must not resume that one.
   const from = unfinishedReplicationChange(topology)?.factors?.from ?? replicationFactorOf(topology);
   return {
-    id: (topology.changes?.at(-1)?.id ?? 0) + 1,
+    id,
     kind,
     state: 'running',
     node,
@@ -255,7 +277,8 @@ function withRequestApplied(topology: Topology, request: MemberChangeRequest): T
     requireHosts(topology, request.factor);
     return withReplicationFactor(topology, request.factor, placementGoalOf(request));
   }
-  const next = replanned(topology, membersAfter(topology, request), placementGoalOf(request));
+  const members = partsOf(request).reduce((last, part) => ({ ...last, ...membersAfter(last, part) }), topology);
+  const next = replanned(topology, members, placementGoalOf(request));
   requireReplicaCount(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);
   return next;
 }
@@ -285,10 +308,11 @@ function withChangeUndone(topology: Topology, change: MemberChange, joiner: stri
 
 type Members = Pick<Topology, 'members'> & Partial<Pick<Topology, 'nextActor'>>;
 
-function membersAfter(topology: Topology, request: Exclude<MemberChangeRequest, { kind: 'replicas' }>): Members {
+/** `request` is one of `partsOf`. */
+function membersAfter(topology: Topology, request: MemberChangeRequest): Members {
   switch (request.kind) {
     case 'add':
-      return joinersOf(request).reduce(joined, topology);
+      return joined(topology, request.node);
     case 'remove':
       return { members: changed(topology, request.node, { state: 'leaving' }) };
     case 'replace':
@@ -299,6 +323,7 @@ function membersAfter(topology: Topology, request: Exclude<MemberChangeRequest, 
       }
       return { members: changed(topology, request.node, { weight: request.weight }) };
     case 'rebalance':
+    case 'replicas':
       return { members: topology.members };
   }
 }
@@ -392,14 +417,18 @@ function requireReplicaCount(last: Topology, next: Topology, allowsFewer: boolea
   }
 }
 
-function requireOtherReplica(topology: Topology, dead: string): void {
-  const { actor } = requireMember(topology, dead);
+function requireOtherReplica(topology: Topology, dead: readonly string[]): void {
+  const actors = dead.map((name) => requireMember(topology, name).actor);
   const { length } = topology.classes
     .flatMap(({ placements }) => placements)
-    .filter(({ replicas }) => replicas.length > 0 && replicas.every((one) => one.actor === actor || !one.counted));
+    .filter(
+      ({ replicas }) => replicas.length > 0 && replicas.every((one) => actors.includes(one.actor) || !one.counted),
+    );
   if (length === 0) return;
   throw new MemberChangeRefusal(
     'copies',
-    `${dead} is unreachable and has the only replica of ${length} partitions: start it first (with an empty directory if its data is lost)`,
+    dead.length === 1
+      ? `${dead[0]} is unreachable and has the only replica of ${length} partitions: start it first (with an empty directory if its data is lost)`
+      : `${dead.join(', ')} are unreachable and have all replicas of ${length} partitions: start them first (with empty directories if their data is lost)`,
   );
 }

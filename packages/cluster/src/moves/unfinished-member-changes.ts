@@ -89,6 +89,7 @@ export function remainingMovesOf(
   const others = unfinishedMemberChanges(topology).flatMap((other) =>
     other.id === change.id ? [] : affectedMembersOf(topology, other),
   );
+  const leaving = topology.members.filter(({ state }) => state === 'leaving').map(({ actor }) => actor);
   const remainder = { partitions: 0, replicas: 0, drops: 0, receivers: new Set<number>(), givers: new Set<number>() };
   const dcsOf = (actors: readonly number[]): string =>
     actors
@@ -113,12 +114,21 @@ export function remainingMovesOf(
         ? missing.filter((actor) => !others.includes(actor) || own.includes(actor))
         : missing;
       remainder.partitions += 1;
-      remainder.replicas += receivers.length;
+      const leavers = counted.filter((actor) => going.includes(actor) && leaving.includes(actor));
+      remainder.replicas += shareOfCopies(receivers.length, leavers, own);
       for (const actor of receivers) remainder.receivers.add(actor);
       for (const actor of going) if (going.length === 1 || own.includes(actor)) remainder.givers.add(actor);
     }
   }
   return remainder;
+}
+
+/** Divides a partition's copies among the members that leave it, so that no copy counts towards two removals. */
+function shareOfCopies(copies: number, leavers: readonly number[], own: readonly number[]): number {
+  const at = leavers.findIndex((actor) => own.includes(actor));
+  if (at < 0) return copies;
+  const left = Math.max(copies - at, 0);
+  return at === leavers.length - 1 ? left : Math.min(left, 1);
 }
 
 /** Whether pausing this change also holds back the moves of all other changes. */

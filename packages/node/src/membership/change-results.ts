@@ -13,7 +13,7 @@ import { type Topology, TopologyError } from '@torc/cluster/topology/topology';
 import type { TopologyChange } from './topology-change-proposer.ts';
 
 export type { MemberChangePlan, MemberChangeRequest, JoiningNode };
-export { additionOf, MAX_JOINERS_PER_REQUEST } from '@torc/cluster/moves/requests';
+export { additionOf, MAX_NODES_PER_REQUEST } from '@torc/cluster/moves/requests';
 
 export interface RefusedTopologyChange {
   readonly refused: RefusalCode;
@@ -55,7 +55,7 @@ export interface MembershipChangeStatus {
 }
 
 export interface StartedMembershipChange extends MembershipChangeStatus {
-  /** If the request adds several nodes: the changes of the second and later ones. */
+  /** If the request names several nodes: the changes of the second and later ones. */
   readonly others?: readonly MembershipChangeStatus[];
 }
 

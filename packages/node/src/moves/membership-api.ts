@@ -14,6 +14,7 @@ import {
   cancelMemberChange,
   joinersOf,
   MemberChangeRefusal,
+  partsOf,
   setMemberChangePaused,
   startMemberChange,
   subjectOf,
@@ -169,7 +170,7 @@ export class MembershipApi {
       if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, [])).shards)
         await catchTopologyError(() => this.#requestSharding());
       const first = this.#statusOf(asked.idIn(ring.topology) ?? 0);
-      const [, ...others] = joinersOf(request).map((_, at) => this.#statusOf(first.id + at));
+      const [, ...others] = partsOf(request).map((_, at) => this.#statusOf(first.id + at));
       return others.length === 0 ? first : { ...first, others };
     });
   }
@@ -264,7 +265,7 @@ export class MembershipApi {
   /** See `TopologyEditApi`. The format upgrade does not wait for the members in `excused`. */
   edit(change: TopologyChange, excused: readonly string[] = []): Promise<RefusedTopologyChange | undefined> {
     return catchTopologyError(async () => {
-      await this.#awaitFormatUpgrade(() => [...excused, ...this.#allowedDown(undefined)]);
+      await this.#awaitFormatUpgrade(() => [...excused, ...this.#allowedDown([])]);
       await this.#proposeWithRetries((now) => change(withTargetPlacement(now)));
       return undefined;
     });
@@ -359,7 +360,7 @@ export class MembershipApi {
 
   async #prepare(request: MemberChangeRequest, { joiners }: MembershipChangeOptions): Promise<Map<string, DiskUsage>> {
     const leaves = request.kind === 'remove' || request.kind === 'replace';
-    await this.#awaitFormatUpgrade(() => (leaves ? this.#allowedDown(request.node) : []));
+    await this.#awaitFormatUpgrade(() => (leaves ? this.#allowedDown(partsOf(request).map(subjectOf)) : []));
     const diskUsages = await this.#diskUsages();
     if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, this.#member.ring.topology);
     if (request.kind === 'replicas' || (request.kind === 'remove' && request.allowsFewerCopies === true)) {
@@ -385,15 +386,11 @@ export class MembershipApi {
    *
    * If the topology's format version is already at least `MIN_FORMAT_FOR_REPLICA_MOVES`, any member may be down,
    * because no member still holds data from an earlier release that must be kept. With an older version, only the
-   * member that is leaving (`leaver`) may be down.
+   * members that are leaving (`leavers`) may be down.
    */
-  #allowedDown(leaver: string | undefined): readonly string[] {
+  #allowedDown(leavers: readonly string[]): readonly string[] {
     const { formatNumber, members } = this.#member.ring.topology;
-    return formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES
-      ? members.map(({ id }) => id)
-      : leaver === undefined
-        ? []
-        : [leaver];
+    return formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES ? members.map(({ id }) => id) : leavers;
   }
 
   /**

@@ -3,7 +3,7 @@ import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
-import { MAX_JOINERS_PER_REQUEST } from '@torc/node/membership/change-results';
+import { MAX_NODES_PER_REQUEST } from '@torc/node/membership/change-results';
 import { SHARDING_LAYOUTS } from '@torc/node/status/database-status';
 import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
 import { type NewRingChoices, parseDatabaseList, pinnedShardingLayoutConflict } from '../settings/database-list.ts';
@@ -19,7 +19,7 @@ const MAX_FACTOR_CHARS = 1024;
 const MAX_WEIGHT = 65_535;
 
 const CHANGE_SYNTAX =
-  '<ADD address ... [SHARDED databases] [UNSHARDED databases] [REPLICAS factor] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE | REPLICAS factor>';
+  '<ADD address ... [SHARDED databases] [UNSHARDED databases] [REPLICAS factor] | REMOVE node ... [FEWERCOPIES] | REPLACE node address | WEIGHT {node weight:integer} ... | REBALANCE | REPLICAS factor>';
 
 export const torcMembershipChangeCommand: ServerContainerCommand = {
   name: 'torc.change',
@@ -88,20 +88,40 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
     if (!(error instanceof PeerListError)) throw error;
     return `ERR ${error.message}`;
   }
-  if (is('remove', 1)) return { kind: 'remove', node: text(3) };
-  if (is('remove', 2) && call.isWord(4, 'fewercopies'))
-    return { kind: 'remove', node: text(3), allowsFewerCopies: true };
-  if (is('rebalance', 0)) return { kind: 'rebalance' };
-  if (!is('weight', 2)) return SYNTAX_ERROR;
-  const weight = call.integer(4) ?? -1;
-  return weight < 0 || weight > MAX_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
+  if (more > 0 && call.isWord(2, 'remove')) return parseRemoval(call);
+  if (more % 2 === 0 && call.isWord(2, 'weight')) return parseWeights(call);
+  return is('rebalance', 0) ? { kind: 'rebalance' } : SYNTAX_ERROR;
+}
+
+function parseRemoval(call: ServerCommandCall): MembershipChangeCommand | string {
+  const allowsFewerCopies = call.args.count > 4 && call.isWord(call.args.count - 1, 'fewercopies');
+  const count = call.args.count - 3 - Number(allowsFewerCopies);
+  if (count > MAX_NODES_PER_REQUEST) return tooManyNodes('removed');
+  const [node = '', ...others] = Array.from({ length: count }, (_, at) => call.text(3 + at, MAX_CHARS));
+  return { kind: 'remove', node, others, allowsFewerCopies };
+}
+
+function parseWeights(call: ServerCommandCall): MembershipChangeCommand | string {
+  const count = (call.args.count - 3) / 2;
+  if (count > MAX_NODES_PER_REQUEST) return tooManyNodes('changed');
+  const weights = Array.from({ length: count }, (_, at) => ({
+    node: call.text(3 + 2 * at, MAX_CHARS),
+    weight: call.integer(4 + 2 * at) ?? -1,
+  }));
+  if (weights.some(({ weight }) => weight < 0 || weight > MAX_WEIGHT)) return NOT_AN_INTEGER;
+  const [first, ...others] = weights;
+  return first === undefined ? SYNTAX_ERROR : { kind: 'weight', ...first, others };
+}
+
+function tooManyNodes(verb: string): string {
+  return `ERR at most ${MAX_NODES_PER_REQUEST} nodes can be ${verb} at once`;
 }
 
 function parseAddition(call: ServerCommandCall): MembershipChangeCommand | string {
   let arg = 4;
   // Unlike the name of an option, an address contains a colon.
   for (; arg < call.args.count && call.text(arg, MAX_CHARS).includes(':'); arg += 1) {
-    if (arg - 3 === MAX_JOINERS_PER_REQUEST) return `ERR at most ${MAX_JOINERS_PER_REQUEST} nodes can be added at once`;
+    if (arg - 3 === MAX_NODES_PER_REQUEST) return tooManyNodes('added');
   }
   if ((call.args.count - arg) % 2 !== 0) return SYNTAX_ERROR;
   const at = Array.from({ length: arg - 3 }, (_, index) => parseAddress(call.text(3 + index, MAX_CHARS)));
