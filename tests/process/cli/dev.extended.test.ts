@@ -12,7 +12,7 @@ import { logSegmentFileName } from '@torc/storage/commit-log/names';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
+import { type TorcCliProcess, TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { torcArgs } from '@torc/testkit/processes/torc-command';
 import { until } from '@torc/testkit/until';
 
@@ -192,6 +192,48 @@ async function bringBack(port: number): Promise<void> {
   await once(again.child, 'exit');
   assert.deepEqual([isAlive(n1), isAlive(n2), isAlive(n3)], [true, false, true]);
 }
+
+test('torc dev restarts the ring as it was left, after an addition, a replacement and a removal', async (context) => {
+  const place = new TorcShellSandbox();
+  context.after(() => place.remove());
+  const port = await freePortRange(5);
+  const run = async (line: string): Promise<string> => {
+    const { code, text, err } = await place.sh(line, port);
+    assert.equal(code, 0, text + err);
+    return text;
+  };
+  const flags = ['--port', `${port}`, '--data', 'ring', '--partitions', '16', '--no-http'];
+  const start = (): Promise<TorcCliProcess> => place.start(/^torc cluster ready.*\n/m, 'dev', ...flags);
+  const standby = (name: string, at: number, data: string): Promise<TorcCliProcess> =>
+    place.start(/^torc forming/m, 'start', '--standby', '--node', name, '--port', `${port + at}`, '--data', data);
+  const stop = (all: readonly TorcCliProcess[]): Promise<unknown> => Promise.all(all.map((one) => one.stop()));
+
+  const first = await Promise.all([start(), standby('n4', 3, 'ring/n4')]);
+  await run(`torc put greeting hello && torc add 127.0.0.1:${port + 3} --yes`);
+  await stop(first);
+  writeFileSync(join(place.folder, 'ring', 'notes.txt'), '');
+
+  const second = await Promise.all([start(), standby('spare', 4, 'ring/other-name')]);
+  assert.match(second[0].output, new RegExp(`ready nodes=4 resp=127.0.0.1:${port}-${port + 3}$`, 'm'));
+  assert.equal(await ask(port + 3, 'GET greeting'), 'hello');
+  await run(`torc replace n2 127.0.0.1:${port + 4} --yes`);
+  assert.match((await place.sh(`torc remove n3 127.0.0.1:${port + 2} --yes`, port)).err, /n3 is listed twice/);
+  assert.match((await place.sh('torc weight n1 2 n3', port)).err, /missing weight of n3/);
+  assert.match(await run('torc weight n1 2 n3 2 n4 2 spare 2 --dry-run'), /No replicas need to move/);
+  const { changes } = JSON.parse(await run('torc remove n3 n4 --fewer-copies --yes --json')) as {
+    readonly changes: readonly { readonly node: string; readonly state: string }[];
+  };
+  assert.deepEqual(
+    changes.map(({ node, state }) => `${node} ${state}`),
+    ['n3 done', 'n4 done'],
+  );
+  await stop(second);
+  rmSync(join(place.folder, 'ring', 'n2'), { recursive: true });
+
+  const { output } = await start();
+  assert.match(output, new RegExp(`ready nodes=2 resp=127.0.0.1:${port}-${port},${port + 4}-${port + 4}$`, 'm'));
+  assert.equal(await ask(port + 4, 'GET greeting'), 'hello');
+});
 
 test('torc dev refuses a directory that holds the data of a standalone node', () => {
   const data = join(folder, 'lone');

@@ -2,7 +2,6 @@
  * `torc dev`: runs a local ring of processes for development. It stops the nodes when it is stopped. If it is killed,
  * the nodes see their IPC channel close and shut down.
  */
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
@@ -11,6 +10,7 @@ import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/nam
 import { Command, Option } from 'commander';
 import { DevCluster, type DevFlags } from '../dev/dev-cluster.ts';
 import { DEV_HTTP_PORT } from '../dev/dev-http.ts';
+import { findDevRing, namesIn } from '../dev/dev-members.ts';
 import { addSettingOptions, readDevNodeSettings, UNSUPPORTED_SETTINGS } from '../dev/dev-settings.ts';
 import { setExitCode } from '../exit.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
@@ -37,7 +37,7 @@ export function devCommand(main: string): Command {
       ['torc dev --nodes 6 --shards 2', 'simulate three hosts of two nodes each'],
     ],
     notes: [
-      'In another terminal, try torc put greeting hello, torc status or torc ring. Ctrl-C stops the nodes cleanly and keeps their data. Running the command again starts only the nodes that are not running, such as one that was killed.',
+      'In another terminal, try torc put greeting hello, torc status or torc ring. Ctrl-C stops the nodes cleanly and keeps their data. Running the command again starts only the nodes that are not running, such as one that was killed. That includes members that you have added, if their directories are inside --data; they keep their client ports, and get the settings of torc dev.',
       `The other settings of torc start also work, as flags, in the environment or in the --config file. The nodes get consecutive ports for TLS, metrics and Sentinel, and only the first opens the Unix socket. These settings do not apply: ${UNSUPPORTED_SETTINGS.join(', ')}.`,
     ],
   });
@@ -47,7 +47,8 @@ export function devCommand(main: string): Command {
 async function runDev(command: Command, main: string, flags: DevFlags): Promise<void> {
   const { nodes, shards, data } = flags;
   if (nodes % shards !== 0) command.error(`error: --nodes (${nodes}) must be a multiple of --shards (${shards})`);
-  const settings = readDevNodeSettings(command, process.env);
+  const ring = findDevRing(flags);
+  const settings = readDevNodeSettings(command, process.env, ring.members);
   const problem = directoryProblem(data);
   if (problem !== undefined) {
     process.stderr.write(`torc: ${problem}\n`);
@@ -55,12 +56,12 @@ async function runDev(command: Command, main: string, flags: DevFlags): Promise<
   }
   // Setting the title overwrites the arguments that `ps` shows.
   if (Object.keys(settings.secrets).length > 0) process.title = 'torc dev';
-  await new DevCluster(main, flags, settings).run();
+  await new DevCluster(main, flags, ring, settings).run();
 }
 
 function addOptions(command: Command): void {
   command
-    .option('--nodes <count>', 'number of nodes', integerParser(1, MAX_NODES), 3)
+    .option('--nodes <count>', 'number of nodes that create the ring', integerParser(1, MAX_NODES), 3)
     .option(
       '--shards <count>',
       'nodes per simulated host; two replicas of a key never share a host',
@@ -112,14 +113,4 @@ function directoryProblem(data: string): string | undefined {
     `${standaloneDirectory} holds the data of a standalone node from an earlier npm start, which torc dev cannot use. ` +
     `To serve that data, run "torc start --data ${standaloneDirectory}". To start an empty ring, move the directory away or choose another --data`
   );
-}
-
-function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') return [];
-    throw error;
-  }
 }

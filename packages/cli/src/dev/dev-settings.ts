@@ -9,6 +9,7 @@ import { environmentVariableOf } from '../settings/setting.ts';
 import { configFileOption, givenFlags, optionsOf } from '../settings/setting-flags.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import { ALL_SETTINGS } from '../settings/start-settings.ts';
+import type { DevMember } from './dev-members.ts';
 
 /** `torc dev` has flags of its own with these names. */
 const OWN_FLAGS = ['port', 'http-port', 'data', 'log-level', 'sharded', 'unsharded'];
@@ -29,7 +30,7 @@ const SHOWN_IN_HELP = [
 const PASSED_ON = ALL_SETTINGS.filter(({ name }) => !OWN_FLAGS.includes(name) && !UNSUPPORTED_SETTINGS.includes(name));
 
 export interface DevNodeSettings {
-  /** The flags of each node. */
+  /** The flags of each of the given members. */
   readonly args: readonly (readonly string[])[];
   /** The secrets that were given as flags, as environment variables, which `ps` does not show. */
   readonly secrets: Readonly<Record<string, string>>;
@@ -42,11 +43,19 @@ export function addSettingOptions(command: Command): void {
 }
 
 /** Call this once `command` has parsed its arguments. Throws a `SettingsError`. */
-export function readDevNodeSettings(command: Command, environment: NodeJS.ProcessEnv): DevNodeSettings {
+export function readDevNodeSettings(
+  command: Command,
+  environment: NodeJS.ProcessEnv,
+  members: readonly Pick<DevMember, 'index'>[],
+): DevNodeSettings {
   const { config, nodes, shards } = command.opts<{ config?: string; nodes: number; shards: number }>();
   const sources = { flags: givenFlags(command, PASSED_ON), environment, file: readConfigFile(config, ALL_SETTINGS) };
-  const { resolved, options } = resolveWithinMemoryLimit(PASSED_ON, sources, memoryLimitBytes() / nodes);
-  if (nodes > 1 && (options.advertise?.respPort ?? options.advertise?.peerPort) !== undefined)
+  const { resolved, options } = resolveWithinMemoryLimit(
+    PASSED_ON,
+    sources,
+    memoryLimitBytes() / Math.max(members.length, 1),
+  );
+  if (members.length > 1 && (options.advertise?.respPort ?? options.advertise?.peerPort) !== undefined)
     throw new SettingsError(['the nodes cannot advertise the same port: give --advertise only a host']);
   const hosts = Array.from({ length: nodes / shards }, (_, at) => ({ host: `h${at + 1}`, dc: 'dc1' }));
   const shortage = options.replicas && replicaShortage(hosts, options.replicas);
@@ -57,7 +66,7 @@ export function readDevNodeSettings(command: Command, environment: NodeJS.Proces
   // A daemon would outlive `torc dev`.
   const common = ['--daemonize=no', `--config=${config ?? ''}`];
   return {
-    args: Array.from({ length: nodes }, (_, index) => [...common, ...plain.map((one) => flagForNode(one, index))]),
+    args: members.map(({ index }) => [...common, ...plain.map((one) => flagForNode(one, index))]),
     secrets: Object.fromEntries(secrets.map(({ setting, text = '' }) => [environmentVariableOf(setting.name), text])),
   };
 }

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { ServeOptions } from '@torc/server/server';
 import { devCommand } from '../../src/commands/dev.ts';
 import { readStartConfig, startCommand } from '../../src/commands/start.ts';
+import { foundersOf } from '../../src/dev/dev-members.ts';
 import { readDevNodeSettings, UNSUPPORTED_SETTINGS } from '../../src/dev/dev-settings.ts';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
 
@@ -18,7 +19,7 @@ function optionOfNodes<Name extends keyof ServeOptions>(
 ): ServeOptions[Name][] {
   const dev = devCommand('');
   assert.deepEqual(dev.parseOptions(flags.split(' ')).unknown, []);
-  const { args, secrets } = readDevNodeSettings(dev, environment);
+  const { args, secrets } = readDevNodeSettings(dev, environment, foundersOf(dev.opts()));
   assert.doesNotMatch(args.join(), /sesame/);
   return args.map((own) => {
     const start = startCommand();
