@@ -16,6 +16,17 @@ import type { Tree } from './tree/tree.ts';
 const HASH_BYTES = 4;
 const MAX_HASH = 0xffffffff;
 
+/**
+ * A scan cursor is the hash value of the next field. To fit a signed 32-bit integer, the values from `UPPER_HALF` on
+ * are grouped, and a page ends with a group. A group's cursor is an *alias*, one of the last values of the lower half.
+ *
+ * Releases up to 0.5 issue every hash value as a cursor. A value that a field has is therefore never an alias, and a
+ * scan from the upper half keeps hash values. Given an alias, those releases repeat fields, but skip none.
+ */
+const UPPER_HALF: number = 2 ** 31;
+const HASHES_PER_ALIAS: number = 2 ** 16;
+const FIRST_ALIAS: number = UPPER_HALF - UPPER_HALF / HASHES_PER_ALIAS;
+
 /** All maps share this buffer, so a key must not be kept across calls. */
 const KEYS = new CompositeTreeKeyBuffer();
 
@@ -91,8 +102,8 @@ export class FieldValueMap {
   }
 
   /**
-   * Calls `visit` with the cursor at each of about `count` entries, starting at the hash value `from`. Returns the
-   * value from which to continue, or 0 at the end. A scan needs no other state, so it visits every field that is
+   * Calls `visit` with the cursor at each of about `count` entries, starting at the scan cursor `from`. Returns the
+   * scan cursor from which to continue, or 0 at the end. A scan needs no other state, so it visits every field that is
    * present throughout, whatever happens to the tree between two calls. A map in the head is visited whole.
    */
   scan(from: number, count: number, visit: () => void): number {
@@ -101,16 +112,26 @@ export class FieldValueMap {
       for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) visit();
       return 0;
     }
+    const isAlias = from >= FIRST_ALIAS && from < UPPER_HALF && !this.#hasHash(from);
+    const firstHash = isAlias ? UPPER_HALF + (from - FIRST_ALIAS) * HASHES_PER_ALIAS : from;
     let lastHash = -1;
-    let isAtEntry = from <= MAX_HASH && cursor.seek(keyOf(from, EMPTY_SPAN));
+    let isAtEntry = from <= MAX_HASH && cursor.seek(keyOf(firstHash, EMPTY_SPAN));
     for (let visited = 0; isAtEntry; visited += 1, isAtEntry = cursor.next()) {
-      const { bytes, start } = cursor.key();
-      const hash = readU32BigEndian(bytes, start);
-      if (visited >= count && hash !== lastHash) return hash;
+      const hash = hashAt(cursor);
+      if (visited >= count && hash !== lastHash) {
+        if (hash < FIRST_ALIAS || from >= UPPER_HALF) return hash;
+        const alias = aliasOf(hash);
+        if (hash >= UPPER_HALF && alias > aliasOf(lastHash) && !this.#hasHash(alias)) return alias;
+      }
       lastHash = hash;
       visit();
     }
     return 0;
+  }
+
+  #hasHash(hash: number): boolean {
+    const cursor = this.#tree.cursor();
+    return cursor.seek(keyOf(hash, EMPTY_SPAN)) && hashAt(cursor) === hash;
   }
 
   /** Sorts the entries by hash value, as is necessary before the tree gets pages. */
@@ -131,6 +152,15 @@ export class FieldValueMap {
     this.convert();
     this.set(ownField, ownValue);
   }
+}
+
+function hashAt(cursor: Cursor): number {
+  const { bytes, start } = cursor.key();
+  return readU32BigEndian(bytes, start);
+}
+
+function aliasOf(hash: number): number {
+  return FIRST_ALIAS + Math.floor((hash - UPPER_HALF) / HASHES_PER_ALIAS);
 }
 
 function keyOf(hash: number, field: ByteSpan): ByteSpan {

@@ -1,6 +1,6 @@
 /**
- * Encodes SCAN cursors. A cursor has the form `position * 2^21 + token`, and is below 2^53. Cursor 0 begins and ends a
- * scan.
+ * Encodes the full cursors of a local scan, which `scan-page-builder.ts` shortens for clients. A full cursor has the
+ * form `position * 2^21 + token`, and is below 2^53. Cursor 0 begins and ends a scan.
  *
  * Keys are ordered by ring position (their hash), then by their bytes. A page normally ends between two positions. The
  * position is then enough to resume the scan, and the token is 0.

@@ -1,17 +1,20 @@
 /** SCAN: returns a page of keys and the cursor of the next page. */
+import { assert } from '@torc/base/assert';
 import { Glob } from '@torc/base/glob';
 import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
-import type { KeyVisitor, NextScanPageStart } from '@torc/node/store/key-walk';
+import type { KeyVisitor, KeyWalkOptions, NextScanPageStart } from '@torc/node/store/key-walk';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderError, renderRejectedRequest, type ReplyRenderer } from '../render.ts';
+import type { RingAccess } from '../ring-access.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
+import { type KeysPage, ScanPageBuilder } from './scan-page-builder.ts';
 import { defineAsyncCommandHandlers, MAX_RING_POSITION } from './walk.ts';
 import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
@@ -31,6 +34,8 @@ export const MAX_KEYS_PER_SCAN_PAGE = 10_000;
 
 /** A page ends after this many bytes of keys. */
 const MAX_BYTES: number = 1024 * 1024;
+
+const END: KeysPage = { cursor: 0, keys: [] };
 
 const FORGOTTEN_CURSOR = 'ERR the scan cursor has expired, probably because the node restarted: start again';
 
@@ -57,64 +62,80 @@ export const torcScan: CommandTableRow = {
   ...defineAsyncCommandHandlers((call) => scanPage(call, true)),
 };
 
-/** An exact scan covers the whole ring, and returns no key twice. */
+/**
+ * An exact scan covers the whole ring, and returns no key twice. Its cursors are full ones, because an older member
+ * would repeat keys after a short one.
+ */
 async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   const asked = parse(call);
   if (typeof asked === 'string') return renderError(asked);
   // SCAN never returns a cursor above 2^53. Treat such a cursor as the end of the scan.
-  if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
+  if (!Number.isSafeInteger(asked.cursor)) return render(END);
+  const builder = new ScanPageBuilder(asked.cursor, asked.count, !isExact);
   const { db, ringHost } = call;
-  if (ringHost === undefined) {
-    const wouldRepeat = isExact && call.server.scanCursors.isForgotten(db, asked.cursor);
-    return wouldRepeat ? renderError(FORGOTTEN_CURSOR) : localPage(call, asked);
+  if (ringHost !== undefined) return scanRing(call, ringHost, asked, builder, isExact);
+  if (isExact && call.server.scanCursors.isForgotten(db, builder.cursor)) return renderError(FORGOTTEN_CURSOR);
+  let page: KeysPage | undefined;
+  while (page === undefined) {
+    const keys: Uint8Array[] = [];
+    const end = await call.node.keys(db, localRange(call, builder), collector(asked, keys));
+    page = builder.add({ cursor: cursorAfter(call, end), keys });
   }
-  const isForScript = call.origin.crossSlot !== undefined;
-  const scope = isExact || isForScript ? undefined : ringHost.scanScope?.of(db);
-  const scanned = await ringHost.ring.scan({
-    bucket: db,
-    cursor: asked.cursor,
-    count: asked.count,
-    level: scanConsistencyLevelOf(call),
-    isWanted: scope,
-    type: asked.type,
-  });
-  if (scanned.outcome === 'rejected') {
-    if (isForScript && scanned.code !== 'bad-cursor') throw new TorcLimitError(SCAN_FAILED_ERROR);
-    return renderRejectedRequest(scanned);
-  }
-  const stored = scanned.keys.filter((key) => !isHiddenByOwnWrite(call, key, asked.type));
-  const created = scanned.cursor === 0 ? keysCreatedByOwnWrites(call, asked.type) : [];
-  const keys = [...stored, ...created].filter((key) => isWanted(asked, key, 0, key.length));
-  return page(scanned.cursor, keys);
+  return render(page);
 }
 
-function page(cursor: number, keys: Uint8Array[]): ReplyRenderer {
-  return (reply) => reply.value([String(cursor), keys]);
+async function scanRing(
+  call: Call,
+  { ring, scanScope }: RingAccess,
+  asked: ScanOptions,
+  builder: ScanPageBuilder,
+  isExact: boolean,
+): Promise<ReplyRenderer> {
+  const { type } = asked;
+  const isForScript = call.origin.crossSlot !== undefined;
+  const scope = isExact || isForScript ? undefined : scanScope?.of(call.db);
+  const request = { bucket: call.db, level: scanConsistencyLevelOf(call), isWanted: scope, type };
+  let page: KeysPage | undefined;
+  while (page === undefined) {
+    const scanned = await ring.scan({ ...request, cursor: builder.cursor, count: builder.count });
+    if (scanned.outcome === 'rejected') {
+      if (isForScript && scanned.code !== 'bad-cursor') throw new TorcLimitError(SCAN_FAILED_ERROR);
+      return renderRejectedRequest(scanned);
+    }
+    page = builder.add(scanned);
+  }
+  const stored = page.keys.filter((key) => !isHiddenByOwnWrite(call, key, type));
+  const created = page.cursor === 0 ? keysCreatedByOwnWrites(call, type) : [];
+  const keys = [...stored, ...created].filter((key) => isWanted(asked, key, 0, key.length));
+  return render({ cursor: page.cursor, keys });
+}
+
+function render({ cursor, keys }: KeysPage): ReplyRenderer {
+  return (reply) => reply.value([String(cursor), [...keys]]);
 }
 
 function isWanted({ glob, isVisible }: ScanOptions, bytes: Uint8Array, start: number, end: number): boolean {
   return (glob === undefined || glob.matches(bytes, start, end)) && isVisible?.(bytes, start, end) !== false;
 }
 
-async function localPage(call: Call, asked: ScanOptions): Promise<ReplyRenderer> {
-  const { db, node, server } = call;
-  const keys: Uint8Array[] = [];
-  const start = server.scanCursors.start(db, asked.cursor);
-  if (start === undefined) return page(0, keys);
-  const range = { from: start.position, to: MAX_RING_POSITION, afterKey: start.behind, maxKeys: asked.count };
-  return page(cursorAfter(server, db, await node.keys(db, range, collector(asked, keys))), keys);
-}
-
 function* scanInTransaction(call: Call): TimeSlicedSteps {
-  const { db, reply, server } = call;
+  const { reply } = call;
   const asked = parse(call);
   if (typeof asked === 'string') return reply.error(asked);
-  const start = Number.isSafeInteger(asked.cursor) ? server.scanCursors.start(db, asked.cursor) : undefined;
-  if (start === undefined) return page(0, [])(reply);
-  const keys: Uint8Array[] = [];
-  const range = { from: start.position, afterKey: start.behind, maxKeys: asked.count };
-  const end = yield* keyListerForCurrentTransaction(call).list(range, collector(asked, keys));
-  page(cursorAfter(server, db, end), keys)(reply);
+  const builder = new ScanPageBuilder(asked.cursor, asked.count, true);
+  let page = Number.isSafeInteger(asked.cursor) ? undefined : END;
+  while (page === undefined) {
+    const keys: Uint8Array[] = [];
+    const end = yield* keyListerForCurrentTransaction(call).list(localRange(call, builder), collector(asked, keys));
+    page = builder.add({ cursor: cursorAfter(call, end), keys });
+  }
+  render(page)(reply);
+}
+
+function localRange({ db, server }: Call, { cursor, count }: ScanPageBuilder): KeyWalkOptions {
+  const start = server.scanCursors.start(db, cursor);
+  assert(start !== undefined, 'a cursor below 2^53 has a position');
+  return { from: start.position, to: MAX_RING_POSITION, afterKey: start.behind, maxKeys: count };
 }
 
 /** Returns a visitor that adds copies of the wanted keys to `keys`. */
@@ -128,7 +149,7 @@ function collector(asked: ScanOptions, keys: Uint8Array[]): KeyVisitor {
   };
 }
 
-function cursorAfter({ scanCursors }: Call['server'], db: number, end: NextScanPageStart): number {
+function cursorAfter({ db, server: { scanCursors } }: Call, end: NextScanPageStart): number {
   if (end === undefined) return 0;
   return 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
 }
