@@ -72,7 +72,7 @@ function differences(): string {
       '`SET` with `IFEQ`, `IFNE`, `IFDEQ` or `IFDNE`',
       'added in Redis 8.4, and compared with Redis 8.8; with `GET` and a malformed digest, Redis sends the value before the error, and Torc only the error',
     ],
-    ['expiry beyond 2^53 ms', '`ERR invalid expire time`: times are stored as JavaScript safe integers'],
+    ['expiry beyond 2^53 ms', 'The key expires at 2^53 − 1 ms, in the year 287,396'],
     ['values beyond the limit', '`ERR value too long …`: the default limit is 16 MiB'],
     [
       '`WAIT`',

@@ -133,6 +133,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
   });
 
   test('parameters apply to their own request only, and invalid ones are rejected', async () => {
+    assert.equal((await first.put('/v1/keys/scoped?db=1&ttl=9007199254740991', 'none')).status, 204);
     await first.put('/v1/keys/scoped?db=1&ttl=3600.5&level=all', 'one');
     assert.equal((await first.get('/v1/keys/scoped')).status, 404);
     const leftMs = Number(resultOf(await first.post('/db/1', ['PTTL', 'scoped'])));

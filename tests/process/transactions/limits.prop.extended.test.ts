@@ -27,7 +27,6 @@ const REQUESTS = 400;
 const LIMITS = [
   /key too long/,
   /value too long/,
-  /invalid expire time/,
   /reply exceeds/,
   /may change at most|may write at most|wrote more than/,
   /may publish/,
@@ -88,7 +87,7 @@ function randomCommands(random: SimRandom): Words[] {
     () => ['ZUNION', '2', key('zset'), key('zset')],
     () => ['COPY', key(type), key(type), 'REPLACE'],
     () => ['RENAME', key(type), key(type)],
-    () => ['PEXPIREAT', key(type), String(2n ** rarely(60n, 45n))],
+    () => ['PEXPIREAT', key(type), String(2n ** 45n)],
     () => ['DEL', key(type)],
     () => ['PUBLISH', 'news', value()],
   ]);

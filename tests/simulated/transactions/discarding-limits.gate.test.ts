@@ -35,8 +35,6 @@ const CASES: Readonly<Record<string, Case>> = {
   'value length': command(/value too long/, 'APPEND', '{t}text', KB + KB),
   'element length': command(/value too long/, 'HSET', '{t}hash', 'f', KB.repeat(3)),
   'bit offset': command(/value too long/, 'SETBIT', '{t}bits', '100000', '1'),
-  'expiry of SET': command(/invalid expire time/, 'SET', '{t}new', 'v', 'PXAT', FAR_FUTURE),
-  'expiry of PEXPIRE': command(/invalid expire time/, 'PEXPIRE', '{t}text', FAR_FUTURE),
   'operation ID': { ...command(/the ID must be/, 'TORC.PUT', '{t}new', 'v', 'ID', KB), isTopLevel: true },
   'one reply': command(/reply exceeds/, 'LRANGE', '{t}list', '0', '-1'),
   'reply of a pop': command(/reply exceeds/, 'LPOP', '{t}list', '8'),
@@ -212,7 +210,6 @@ test('a transaction across slots that moves a value keeps its source if the targ
     );
     assert.equal(await client.ask(['GET', '{t}source']), '$"job"');
   };
-  for (const key of targets) await assertRejected(['SET', key, 'job', 'PXAT', FAR_FUTURE], /invalid expire time/);
   // BLPOP lets three seconds pass, in which the leaders count their data and exchange the sizes.
   await client.reply(['CONFIG', 'SET', 'maxmemory', '1kb'], ['BLPOP', '{t}missing', '3']);
   for (const key of targets) await assertRejected(['SET', key, 'job'], /^OOM/);

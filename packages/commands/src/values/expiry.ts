@@ -1,6 +1,6 @@
 /** Expiry times in arguments: relative or absolute, in seconds or milliseconds. */
 import type { Call } from '../call.ts';
-import { TorcLimitError, CommandAborted } from '../errors.ts';
+import { CommandAborted } from '../errors.ts';
 import { type Int64, INT64_MIN, INT64_MAX } from './int64.ts';
 
 export type ExpiryOption = 'ex' | 'px' | 'exat' | 'pxat';
@@ -30,12 +30,14 @@ export function expiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: numb
   return moment < 0n ? -1 : Number(moment);
 }
 
-/** Like `expiryTimeMsOf`, but throws the error of `command` if the time is invalid, or too late to store. */
+/**
+ * Like `expiryTimeMsOf`, but throws the error of `command` if the time is invalid. A time after the latest that a
+ * record can store, in the year 287,396, becomes that time. Programs use such amounts to mean "never".
+ */
 export function keyExpiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: number, command: string): number {
   const moment = expiryTimeMsOf(option, amount, wallMs);
   if (moment === undefined) throw new CommandAborted(invalidExpiryError(command));
-  if (moment > Number.MAX_SAFE_INTEGER) throw new TorcLimitError(invalidExpiryError(command));
-  return moment;
+  return Math.min(moment, Number.MAX_SAFE_INTEGER);
 }
 
 /** Like `keyExpiryTimeMsOf`, for a command that requires a positive amount. */

@@ -10,11 +10,9 @@ export const INTENDED_DIFFERENCES_SCENARIO: Scenario = {
   name: 'except for the intended differences, which are as specified',
   async run(context) {
     using judge = await ReplyComparer.open(context);
-    // Torc supports expiry times only below 2^53 ms.
-    const far = '9007199254740992';
-    await judge.differs(['SET', 'far', '1', 'PXAT', far], `-"ERR invalid expire time in 'set' command"`, '+"OK"');
-    await judge.same('SET', 'far', '1');
-    await judge.differs(['PEXPIREAT', 'far', far], `-"ERR invalid expire time in 'pexpireat' command"`, ':"1"');
+    // Torc stores expiry times only below 2^53 ms.
+    await judge.same('SET', 'far', '1', 'PXAT', '9007199254740992');
+    await judge.differs(['PEXPIRETIME', 'far'], ':"9007199254740991"', ':"9007199254740992"');
     await judge.same('DEL', 'far');
     // Torc limits values to the configured size, here 16 MiB, which is less than Redis allows.
     const limit = 16 * 1024 * 1024;

@@ -276,6 +276,14 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     assert.deepEqual(await other.sortedSet('z').range(), [{ member: 'm', score: 0.1 + 0.2 }]);
   });
 
+  it('the largest safe integer is a valid expiry', async () => {
+    const options = { expiresInMs: Number.MAX_SAFE_INTEGER };
+    await store.put('plain', 'v', options);
+    await store.json().put('json', 1, options);
+    assert.equal(await store.increment('counter', 1, options), 1);
+    for (const key of ['plain', 'json', 'counter']) assert.ok(Number(await store.command(['PTTL', key])) > 2 ** 52);
+  });
+
   it('a transaction writes nothing if any part of it fails', async () => {
     await store.put('text', 'x');
     const failures: readonly ((tx: Transaction) => Promise<unknown>)[] = [
@@ -284,7 +292,7 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
       (tx) => store.sortedSet('first').in(tx).put('m', 1),
       (tx) => tx.increment('text'),
       (tx) => tx.put('k'.repeat(65 * 1024), 'v'),
-      (tx) => tx.put('k', 'v', { expiresInMs: Number.MAX_SAFE_INTEGER }),
+      (tx) => tx.put('k', 'v', { expiresInMs: Number.POSITIVE_INFINITY }),
       (tx) =>
         store
           .json()

@@ -3,12 +3,9 @@ import { bytesOf } from '../bytes.ts';
 import { TorcError } from '../errors.ts';
 import type { Change, ExpiryOptions, KeyCommand, PendingCommand } from './backend.ts';
 
-/** Far enough below the server's limit that no expiry fails in the middle of a commit. */
-const MAX_EXPIRY_MS = 2 ** 52;
-
 export function durationWord(name: string, ms: number): string {
-  if (Number.isInteger(ms) && ms > 0 && ms <= MAX_EXPIRY_MS) return String(ms);
-  throw new TorcError('invalid', `${name} must be a positive integer of at most 2^52`);
+  if (Number.isSafeInteger(ms) && ms > 0) return String(ms);
+  throw new TorcError('invalid', `${name} must be a positive integer below 2^53`);
 }
 
 /** Returns the options of `SET` for an expiry, if there is one. */

@@ -17,9 +17,6 @@ import {
 
 const PATH = `${KEYS_PATH}/{key}`;
 
-/** About 300 years. */
-const MAX_TTL_SECONDS = 10_000_000_000;
-
 /** Shared, because misses are frequent and capturing a stack trace is slow. */
 const NO_SUCH_KEY = new HttpError('NOTFOUND', 'no such key');
 
@@ -37,7 +34,7 @@ const KEY_QUERY = z.strictObject({
 });
 
 const PUT_QUERY = KEY_QUERY.extend({
-  ttl: numericParameter(z.number().min(0.001).max(MAX_TTL_SECONDS))
+  ttl: numericParameter(z.number().min(0.001).max(Number.MAX_SAFE_INTEGER))
     .optional()
     .meta({ description: 'Seconds until the key expires. Default: no expiry.', example: 60 }),
   context: z
@@ -135,7 +132,7 @@ async function putKey(exchange: HttpExchange): Promise<Response> {
   if (context !== undefined && condition.length > 0) {
     throw new HttpError('MISMATCH', 'a write takes either a context or a condition, not both');
   }
-  const expiry = ttl === undefined ? [] : ['PX', String(Math.round(ttl * 1000))];
+  const expiry = ttl === undefined ? [] : ['PX', String(Math.min(Math.round(ttl * 1000), Number.MAX_SAFE_INTEGER))];
   const value = await exchange.body();
   const write =
     context === undefined ? ['SET', key, value, ...condition] : ['TORC.PUT', key, value, 'CONTEXT', context];
