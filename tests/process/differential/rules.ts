@@ -143,6 +143,11 @@ function withoutOwn({ parts, ...rest }: ReplyTree): string {
   return formatReplyAsOneLine({ ...rest, parts: parts.filter((_, at) => !isOwn(at)) });
 }
 
+/** Commands that scripts may call in Torc and Redis 8.8, but not in Redis 7.0. */
+export const IN_SCRIPTS_SINCE_7_2: ReadonlySet<string> = new Set(
+  'blpop brpop brpoplpush blmove bzpopmin bzpopmax wait'.split(' '),
+);
+
 /** Commands that Redis 7.0 lacks, or whose replies deliberately differ from those of a standalone Redis. */
 export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['torc.dump', 'specific to Torc'],

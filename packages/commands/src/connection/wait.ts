@@ -18,7 +18,6 @@ interface Request {
 
 export const wait: CommandTableRow = {
   name: 'wait',
-  flags: ['noscript'],
   group: 'generic',
   categories: ['connection'],
   tips: ['request_policy:all_shards', 'response_policy:agg_min'],
@@ -27,7 +26,7 @@ export const wait: CommandTableRow = {
     'Waits until `numreplicas` followers have the writes of this connection on disk, and returns the number of followers that have them.',
   syntax: 'numreplicas:integer timeout:integer',
   comesAfterAll: true,
-  // As in Redis, WAIT is allowed inside MULTI, where it does not block.
+  // As in Redis, WAIT is allowed inside MULTI and scripts, where it does not block.
   mayQueue: () => true,
   begin(call): Promise<void> | undefined {
     const { ringHost } = call;

@@ -41,7 +41,7 @@ const MOVES = {
 
 const WAITS = {
   ...MOVES,
-  flags: ['denyoom', 'noscript', 'blocking'],
+  flags: ['denyoom', 'blocking'],
   blocking: blockingSpecOnSourceKey(LIST),
 } satisfies Partial<CommandTableRow>;
 

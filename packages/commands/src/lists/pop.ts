@@ -70,7 +70,7 @@ function blockingPopRow(name: string, end: ListEnd): CommandTableRow {
     complexity: 'O(K + log N) for K keys',
     syntax: 'key ... timeout:double',
     writes: true,
-    flags: ['noscript', 'blocking'],
+    flags: ['blocking'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: keyListBlockingSpec(LIST),
     ...timeSlicedCommandHandler(function* (call) {

@@ -50,8 +50,8 @@ export function scriptLimitExceededError(problem: string): TorcLimitError {
 /** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
 export function isCommandSafeToRerun(call: Call, command: Command): boolean {
   if (command.script !== undefined || command.blocking !== undefined || command.coversDatabase === true) return true;
-  // A long run has its own session, of which only the selected database is kept.
-  if (command.needsConnection === true && command.selects === undefined) return false;
+  // A long run has its own session, of which only the selected database is kept. WAIT reads the client's session.
+  if ((command.needsConnection === true && command.selects === undefined) || command.name === 'wait') return false;
   return command.runsInScripts && !needsAllKeys(call, command);
 }
 

@@ -84,7 +84,7 @@ function blockingPopRow(end: End): CommandTableRow {
     complexity: 'O(K + log N) for K keys',
     syntax: 'key ... timeout:double',
     writes: true,
-    flags: ['noscript', 'blocking', 'fast'],
+    flags: ['blocking', 'fast'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: keyListBlockingSpec(SORTED_SET),
     ...timeSlicedCommandHandler(function* (call) {

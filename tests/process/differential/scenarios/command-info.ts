@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { ARITY_CHANGED_SINCE_7_0, suiteOf } from '../collections/suites.ts';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
-import { isTorcOnly } from '../rules.ts';
+import { IN_SCRIPTS_SINCE_7_2, isTorcOnly } from '../rules.ts';
 
 export const COMMAND_INFO_SCENARIO: Scenario = {
   name: 'COMMAND describes every command as Redis does',
@@ -45,7 +45,7 @@ export const COMMAND_INFO_SCENARIO: Scenario = {
       if (isTorcOnly(name)) continue;
       const theirs = inRedis.get(name);
       assert.ok(theirs !== undefined, `Redis has no ${name}`);
-      const expected = description(theirs);
+      const expected = description(theirs).replace(/\+"noscript" ?/, IN_SCRIPTS_SINCE_7_2.has(name) ? '' : '$&');
       assert.equal(description(row), ARITY_CHANGED_SINCE_7_0.has(name) ? expected.replace(':"3"', ':"-3"') : expected);
       const subs = byName(theirs.parts[9] as ReplyTree);
       for (const [sub, described] of byName(row.parts[9] as ReplyTree)) {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { sha1Hex } from '@torc/base/sha1';
 import { COMMANDS } from '@torc/server/admin/server-commands';
 import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { IN_SCRIPTS_SINCE_7_2 } from '../rules.ts';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 /** Calls the command in `args`, and returns its error or `ran`. */
@@ -47,6 +48,8 @@ export const SCRIPT_FLAGS_SCENARIO: Scenario = {
     await judge.same('FUNCTION', 'LOAD', LIBRARY);
     const differences: string[] = [];
     for (const { name, arity } of COMMANDS.rows.flatMap((row) => row.subcommands ?? [row])) {
+      // The transcripts compare these with Redis 8.8.
+      if (IN_SCRIPTS_SINCE_7_2.has(name)) continue;
       const words = name.split('|');
       while (words.length < Math.abs(arity)) words.push('0');
       const calls = FORMS.map((form) => [...form, '0', ...words]);
