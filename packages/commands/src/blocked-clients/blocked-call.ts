@@ -5,7 +5,7 @@
  *
  * 1. At most one attempt is in progress, and none begins after `end`.
  * 2. The timeout and `end` wait for the outcome of that attempt. If it has found something, that is the reply.
- * 3. The client gets exactly one reply.
+ * 3. The client gets exactly one reply, which is empty after `abandon` unless something was found.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { Timer } from '@torc/base/ports/clock';
@@ -42,6 +42,7 @@ const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and 
 const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_BLOCKING_WAITS_MEMORY_BYTES} bytes: wait for fewer keys, or on another node`;
 const STOPPED = 'UNAVAILABLE the node is stopping: the command took nothing; retry on another node, or later';
 
+const NO_REPLY = new Uint8Array(0);
 const NULL_ARRAYS = { 2: asciiBytes('*-1\r\n'), 3: asciiBytes('_\r\n') };
 
 export interface BlockedClient {
@@ -109,8 +110,17 @@ export class BlockedCall {
 
   /** Ends the call with `error`, or as a timeout if there is none. */
   end(error?: string): void {
+    this.#endWith(error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : encodeErrorReply(error));
+  }
+
+  /** Ends the call because its client has closed its side of the connection. */
+  abandon(): void {
+    this.#endWith(NO_REPLY);
+  }
+
+  #endWith(reply: Uint8Array): void {
     if (this.#isSettled) return;
-    this.#lastReply ??= error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : encodeErrorReply(error);
+    this.#lastReply ??= reply;
     this.#call.session.closing = true;
     if (!this.#isAttempting || this.#overtakesAttempt) this.#proceed();
   }

@@ -8,12 +8,15 @@
  * 4. Small work never waits, so hundreds of connections can overfill a stage. Beyond `MAX_EXCESS_BYTES`, rule 1
  *    and the timeout do not apply. Work that was admitted while the stage had room does not count as excess.
  * 5. CLIENT NO-EVICT only makes a client the last to be evicted, because any client may send it.
+ * 6. Clients read and send in bursts, and buffers merge these into larger ones. A client that has made progress several
+ *    times therefore gets `STEADY_TIMEOUT_MS`, which rule 3 does not shorten.
  */
 import type { Clock } from '@torc/base/ports/clock';
 
 /** Published in `docs/reference/limits.md`. */
 export const CLIENT_TIMEOUT_MS = 2000;
 const MIN_TIMEOUT_MS = 250;
+const STEADY_TIMEOUT_MS = 10_000;
 const MAX_EXCESS_BYTES: number = 96 * 1024 * 1024;
 
 /** Four long runs can finish while `output` is full, each with the largest reply. */
@@ -24,6 +27,12 @@ const CHECK_MS = 125;
 /** Less than this within the timeout is no progress. */
 const MIN_PROGRESS_BYTES = 4096;
 
+/** A client is steady after this many checks with progress. A stalled one can show fewer while its buffers fill. */
+const STEADY_STEPS = 3;
+
+/** The timeout is this much longer for a client whose progress is visible only in large steps. */
+const COARSE_TIMEOUT_FACTOR = 4;
+
 export interface MemoryClient {
   readonly session: { readonly noEvict: boolean };
   /**
@@ -31,6 +40,8 @@ export interface MemoryClient {
    * It falls when the socket has finished one write and begins the next, which is progress too.
    */
   progressBytes(): number | undefined;
+  /** Whether that count changes only when the kernel has emptied much of a buffer. */
+  isProgressCoarse?(): boolean;
   /** Frees the client's memory in this stage, and disconnects it. Returns false if there was nothing to free. */
   evict(): boolean;
 }
@@ -47,6 +58,8 @@ interface WatchedStage {
 interface LastProgress {
   readonly bytes: number;
   readonly atMs: number;
+  /** The number of checks that have found progress. */
+  readonly steps: number;
 }
 
 export class StalledClientEvictor {
@@ -106,7 +119,7 @@ export class StalledClientEvictor {
       CLIENT_TIMEOUT_MS,
       this.#reducedTimeoutMs * 2 ** ((nowMs - this.#evictedAtMs) / CLIENT_TIMEOUT_MS),
     );
-    for (const { client, idleMs } of this.#byIdleTime(nowMs)) {
+    for (const { client, idleMs } of this.#byIdleTime(nowMs, timeoutMs)) {
       if (!stage.isFull || (idleMs < timeoutMs && !this.#isOverfull)) break;
       if (!client.evict()) continue;
       stage.evictions += 1;
@@ -115,22 +128,27 @@ export class StalledClientEvictor {
     }
   }
 
-  /** Returns the clients in the order of their eviction. The idle time of a NO-EVICT client counts half. */
-  #byIdleTime(nowMs: number): { readonly client: MemoryClient; readonly idleMs: number }[] {
+  /**
+   * Returns the clients in the order of their eviction. An idle time is scaled down if the client's own timeout is
+   * longer than `timeoutMs`. That of a NO-EVICT client counts half.
+   */
+  #byIdleTime(nowMs: number, timeoutMs: number): { readonly client: MemoryClient; readonly idleMs: number }[] {
     const all = Array.from(this.#clients.keys(), (client) => {
-      const idleMs = nowMs - this.#observe(client, nowMs);
+      const { atMs = nowMs, steps = 0 } = this.#observe(client, nowMs) ?? {};
+      const factor = client.isProgressCoarse?.() === true ? COARSE_TIMEOUT_FACTOR : 1;
+      const idleMs = (nowMs - atMs) / (steps >= STEADY_STEPS ? STEADY_TIMEOUT_MS / timeoutMs : factor);
       return { client, idleMs: client.session.noEvict ? (idleMs - 1) / 2 : idleMs };
     });
     return all.toSorted((a, b) => b.idleMs - a.idleMs);
   }
 
-  /** Returns the time of the client's last progress. */
-  #observe(client: MemoryClient, nowMs: number): number {
+  /** Returns the client's last progress, or `undefined` while it waits for the node. */
+  #observe(client: MemoryClient, nowMs: number): LastProgress | undefined {
     const last = this.#clients.get(client);
     const bytes = client.progressBytes();
-    if (bytes !== undefined && last !== undefined && Math.abs(bytes - last.bytes) < MIN_PROGRESS_BYTES)
-      return last.atMs;
-    this.#clients.set(client, bytes === undefined ? undefined : { bytes, atMs: nowMs });
-    return nowMs;
+    if (bytes !== undefined && last !== undefined && Math.abs(bytes - last.bytes) < MIN_PROGRESS_BYTES) return last;
+    const progress = bytes === undefined ? undefined : { bytes, atMs: nowMs, steps: (last?.steps ?? -1) + 1 };
+    this.#clients.set(client, progress);
+    return progress;
   }
 }

@@ -66,7 +66,8 @@ export class HttpConnection {
     });
     this.#unsent = output.holding({
       session,
-      progressBytes: () => socket.bytesWritten - queuedBytesOf(socket),
+      progressBytes: () => socket.bytesWritten - queuedBytesOf(socket) - host.socketQueues.unreadBytesOf(socket),
+      isProgressCoarse: () => host.socketQueues.hidesProgressOf(socket),
       evict: () => this.#evictOutput(),
     });
     this.session.isHttp = true;

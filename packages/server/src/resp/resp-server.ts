@@ -17,6 +17,7 @@ import { COMMANDS } from '../admin/server-commands.ts';
 import type { ServerInfo } from '../admin/server-info.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import { remoteAddressOf } from '../net/socket-addresses.ts';
+import { KernelSocketQueues } from '../net/kernel-socket-queues.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { Connection } from './connection.ts';
 import type { ConnectionHostServer, ConnectionAsSeenByServer } from './connection/connection-host.ts';
@@ -53,6 +54,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool = new BufferPool(IDLE_INPUT_BYTES);
   readonly inboxes: SubscriberInboxes;
+  readonly socketQueues: KernelSocketQueues;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
   readonly scheduler: ConnectionScheduler;
@@ -72,6 +74,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.node = node;
     this.clock = clock;
     this.deferred = new DeferredFlushes(clock);
+    this.socketQueues = new KernelSocketQueues(clock);
     this.limits = options.limits;
     this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
     this.#options = options;

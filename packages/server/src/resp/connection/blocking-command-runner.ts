@@ -11,6 +11,8 @@ export interface BlockingCommandListener {
   waits(): void;
   /** Called when the reply is in the connection's buffer, and the connection's `Call` describes it. */
   written(isRead: boolean, hasWaited: boolean): void;
+  /** Called instead of `written` if `abandon` has ended the command before it found anything. */
+  abandoned(): void;
 }
 
 interface Host {
@@ -63,6 +65,10 @@ export class BlockingCommandRunner {
     this.#blocked?.end(error);
   }
 
+  abandon(): void {
+    this.#blocked?.abandon();
+  }
+
   stop(): void {
     this.#blocked?.stop();
   }
@@ -82,7 +88,8 @@ export class BlockingCommandRunner {
     // Only the last take counts as the command's time.
     server.stats.forwarded(command, tookUs, reply, 0, reply.length, { args, session });
     server.stats.mark();
-    this.#listener.written(command.isRead, hasWaited);
+    if (reply.length === 0) this.#listener.abandoned();
+    else this.#listener.written(command.isRead, hasWaited);
     this.#host.underWay(-1);
   }
 }

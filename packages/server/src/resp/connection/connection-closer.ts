@@ -121,7 +121,7 @@ export class ConnectionCloser {
   /** Ends the wait of a blocking command if its client has left, or can no longer be seen to leave. */
   limitBlocked(): void {
     const { blocked, host, input } = this.#parts;
-    if (this.#hasInputEnded) this.#endWith(errors.CLOSED_WHILE_BLOCKED_ERROR);
+    if (this.#hasInputEnded) this.#abandonWait();
     else if (input.waitingBytes >= host.maxWaitingBytes) blocked.end(errors.INPUT_FULL_WHILE_BLOCKED_ERROR);
   }
 
@@ -139,8 +139,8 @@ export class ConnectionCloser {
     const { blocked, connection } = this.#parts;
     this.#hasInputEnded = true;
     // The client may be gone, so a blocking command must not take anything more.
-    if (blocked.isWaiting) this.#endWith(errors.CLOSED_WHILE_BLOCKED_ERROR);
-    else blocked.end(errors.CLOSED_WHILE_BLOCKED_ERROR);
+    if (blocked.isWaiting) this.#abandonWait();
+    else blocked.abandon();
     if (!this.hasPendingReplies && !this.#flow.isPaused) connection.flush();
   }
 
@@ -159,14 +159,26 @@ export class ConnectionCloser {
     host.onClosed(connection);
   }
 
-  #endWith(error: string): void {
-    const { blocked, call, connection, host } = this.#parts;
+  /** Discards the commands that have not started, and closes the connection after the replies to the others. */
+  endSilently(): void {
+    const { call, connection, host } = this.#parts;
     this.#discardInput();
     call.session.closing = true;
-    if (blocked.isActive) blocked.end(error);
-    else this.#replies.error(error);
     host.scheduler.sendLater(connection);
     this.#flow.stopCommands();
+  }
+
+  /** As in Redis, neither the blocking command nor a later one gets a reply. An element already taken is still sent. */
+  #abandonWait(): void {
+    this.endSilently();
+    this.#parts.blocked.abandon();
+  }
+
+  #endWith(error: string): void {
+    const { blocked } = this.#parts;
+    this.endSilently();
+    if (blocked.isActive) blocked.end(error);
+    else this.#replies.error(error);
   }
 
   #discardInput(): void {

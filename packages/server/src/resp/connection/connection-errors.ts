@@ -18,8 +18,6 @@ export const EVICTED_FOR_INCOMPLETE_COMMAND_ERROR =
 export const EVICTED_FOR_UNREAD_REPLIES_ERROR =
   "ERR other connections needed the memory held by this connection's unread replies and queued commands, so this connection is being closed: read replies while sending commands";
 
-export const CLOSED_WHILE_BLOCKED_ERROR =
-  'ERR the client has closed its side of the connection, so the command stopped waiting';
 export const INPUT_FULL_WHILE_BLOCKED_ERROR =
   'ERR too many commands were sent behind this blocking command, so it stopped waiting';
 

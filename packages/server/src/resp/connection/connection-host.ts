@@ -7,6 +7,7 @@ import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientEviction } from './client-eviction.ts';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
+import type { KernelSocketQueues } from '../../net/kernel-socket-queues.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
 import type { ConnectionScheduler, ScheduledConnection } from './connection-scheduler.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
@@ -26,6 +27,7 @@ export interface ConnectionHostServer {
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool;
   readonly inboxes: SubscriberInboxes;
+  readonly socketQueues: KernelSocketQueues;
   /** Maximum bytes of commands that one connection buffers while its replies are unread. */
   readonly maxWaitingBytes: number;
   /** The limit on how long a command may be queued before it is rejected. If undefined, there is no limit. */

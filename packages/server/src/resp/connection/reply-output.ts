@@ -11,7 +11,7 @@ import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import { PublishAfterCommitQueue } from '@torc/node/pubsub/publish-after-commit-queue';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { ClientSocket } from '../../net/client-socket.ts';
+import { type ClientSocket, queuedBytesOf } from '../../net/client-socket.ts';
 import { writeToSocketSync } from '../../net/write-to-socket-sync.ts';
 import { leadershipLostError } from '@torc/commands/errors';
 import type { SubscriberInbox, SubscriberConnectionOutput } from '../pubsub/inbox.ts';
@@ -107,6 +107,18 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   /** Bytes of replies that the client has not read: buffered in the socket, or queued behind pending replies. */
   get unsentBytes(): number {
     return Math.max(0, this.#socket.writableLength - this.#sharedBytes) + this.#ring.heldBytes;
+  }
+
+  /** Whether the client may be reading although `progressBytes` does not change. */
+  get isProgressCoarse(): boolean {
+    return this.#socket.writableLength > 0 && this.#host.socketQueues.hidesProgressOf(this.#socket);
+  }
+
+  /** Returns a count that changes while the client reads. */
+  progressBytes(): number {
+    const socket = this.#socket;
+    if (socket.writableLength === 0) return this.sentBytes;
+    return this.sentBytes - queuedBytesOf(socket) - this.#host.socketQueues.unreadBytesOf(socket);
   }
 
   /** Whether unread replies have reached their limit, so that no command runs and no forwarded reply is written. */

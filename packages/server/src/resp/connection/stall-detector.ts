@@ -3,6 +3,7 @@
  * reading, however slowly, is not affected.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
+import { type ClientSocket, queuedBytesOf } from '../../net/client-socket.ts';
 
 /** How long a client whose input buffer is full may go without reading a reply. */
 const STALL_MS = 30_000;
@@ -13,7 +14,12 @@ interface StallHost<C> {
   stalled(connection: C): void;
 }
 
-export class ClientReadStallDetector<C extends { readonly output: { readonly unsentBytes: number } }> {
+interface WatchedConnection {
+  readonly socket: ClientSocket;
+  readonly output: { readonly unsentBytes: number };
+}
+
+export class ClientReadStallDetector<C extends WatchedConnection> {
   readonly #host: StallHost<C>;
   readonly #connection: C;
   #timer: Timer | undefined;
@@ -25,10 +31,11 @@ export class ClientReadStallDetector<C extends { readonly output: { readonly uns
 
   begin(): void {
     if (this.#timer !== undefined) return;
-    const before = this.#connection.output.unsentBytes;
+    const { output, socket } = this.#connection;
+    const [unsentBytes, queuedBytes] = [output.unsentBytes, queuedBytesOf(socket)];
     this.#timer = this.#host.clock.setTimer(STALL_MS, () => {
       this.#timer = undefined;
-      if (this.#connection.output.unsentBytes < before) this.begin();
+      if (output.unsentBytes < unsentBytes || queuedBytesOf(socket) < queuedBytes) this.begin();
       else this.#host.stalled(this.#connection);
     });
   }
