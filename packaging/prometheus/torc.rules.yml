@@ -193,3 +193,15 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'the last backup of {{ $labels.job }} is more than 26 hours old'
+
+      - alert: TorcSaveFailed
+        expr: max by (instance) (torc_save_failed) == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the last SAVE or BGSAVE on {{ $labels.instance }} failed, so its backup may be stale'
+
+      - alert: TorcDataLost
+        expr: max by (instance) (torc_lost_partitions) > 0
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} has lost the only replica of some partitions'

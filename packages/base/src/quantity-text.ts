@@ -31,3 +31,8 @@ export function partitionsText(counts: { readonly partitions: number; readonly u
   const parts = ` (${(partitions - unsharded).toLocaleString('en')} sharded, ${unsharded} unsharded)`;
   return countWithNounText(partitions, 'partition') + (unsharded === 0 ? '' : parts);
 }
+
+/** Formats names as "a", "a and b", or "a, b and c". */
+export function listText(names: readonly string[]): string {
+  return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}

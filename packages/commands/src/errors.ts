@@ -77,7 +77,10 @@ const COMMAND_ADVICE: ReadonlyMap<string, string> = new Map(
   (
     [
       ['to copy a key, read it with DUMP and PTTL, then write it with RESTORE', 'restore-asking migrate'],
-      ['there is no append-only file to rewrite: compaction runs automatically', 'bgrewriteaof'],
+      [
+        'there is no append-only file to rewrite or to back up: compaction runs automatically, and torc backup create makes backups',
+        'bgrewriteaof',
+      ],
       [
         'Torc does not use Redis replication: it replicates between the nodes of a ring',
         'replicaof slaveof psync sync replconf failover',

@@ -6,7 +6,7 @@ import { RingApi } from '@torc/node/ring-api';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { ServerRingAccess } from './admin/server-ring-access.ts';
-import { savedCheckpoints } from './directory/saved-checkpoints.ts';
+import { DataDirectoryFiles } from './directory/data-directory-files.ts';
 import { RespServer } from './resp/resp-server.ts';
 
 const HOST = '127.0.0.1';
@@ -43,10 +43,7 @@ export function embeddedServer(node: TorcNode, clock: Clock, options: EmbeddedSe
     runId: randomBytes(20).toString('hex'),
     sync: 'always',
     debugAllowed: false,
-    saves:
-      directory === ''
-        ? { list: () => Promise.resolve([]), remove: () => Promise.resolve() }
-        : savedCheckpoints(directory),
+    files: directory === '' ? undefined : new DataDirectoryFiles(directory),
     random: Math.random,
     ...(member && { ringHost: { ring: new RingApi(member, clock), leaders: member.router, listed: [], placeOf } }),
   });

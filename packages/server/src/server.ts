@@ -38,7 +38,7 @@ import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
 import type { RedisEmulationOptions, RespServerOptions } from './resp/resp-server-options.ts';
-import { savedCheckpoints } from './directory/saved-checkpoints.ts';
+import { DataDirectoryFiles } from './directory/data-directory-files.ts';
 import { requireIntactDirectory, requireNonMemberDirectory } from './directory/directory-check.ts';
 import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
@@ -87,6 +87,8 @@ export interface ServeOptions
   readonly admit?: 'any' | 'added';
   /** The replication factor of the ring that a standalone node becomes. A member only compares it with its ring's. */
   readonly replicas?: ReplicationFactor | undefined;
+  /** The absolute paths at which Redis would keep its data, according to its directives. */
+  readonly redisPaths?: readonly string[];
   /** See `NodeStatus.machineId`. */
   readonly machineId?: string | undefined;
   /** Allows this member to run the autoscaler. */
@@ -457,6 +459,7 @@ export function toRespServerOptions(
   const { bind, advertise, connectionRate, tlsConnectionRate } = options;
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
   const throttle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
+  const saveThrottle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
   const clientLimit = runtime.clientLimit(maxConnections);
   return {
     host,
@@ -488,7 +491,8 @@ export function toRespServerOptions(
     sentinelReplicaRole: options.sentinelReplicaRole,
     zone: options.zone,
     scriptWorkers: new ScriptThreads(),
-    saves: savedCheckpoints(dataDirectory),
+    files: new DataDirectoryFiles(dataDirectory, options.redisPaths),
+    onSaveFailed: (reason) => saveThrottle.emit((untold) => runtime.log.emit('save-failed', { reason, untold })),
     random: () => randomInt(2 ** 47) / 2 ** 47,
     shutdown: runtime.requestShutdown,
     mayReply: runtime.holdsDirectory,

@@ -6,6 +6,8 @@ import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
 import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/membership/change-results';
 import type { RingStatus } from '@torc/node/status/ring-status';
 import type { SlowSyncs } from '@torc/storage/commit-log/recent-syncs';
+import type { SaveStatus } from './directory/checkpoint-saver.ts';
+import type { DiskSpace } from './directory/disk-space.ts';
 
 export type { MembershipChangeStatus, RefusedTopologyChange };
 export type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
@@ -52,6 +54,11 @@ export interface NodeStatus {
   readonly residentBytes: number;
   /** Disk space used by the data directory, including the log. Older releases omit it. */
   readonly diskBytes?: number;
+  /** Release 0.5 and earlier omit these three. */
+  readonly space?: DiskSpace;
+  readonly saves?: SaveStatus;
+  /** The values of the flags that should be equal on all members, by the name of the flag. Only in a ring. */
+  readonly flags?: Readonly<Record<string, string>>;
   /** The limit on a value or element. Older releases omit it. */
   readonly maxValueBytes?: number;
   readonly engine: EngineStatus;

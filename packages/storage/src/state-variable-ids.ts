@@ -49,3 +49,9 @@ export const STATE_MAXMEMORY_FLAG = 16;
 export const STATE_MAXMEMORY_POLICY_FLAG = 17;
 /** Which of these two flags were given (`docs/internals/formats/commit-log.md`). Release 0.3 did not record it. */
 export const STATE_MAXMEMORY_FLAGS_GIVEN = 18;
+/**
+ * When a member found that it had lost the only replica of some partitions, in ms since 1970, and their number. Both
+ * are 0 once the operator has accepted the loss.
+ */
+export const STATE_DATA_LOSS_MS = 19;
+export const STATE_DATA_LOSS_PARTITIONS = 20;

@@ -1,6 +1,15 @@
 /** A failed start prints its cause and remedy in one line, and leaves no files behind. */
 import assert from 'node:assert/strict';
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -34,6 +43,8 @@ test('each common file system error at startup is reported with a remedy', (cont
     assert.match(problem(code), remedy);
     assert.match(problem(code), new RegExp(`^the data directory ${folder} cannot be used: LOCK: ${code}`));
   }
+  mkdirSync(join(folder, 'checkpoints/save-1'), { recursive: true });
+  assert.match(problem('ENOSPC'), /the node does not need \S+checkpoints\/save-1/);
   const missing = join(folder, 'missing');
   assert.match(
     startErrorMessage(systemErrorToDiskError(systemError('EACCES'), missing), missing, 1),

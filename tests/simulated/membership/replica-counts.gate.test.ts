@@ -1,6 +1,7 @@
 /** The claims of "N, W and R" in `docs/using/consistency.md`, under the failures that tell the cases apart. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ringStatus } from '@torc/node/status/ring-status';
 import { SimRing } from '@torc/testkit/sim-ring';
 
 const FAILOVER_MS = 5000;
@@ -123,10 +124,20 @@ test('N = 1 keeps only hints while the replica is down, and loses its keys with 
   await ring.world.pass(FAILOVER_MS);
   assert.equal(await ask(ring, other, 'strict', 'MGET k {k}2'), 'old,hint');
 
+  assert.equal(ringStatus(ring.node(only)).dataLoss, undefined);
+
   await ring.stopNode(only);
   ring.sim(only).loseDisk();
   await ring.startNode(only);
   await ring.world.pass(2 * FAILOVER_MS);
   assert.equal(await ask(ring, other, 'strict', 'GET k'), 'null');
   assert.equal(await ask(ring, other, 'strict', 'INCR k'), '1');
+
+  // The loss is reported, across restarts, until the operator accepts it.
+  await ring.stopNode(only);
+  await ring.startNode(only);
+  const { dataLoss, members } = ringStatus(ring.node(only));
+  assert.equal(dataLoss?.partitions, members.find(({ node }) => node === only)?.seats);
+  assert.deepEqual(await ring.pipeline(only)('TORC.RECOVER ACCEPT-LOSS'), ['OK']);
+  assert.equal(ringStatus(ring.node(only)).dataLoss, undefined);
 });

@@ -78,7 +78,6 @@ class World {
       debugAllowed: false,
       random: () => 0.5,
       shutdown: () => {},
-      saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
     });
     if (node.member !== undefined) this.#enter(this.#server, node.member);
     this.#count(this.#server);

@@ -145,7 +145,6 @@ export class RespWorld {
       directory: 'nowhere',
       sync: 'always',
       debugAllowed: false,
-      saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
       random: () => commandRandom.fraction(),
       shutdown: () => undefined,
       scriptWorkers: new SimScriptWorkers(clock, this.random.fork('scripts')),

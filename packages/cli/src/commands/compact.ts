@@ -3,6 +3,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { formatHostPort } from '@torc/client/connection/redis-url';
+import { lastingSpaceNotes } from '@torc/server/health/disk-space-text';
 import { AskError } from '@torc/server/net/ask-server';
 import type { CompactionStatus } from '@torc/storage/background/manual-compaction';
 import { ErrorReply } from '@torc/wire/resp/reply';
@@ -15,13 +16,14 @@ import { countWithNounText, renderTable, sizeCell, sizeText } from '../table.ts'
 import { addExamples } from '../command-help.ts';
 
 const POLL_MS = 200;
+const FREE_SPACE_WAIT_MS = 10_000;
 
 /** The reply timeout is long because a node that is busy compacting may be slow to respond. */
 const REPLY_TIMEOUT_MS = 30_000;
 
 const ERRORS: Readonly<Partial<Record<CompactionStatus['state'], string>>> = {
   idle: 'the node restarted during the compaction: run torc compact again',
-  'no-space': 'the disk has too little free space to merge all tables: free some space or delete keys, then try again',
+  'no-space': 'the disk has too little free space to merge all tables: torc status shows what takes it up',
   damaged: 'a table is damaged, so only the other tables were compacted: see torc status',
   failed: 'a disk operation failed, or the node is stopping: see its log',
 };
@@ -29,6 +31,8 @@ const ERRORS: Readonly<Partial<Record<CompactionStatus['state'], string>>> = {
 interface CompactFlags extends NodeConnectionFlags {
   readonly node?: string;
   readonly wait: boolean;
+  readonly deleteCheckpoints: boolean;
+  readonly deleteSalvaged: boolean;
 }
 
 interface Target {
@@ -51,17 +55,20 @@ export function compactCommand(): Command {
       'Flush the commit log and merge all tables, on a standalone node or on every member of a ring. This frees the space of deleted, expired and overwritten values. Nodes keep serving requests.',
     )
     .option('--node <name>', 'compact only this member of the ring')
+    .option('--delete-checkpoints', 'first delete the checkpoint of SAVE or BGSAVE', false)
+    .option('--delete-salvaged', 'first delete the damaged files that --salvage kept', false)
     .option('--no-wait', 'exit as soon as the compaction has started')
     .option('--json', 'print the output as JSON', false);
   addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc compact', 'compact all members and show their sizes'],
+      ['torc compact --delete-checkpoints', 'also works on a full disk'],
       ['torc compact --node n2 --json', ''],
     ],
     notes: [
       'Nodes free the space of obsolete data automatically once it exceeds about a fifth of their tables. On a ring, deleted values are freed at once, but their tombstones are kept for --tombstone-grace.',
-      'Ctrl-C stops waiting, but the compaction continues. Files that belong to a checkpoint made by SAVE take up space until the checkpoint is deleted.',
+      'Ctrl-C stops waiting, but the compaction continues. A checkpoint keeps its files until it is deleted; torc status shows what takes up the disk.',
     ],
   });
   return command.action((flags: CompactFlags) => runAndPrintExpectedErrors(() => compact(flags)));
@@ -73,7 +80,7 @@ async function compact(flags: CompactFlags): Promise<number> {
   const line = createProgressLine();
   const results = await Promise.all(
     targets.map(async (target) => {
-      let result = await request(target, ['TORC.COMPACT']);
+      let result = await request(target, ['TORC.COMPACT'], deletionsOf(flags));
       while (flags.wait && result.state === 'running') {
         running.set(target.node, result.remainingBytes ?? 0);
         line.show(() => progressText([...running.values()]));
@@ -85,7 +92,7 @@ async function compact(flags: CompactFlags): Promise<number> {
     }),
   ).finally(() => line.end());
   if (flags.json) printJson({ nodes: results });
-  else process.stdout.write(resultText(results));
+  else process.stdout.write(resultText(results) + (await remainingSpaceText(targets, results)));
   return results.every(({ error }) => error === undefined) ? 0 : 1;
 }
 
@@ -113,15 +120,55 @@ async function targetsOf({ host, port, credentials, node: wanted }: CompactFlags
   });
 }
 
-async function request({ node, endpoint }: Target, words: readonly string[]): Promise<NodeResult> {
+function deletionsOf({ deleteCheckpoints, deleteSalvaged }: CompactFlags): string[] {
+  return [...(deleteCheckpoints ? ['DELETE-CHECKPOINTS'] : []), ...(deleteSalvaged ? ['DELETE-SALVAGED'] : [])];
+}
+
+/** Names the space that no compaction frees, because the sizes in the table do not include it. */
+async function remainingSpaceText(targets: readonly Target[], results: readonly NodeResult[]): Promise<string> {
+  const answers = await Promise.allSettled(
+    targets.map(async ({ node, endpoint }, at) =>
+      endpoint === undefined || results[at]?.state === 'unavailable'
+        ? []
+        : lastingSpaceNotes(node, await fetchNodeStatus(endpoint)),
+    ),
+  );
+  const notes = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+  return notes.map((note) => `note: ${note}\n`).join('');
+}
+
+async function request(
+  { node, endpoint }: Target,
+  words: readonly string[],
+  deletions: readonly string[] = [],
+): Promise<NodeResult> {
   if (endpoint === undefined) return { node, state: 'unavailable', error: 'the address of this member is not known' };
   try {
+    for (const option of deletions) await deleteFiles(endpoint, option);
+    if (deletions.length > 0) await waitForFreeSpace(endpoint);
     const { state, ...sizes } = await askCompaction(endpoint, words);
     const error = ERRORS[state];
     return { node, state: state === 'idle' ? 'interrupted' : state, ...sizes, ...(error !== undefined && { error }) };
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     return { node, state: 'unavailable', error: error.message };
+  }
+}
+
+async function deleteFiles(endpoint: NodeEndpoint, option: string): Promise<void> {
+  const reply = await sendCommandToNode(endpoint, ['TORC.COMPACT', option], REPLY_TIMEOUT_MS);
+  if (!(reply instanceof ErrorReply)) return;
+  const address = formatHostPort(endpoint.host, endpoint.port);
+  if (!reply.text.startsWith('ERR syntax error')) throw new AskError(`${address} replied: ${reply.text}`);
+  const files = option === 'DELETE-SALVAGED' ? 'salvaged-*' : 'checkpoints/save-*';
+  throw new AskError(`${address} runs an older release: delete ${files} in its data directory by hand`);
+}
+
+/** A node notices free space only at its next check, and flushes no new data until then. */
+async function waitForFreeSpace(endpoint: NodeEndpoint): Promise<void> {
+  for (let waitedMs = 0; waitedMs < FREE_SPACE_WAIT_MS; waitedMs += POLL_MS) {
+    if (!(await fetchNodeStatus(endpoint)).engine.isDiskFull) return;
+    await sleep(POLL_MS);
   }
 }
 

@@ -3,11 +3,13 @@
  * data.
  */
 import process from 'node:process';
-import { UNSHARDED_PLACEMENT_CLASS } from '@torc/server/status';
+import { type NodeStatus, UNSHARDED_PLACEMENT_CLASS } from '@torc/server/status';
 import { Command } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
+import { dataLossText } from '@torc/server/health/availability';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import {
+  acceptLossOfOnlyReplicas,
   recoverWithDataLoss,
   findPartitionsUnableToElectLeader,
   type RespCommandSender,
@@ -16,6 +18,7 @@ import {
 import { sendCommandToNode, fetchNodeStatus } from '../ask-node.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
+import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { addExamples } from '../command-help.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 
@@ -32,7 +35,7 @@ export function recoverCommand(): Command {
   const command = new Command('recover')
     .summary('recover partitions that lost most of their replicas')
     .description(
-      'List the partitions that cannot elect a leader because most of their replicas are lost, and the data that may be missing. Nothing is changed without --accept-loss. All members must be running.',
+      'List the partitions that cannot elect a leader because most of their replicas are lost, and the data that may be missing, as well as members that have lost the only replica of a partition. Nothing is changed without --accept-loss. All members must be running.',
     );
   addNodeConnectionOptions(command);
   command.option('--accept-loss', 'recover from the surviving replicas; this cannot be undone', false);
@@ -62,11 +65,29 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
     const [first, count] = placementClass === UNSHARDED_PLACEMENT_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
     return { placementClass, partition, slots: [first, first + count - 1], left, lost };
   });
-  if (!json) process.stdout.write(lossText(partitions));
+  const losses = await findLostOnlyReplicas(status, credentials);
+  if (!json) process.stdout.write(losses.map(({ text }) => `${text}.\n`).join(''));
+  if (!json && (losses.length === 0 || found.length > 0)) process.stdout.write(lossText(partitions));
+  if (isAccepted) for (const { node } of losses) await acceptLossOfOnlyReplicas(status, node, askMember);
   const stuck = (isAccepted ? await recoverWithDataLoss(status, found, askMember) : found).length;
-  if (json) printJson({ partitions, recovered: found.length - stuck, stuck });
-  else if (found.length > 0) process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
-  return stuck === 0 ? 0 : 1;
+  const lostOnlyReplicas = losses.map(({ node }) => node);
+  if (json) printJson({ partitions, recovered: found.length - stuck, stuck, lostOnlyReplicas });
+  else if (found.length > 0 || (losses.length > 0 && !isAccepted))
+    process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
+  else if (losses.length > 0) process.stdout.write('The loss is accepted, and torc status no longer reports it.\n');
+  return stuck === 0 && (isAccepted || losses.length === 0) ? 0 : 1;
+}
+
+async function findLostOnlyReplicas(
+  status: NodeStatus,
+  credentials: RecoverFlags['credentials'],
+): Promise<{ node: string; text: string }[]> {
+  const view = await fetchClusterView(status, credentials);
+  return [...(view?.answers ?? [])].flatMap(([node, answer]) => {
+    if (answer instanceof AskError) throw answer;
+    const text = dataLossText(node, answer);
+    return text === undefined ? [] : [{ node, text }];
+  });
 }
 
 function verdict(isAccepted: boolean, stuck: number): string {

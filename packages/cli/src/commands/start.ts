@@ -9,7 +9,12 @@ import { Command, type ParseOptionsResult } from 'commander';
 import { requireWritableLogFile, startInBackground, writePidFile } from '../daemon.ts';
 import { setExitCode } from '../exit.ts';
 import { watchRepeatedFlags } from '../flags/repeated-flags.ts';
-import { checkRedisDataFiles, persistenceWarnings, type RedisDataFiles } from '../redis-conf/data-files.ts';
+import {
+  checkRedisDataFiles,
+  persistenceWarnings,
+  type RedisDataFiles,
+  redisDataPaths,
+} from '../redis-conf/data-files.ts';
 import { withRedisDefaults } from '../redis-conf/defaults.ts';
 import { commonRedisOptions, splitRedisFlags, type SplitFlags } from '../redis-conf/flags.ts';
 import {
@@ -122,7 +127,7 @@ async function runStart(command: StartCommand, redisConf: string | undefined, fl
   if (plan.process.daemonizes) return setExitCode(await startInBackground([redisConf, flags.config]));
   // Setting the title overwrites the arguments that `ps` shows.
   if (command.redisFlags.secrets.length > 0) process.title = 'torc start';
-  await startWithWarnings(config, dataFiles);
+  await startWithWarnings(config, dataFiles, redisDataPaths(plan, redis.values, redisDirectory));
 }
 
 async function printCheck(
@@ -143,6 +148,7 @@ async function printCheck(
 function startWithWarnings(
   { plan, redis, warnings }: StartConfig,
   dataFiles: RedisDataFiles | undefined,
+  redisPaths: readonly string[],
 ): Promise<void> {
   const { options, forming } = plan.start;
   const { pidFile, logFile } = plan.process;
@@ -157,7 +163,7 @@ function startWithWarnings(
   if (dataFiles !== undefined) log.emit('redis-files-ignored', { files: dataFiles.files, command: dataFiles.command });
   if (dataFiles?.warning !== undefined) warn(dataFiles.warning);
   // Write the pid file only once the node listens, so that a failed start does not overwrite that of a running node.
-  return startNode(options, forming, () => {
+  return startNode({ ...options, redisPaths }, forming, () => {
     const warning = pidFile === undefined ? undefined : writePidFile(pidFile);
     if (warning !== undefined) warn(warning);
   });

@@ -11,6 +11,8 @@ import {
   STATE_SHARDING_LAYOUT_SWITCH_PROGRESS,
   STATE_HLC_STAMP_CEILING,
   STATE_STORE_ID,
+  STATE_DATA_LOSS_MS,
+  STATE_DATA_LOSS_PARTITIONS,
   STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS,
   STATE_LAST_BOOT_THAT_RECORDED_DB_USE,
   STATE_EXPIRY_CLOCK_MS,
@@ -30,6 +32,8 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_STORE_ID, 'store id for backups'],
   [STATE_LAST_BOOT_THAT_RECORDED_DB_USE, 'uses recorded up to boot'],
   [STATE_SHARDING_LAYOUT_SWITCH_PROGRESS, 'last switch of a layout'],
+  [STATE_DATA_LOSS_MS, 'loss of only replicas (ms)'],
+  [STATE_DATA_LOSS_PARTITIONS, 'partitions in that loss'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

@@ -7,6 +7,7 @@
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { REDIS_FILE_NAMES } from '@torc/server/directory/data-directory-files';
 import { isWildcardAddress } from '@torc/server/net/endpoint';
 import { fallbackOnSystemError } from '@torc/server/process/error-code';
 import type { ServeOptions } from '@torc/server/server';
@@ -14,8 +15,6 @@ import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/nam
 import { newestOf } from '../file-times.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import type { StartPlan } from '../settings/start-plan.ts';
-
-const DEFAULT_NAMES = { dbfilename: 'dump.rdb', appenddirname: 'appendonlydir', appendfilename: 'appendonly.aof' };
 
 export interface RedisDataFiles {
   /** The paths of the files, separated by commas. */
@@ -56,6 +55,16 @@ export function checkRedisDataFiles(
   ]);
 }
 
+/** Returns the paths from which a backup job for Redis would copy, whether or not they exist yet. */
+export function redisDataPaths(
+  plan: StartPlan,
+  values: ReadonlyMap<string, string>,
+  redisDirectory: string | undefined,
+): readonly string[] {
+  const directories = [plan.start.options.dataDirectory, ...(redisDirectory === undefined ? [] : [redisDirectory])];
+  return directories.flatMap((directory) => possibleFilesIn(directory, values)).map(({ path }) => path);
+}
+
 export function persistenceWarnings(plan: StartPlan, values: ReadonlyMap<string, string>): readonly string[] {
   const { dataDirectory } = plan.start.options;
   const warnings: string[] = [];
@@ -72,19 +81,23 @@ export function persistenceWarnings(plan: StartPlan, values: ReadonlyMap<string,
   return warnings;
 }
 
+function dataFilesIn(directory: string, values: ReadonlyMap<string, string>): readonly DataFile[] {
+  return possibleFilesIn(directory, values).filter(({ path }) => hasContent(path));
+}
+
 /**
- * Returns Redis's non-empty data files, under their configured and their default names. Redis loads the append-only
+ * Returns Redis's data files, under their configured and their default names. Redis loads the append-only
  * files with `appendonly yes`, and otherwise the snapshot. It never falls back from one kind to the other.
  */
-function dataFilesIn(directory: string, values: ReadonlyMap<string, string>): readonly DataFile[] {
-  const nameOf = (directive: keyof typeof DEFAULT_NAMES): string => values.get(directive) ?? DEFAULT_NAMES[directive];
+function possibleFilesIn(directory: string, values: ReadonlyMap<string, string>): readonly DataFile[] {
+  const nameOf = (directive: keyof typeof REDIS_FILE_NAMES): string =>
+    values.get(directive) ?? REDIS_FILE_NAMES[directive];
   const snapshots = [nameOf('dbfilename')];
   const logs = [nameOf('appenddirname'), nameOf('appendfilename')];
   const configured = isAppendOnly(values) ? logs : snapshots;
-  return [...new Set([...snapshots, ...logs, ...Object.values(DEFAULT_NAMES)])]
+  return [...new Set([...snapshots, ...logs, ...Object.values(REDIS_FILE_NAMES)])]
     .filter((name) => name !== '')
-    .map((name) => ({ path: resolve(directory, name), isConfigured: configured.includes(name) }))
-    .filter(({ path }) => hasContent(path));
+    .map((name) => ({ path: resolve(directory, name), isConfigured: configured.includes(name) }));
 }
 
 function isAppendOnly(values: ReadonlyMap<string, string>): boolean {

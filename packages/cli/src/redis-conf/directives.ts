@@ -215,7 +215,7 @@ const UNNECESSARY: readonly UnnecessaryRow[] = [
     shutdown-on-sigterm shutdown-timeout`,
   ),
   unnecessary(
-    'Torc writes no such file, and uses the name only to find data that still needs importing',
+    'Torc writes no such file, and uses the name only to find data that needs importing; `SAVE` and `BGSAVE` fail while the file exists',
     'dbfilename appendfilename appenddirname',
   ),
   unnecessary(

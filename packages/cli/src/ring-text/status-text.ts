@@ -4,6 +4,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { NodeStatus } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
 import { crossSlotSummaryOf, intentText } from '@torc/server/health/cross-slot-summary';
+import { diskSpaceWarnings, lastingSpaceNotes, spaceSummaryText } from '@torc/server/health/disk-space-text';
 import { failureDomainSummary, failureDomainWarnings } from '@torc/server/health/failure-domains';
 import { singleMachineNotes } from '@torc/server/health/shared-machines';
 import { waitingSummaryOf } from '@torc/server/health/waiting-summary';
@@ -50,8 +51,8 @@ export function statusText(view: ClusterView): string {
   });
   const problems = ringProblems(view);
   const warnings = [...ringWarnings(view), ...failureDomainWarnings(ring)];
-  const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${partitionsText(partitionCountsOf(ring))}, as reported by ${ring.node}\n${failureDomainSummary(ring)}\n\n`;
-  return `${head}${renderTable(rows)}\n${waitingLine(waitingSummaryOf(view.answers.values()))}${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${placementNotes(view)}${pendingLine(view)}${verdict(problems, warnings)}`;
+  const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${partitionsText(partitionCountsOf(ring))}, as reported by ${ring.node}\n${failureDomainSummary(ring)}\n${spaceLine(answers)}\n`;
+  return `${head}${renderTable(rows)}\n${spaceNotes(answers)}${waitingLine(waitingSummaryOf(view.answers.values()))}${crossSlotLines(view)}${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${placementNotes(view)}${pendingLine(view)}${verdict(problems, warnings)}`;
 }
 
 export function standaloneStatusText(status: NodeStatus): string {
@@ -61,7 +62,28 @@ export function standaloneStatusText(status: NodeStatus): string {
     `${countWithNounText(engine.keys, 'key')}, ${sizeText(diskBytes)} on disk, ${countWithNounText(engine.tables, 'table')}, ${countWithNounText(connections, 'connection')}`,
     ...(status.tls === undefined ? [] : [`certificate validity: ${certificateExpiryText(status)}`]),
   ];
-  return `${facts.join('\n')}\n${waitingLine(waitingSummaryOf([status]))}${verdict(standaloneProblems(status), standaloneWarnings(status))}`;
+  const [problems, warnings] = [standaloneProblems(status), standaloneWarnings(status)];
+  const answers = new Map([['the node', status]]);
+  return `${facts.join('\n')}\n${spaceLine(answers)}${spaceNotes(answers)}${waitingLine(waitingSummaryOf([status]))}${verdict(problems, warnings)}`;
+}
+
+function spaceLine(answers: ClusterView['answers']): string {
+  const summary = spaceSummaryText(
+    [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : (one.space ?? []))),
+  );
+  return summary === '' ? '' : `disk space${answers.size > 1 ? ' of all members' : ''}: ${summary}\n`;
+}
+
+/** Omits the nodes whose disks are full or nearly so, because a problem or warning has the same advice. */
+function spaceNotes(answers: ClusterView['answers']): string {
+  return [...answers]
+    .flatMap(([node, one]) =>
+      one instanceof AskError || one.engine.isDiskFull || diskSpaceWarnings(node, one).length > 0
+        ? []
+        : lastingSpaceNotes(node, one),
+    )
+    .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
+    .join('');
 }
 
 function lagText(node: string, view: ClusterView): string | undefined {

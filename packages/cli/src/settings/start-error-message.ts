@@ -13,10 +13,13 @@ import { UnsafeBindError } from '@torc/server/secure-bind';
 import { HttpPortError } from '@torc/server/http/http-port-error';
 import { UnixSocketError } from '@torc/server/net/unix-socket';
 import { JoinRefusal } from '@torc/server/join/join-answer';
+import { SAVED_CHECKPOINT_NAME_PATTERN } from '@torc/server/directory/checkpoint-saver';
+import { SALVAGED_NAME } from '@torc/server/directory/data-directory-files';
 import { STATE_FILES } from '@torc/server/directory/state-files';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peer-network';
+import { CHECKPOINTS_DIRECTORY } from '@torc/storage/maintenance/checkpoint';
 
 const SELF_EXPLANATORY_ERRORS = [
   UnsafeBindError,
@@ -79,9 +82,23 @@ function diskRemedy(error: DiskError, directory: string): string | undefined {
   if (code === 'ENOTDIR' || code === 'EEXIST')
     return 'part of the path is a file, not a directory: choose another --data';
   if (code === 'EMFILE' || code === 'ENFILE') return MORE_FILES;
-  if (error.code === 'full') return 'the disk is full: free some space, then start again';
+  if (error.code === 'full')
+    return `the disk is full: free some space${deletableFilesText(directory)}, then start again`;
   if (code === 'EIO') return 'check the disk and the kernel log before you start again';
   return undefined;
+}
+
+/** `torc compact` needs a running node, so this names the files that may be deleted by hand. */
+function deletableFilesText(directory: string): string {
+  const matching = (folder: string, pattern: RegExp): string[] =>
+    fallbackOnSystemError([], () => readdirSync(folder))
+      .filter((name) => pattern.test(name))
+      .map((name) => join(folder, name));
+  const paths = [
+    ...matching(join(directory, CHECKPOINTS_DIRECTORY), SAVED_CHECKPOINT_NAME_PATTERN),
+    ...matching(directory, SALVAGED_NAME),
+  ];
+  return paths.length === 0 ? '' : ` (the node does not need ${paths.join(', ')})`;
 }
 
 function ownerRemedy(directory: string): string {

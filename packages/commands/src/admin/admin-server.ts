@@ -44,8 +44,8 @@ export interface AdminCommandServices
   readonly saves: SaveCommandCheckpointer;
   /** The days left until the node's certificates expire, or `undefined` if the node has no certificate. */
   certificateDays(): CertificateDaysLeft | undefined;
-  /** Disk space used by the data directory. */
-  diskBytes(): number;
+  /** Deletes the damaged files that `--salvage` has kept. */
+  deleteSalvagedFiles(): Promise<void>;
   /** Called with the name that a client gives to its library or its connection. */
   onClientNamed(name: string): void;
   /** Requests a clean shutdown, like a termination signal. */
@@ -148,10 +148,17 @@ export interface SaveCommandCheckpointer {
   /** Records written since the last successful save began, or since the process started. */
   readonly changesSinceLast: number;
   readonly lastSucceeded: boolean;
-  /** Resolves when the checkpoint is durable. Must not be called while a save is running. */
+  /**
+   * Returns the error reply if a save must not start, because one is running or because it would mislead a backup job.
+   * The latter counts as a failed save.
+   */
+  admit(): string | undefined;
+  /** Resolves when the checkpoint is durable. Call `admit` first. */
   save(): Promise<void>;
   /** Like `save`, but a failure shows only in `lastSucceeded`. */
   saveInBackground(): void;
+  /** Deletes the checkpoints of earlier saves. */
+  deleteAll(): Promise<void>;
 }
 
 /** Whole days left. Negative after expiry. */

@@ -39,6 +39,8 @@ const FORMAT_NUMBER = 1;
 export const DEFAULT_REPLICATION_FACTOR: number = DEFAULT_REPLICAS.replicaCount;
 /** The rack of a member that was given none. */
 export const DEFAULT_RACK = 'rack1';
+/** The data centre of a member that was given none. */
+export const DEFAULT_DC = 'dc1';
 /** A line in the log of a new ring's automatic rebalance. It is stored, and identifies that change. */
 export const NEW_RING_NOTE = 'started automatically, to group the replicas of the new ring';
 

@@ -23,6 +23,7 @@ import type { ReplicaStateChangeRequester } from './replica-state-change-request
 import type { PeerBootIds } from './peer-boot-ids.ts';
 import type { OwnBootHistory } from './own-boot-history.ts';
 import { isSameBoot } from './boot-list.ts';
+import { recordDataLoss } from './data-loss.ts';
 
 /** Interval between checks for peers that have not accepted this node's current boot yet. */
 const CHECK_INTERVAL_MS = 250;
@@ -228,7 +229,7 @@ export class StaleDiskCheck {
    * repeated after a crash.
    */
   async #recoverFromLoss(): Promise<void> {
-    const { ring, requests, recoveryStatus, ownBoots, marker } = this.#deps;
+    const { node, ring, requests, recoveryStatus, ownBoots, marker } = this.#deps;
     // Wait until this node has the newest topology that any peer has reported. The request to rebuild this node's
     // replicas must be based on that topology.
     if (ring.epoch < this.#epoch) return;
@@ -236,6 +237,7 @@ export class StaleDiskCheck {
     this.#isLossRecorded ||= await requests.make('rebuilding', []);
     if (!this.#isLossRecorded || this.#isClosed || !this.#deps.skipLostStamps() || !this.#deps.markReplicasEmpty())
       return;
+    if (!recordDataLoss(node.engine, ring.topology, ring.actor, node.wallMs())) return;
     for (const start of forgotten) await ownBoots.add(start);
     // Repeat the startup handshake with all peers. During the recovery above, a peer may have reported one more boot of
     // this node that is not recorded on this disk. The new handshake makes the peer report that boot again.

@@ -8,11 +8,13 @@ import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { ContendedKey } from '../contention/lock-contention.ts';
 import type { RingMember } from '../member.ts';
+import { type DataLoss, dataLossOf } from '../membership/data-loss.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
 import { contendedKeysOf, type CrossSlotStatus, crossSlotStatus, hasCrossSlotActivity } from './cross-slot-status.ts';
 import { type ShardingLayoutStatus, shardingLayoutStatus } from './database-status.ts';
 import { type FailureDomainReport, failureDomainReport } from './failure-domain-status.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
+import { type UnmetLevel, unmetLevels } from './level-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 
 export interface MemberStatus {
@@ -115,6 +117,10 @@ export interface RingStatus {
   readonly crossSlot?: CrossSlotStatus;
   /** At most one for each sharded database. Absent if there are none. */
   readonly contendedKeys?: readonly ContendedKey[];
+  /** Absent in replies from release 0.5 and earlier. */
+  readonly unmetLevels?: readonly UnmetLevel[];
+  /** Present from the loss of a partition's only replica until the operator accepts it. */
+  readonly dataLoss?: DataLoss;
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -127,6 +133,7 @@ export function ringStatus(member: RingMember): RingStatus {
   };
   const crossSlot = crossSlotStatus(member);
   const contendedKeys = contendedKeysOf(member);
+  const dataLoss = dataLossOf(member.node.engine);
   return {
     clusterId,
     epoch,
@@ -149,6 +156,8 @@ export function ringStatus(member: RingMember): RingStatus {
     databases: shardingLayoutStatus(member),
     ...(hasCrossSlotActivity(crossSlot) && { crossSlot }),
     ...(contendedKeys.length > 0 && { contendedKeys }),
+    unmetLevels: unmetLevels(member),
+    ...(dataLoss && { dataLoss }),
   };
 }
 

@@ -12,6 +12,7 @@ import type { LegacyBackups } from '../backup/legacy-backups.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
+import type { DiskSpaceMeter } from '../directory/disk-space-meter.ts';
 import type { MembershipChangeHandler } from '../join/membership-change-handler.ts';
 import type { ServerRingAccess } from './server-ring-access.ts';
 
@@ -27,6 +28,7 @@ export interface ServerInfo extends AdminCommandServices {
   readonly sentinelPortTable: CommandTable;
   readonly access: ClientAuthenticator<Users>;
   readonly saves: CheckpointSaver;
+  readonly diskSpace: DiskSpaceMeter;
   readonly backups: {
     readonly snapshots: OpenSnapshots;
     readonly builds: CollectionsBeingRestored;

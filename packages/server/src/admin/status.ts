@@ -1,14 +1,18 @@
 /** TORC.STATUS: this node's state and its view of the ring, as JSON. Used by `torc status` and `torc ring`. */
 import type { MemberAddress } from '@torc/base/address';
+import type { Level } from '@torc/base/consistency-level';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
 import type { TorcNode } from '@torc/node/node';
+import { totalBytesOf } from '../directory/disk-space.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ServerCommandTableRow, ServerInfo } from './server-info.ts';
 
 /** Incremented when a field changes its meaning. */
 const STATUS_VERSION = 1;
+
+const COUNT_NAMES = ['one', 'two', 'three'];
 
 export const torcStatusCommand: ServerCommandTableRow = {
   name: 'torc.status',
@@ -24,14 +28,14 @@ export const torcStatusCommand: ServerCommandTableRow = {
   },
 };
 
-export type MemoryAndDiskUsage = Required<Pick<NodeStatus, 'residentBytes' | 'diskBytes'>>;
+type MemoryAndDiskUsage = Required<Pick<NodeStatus, 'residentBytes' | 'space'>>;
 
 /** Measuring `sizes` examines every file, so frequent callers pass recent ones. */
 export function nodeStatusOf(
   node: TorcNode,
   info: ServerInfo,
   host: AdminRingAccess | undefined,
-  sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
+  sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), space: info.diskSpace.measure() },
 ): NodeStatus {
   const { engine } = node.figures();
   const tls = info.certificateDays();
@@ -44,6 +48,8 @@ export function nodeStatusOf(
     uptimeSeconds: Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000)),
     connections: info.connections(),
     ...sizes,
+    diskBytes: totalBytesOf(sizes.space),
+    saves: info.saves.status(),
     maxValueBytes: node.limits.valueBytes,
     engine: {
       keys: node.keyCount,
@@ -75,7 +81,18 @@ export function nodeStatusOf(
     }
   }
   const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
-  return { ...status, places, ring, ...(changes.length > 0 && { changes }) };
+  return { ...status, flags: sharedFlagsOf(node, info), places, ring, ...(changes.length > 0 && { changes }) };
+}
+
+function sharedFlagsOf({ levels, limits, member }: TorcNode, info: ServerInfo): Record<string, string> {
+  const nameOf = (level: Level): string => (typeof level === 'number' && COUNT_NAMES[level - 1]) || String(level);
+  return {
+    'read-level': nameOf(levels.ofNode.read),
+    'write-level': nameOf(levels.ofNode.write),
+    'without-majority': member?.router.withoutMajority ?? 'serve',
+    'sync-every': info.sync === 'always' ? '0' : 'above 0',
+    'max-value-bytes': String(limits.valueBytes),
+  };
 }
 
 function withVisiblePrefixes(status: NodeStatus, isVisible: (db: number) => boolean): NodeStatus {

@@ -1,30 +1,12 @@
-/** Lists, removes and checks the checkpoints in the data directory. */
-import { readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { DiskError } from '@torc/base/errors';
+/** Detects a checkpoint that was restored to the wrong place. */
 import { MembershipError } from '@torc/node/membership/enrol';
-import { CHECKPOINTS_DIRECTORY, isCheckpoint } from '@torc/storage/maintenance/checkpoint';
+import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { LogFilePorts } from '@torc/storage/commit-log/log-file';
 import { manifestNumbers } from '@torc/storage/commit-log/names';
-import { errorCodeOf } from '../process/error-code.ts';
-import { type CheckpointStorage, SAVED_CHECKPOINT_NAME_PATTERN } from './checkpoint-saver.ts';
-
-export function savedCheckpoints(dataDirectory: string): Pick<CheckpointStorage, 'list' | 'remove'> {
-  const folder = join(dataDirectory, CHECKPOINTS_DIRECTORY);
-  return {
-    list: () =>
-      readdir(folder).catch((error: unknown) => (errorCodeOf(error) === 'ENOENT' ? [] : refuse(folder, error))),
-    remove: (name) =>
-      rm(join(folder, name), { recursive: true, force: true }).catch((error: unknown) => refuse(folder, error)),
-  };
-}
-
-function refuse(folder: string, error: unknown): never {
-  throw new DiskError('io', folder, (error as Error).message);
-}
+import { SAVED_CHECKPOINT_NAME_PATTERN } from './checkpoint-saver.ts';
 
 /**
- * Detects a backup that was copied to the wrong place. If the directory `backup` already exists, `cp -R save-N backup`
+ * If the directory `backup` already exists, `cp -R save-N backup`
  * creates `backup/save-N`. A node started on `backup` would then silently use older data, or none.
  *
  * Throws a `MembershipError` if the data directory contains such a nested backup, and no node has run in the directory

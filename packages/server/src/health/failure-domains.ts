@@ -1,7 +1,11 @@
 /** Describes data centres and zones to operators: those that are down, and those that the ring depends on. */
-import { countWithNounText } from '@torc/base/quantity-text';
+import { groupBy } from '@torc/base/group-by';
+import { countWithNounText, listText } from '@torc/base/quantity-text';
+import { DEFAULT_DC, DEFAULT_RACK } from '@torc/node/membership/first-topology';
 import type { FailureDomainReport, FailureDomainStatus } from '@torc/node/status/failure-domain-status';
 import type { ReportedRingStatus } from './cluster-view.ts';
+
+type Members = ReportedRingStatus['members'];
 
 export interface DomainOutage {
   /** For example `data centre east` or `zone a`. */
@@ -38,6 +42,7 @@ export function failureDomainWarnings({ failureDomains: report, members }: Repor
   const evacuated = new Set(members.filter(({ dcState }) => dcState === 'evacuated').map(({ dc }) => dc));
   const unfinished = report.domains.filter((domain) => isDc(domain) && evacuated.has(domain.dc) && domain.replicas > 0);
   return [
+    ...missingLabelWarnings(members),
     ...unfinished.map(
       ({ dc, replicas }) =>
         `data centre ${dc} is evacuated, but still holds ${countWithNounText(replicas, 'replica')}: keep its nodes running, and run torc rebalance unless torc moves shows a change in progress`,
@@ -56,12 +61,52 @@ export function majorityRiskWarnings(report: FailureDomainReport): string[] {
 }
 
 /** For example `replication factor 3, 2 zones, 1 data centre`. */
-export function failureDomainSummary({ failureDomains, members }: ReportedRingStatus): string {
+export function failureDomainSummary({ failureDomains, members, classes }: ReportedRingStatus): string {
+  const count = (unlabelled: Members, noun: string, nameOf: (member: Members[number]) => string): string[] => [
+    countWithNounText(new Set(members.filter((one) => !unlabelled.includes(one)).map(nameOf)).size, noun),
+    ...(unlabelled.length === 0 ? [] : [`${countWithNounText(unlabelled.length, 'member')} without a ${noun}`]),
+  ];
+  const { copies = 0, seats = [] } = classes[0] ?? {};
+  const placed = seats.reduce((most, { length }) => Math.max(most, length), 0);
+  const shortage = placed < copies ? ` (only ${countWithNounText(placed, 'replica')} placed)` : '';
   return [
-    ...(failureDomains === undefined ? [] : [`replication factor ${failureDomains.factor}`]),
-    countWithNounText(new Set(members.map(({ dc, rack }) => `${dc}/${rack}`)).size, 'zone'),
-    countWithNounText(new Set(members.map(({ dc }) => dc)).size, 'data centre'),
+    ...(failureDomains === undefined ? [] : [`replication factor ${failureDomains.factor}${shortage}`]),
+    ...count(membersWithoutZone(members), 'zone', ({ dc, rack }) => `${dc}/${rack}`),
+    ...count(membersWithoutDc(members), 'data centre', ({ dc }) => dc),
   ].join(', ');
+}
+
+function missingLabelWarnings(members: Members): string[] {
+  const warning = (unlabelled: Members, noun: string, name: string, remedy: string): string[] => {
+    if (unlabelled.length === 0) return [];
+    const subject = `${listText(unlabelled.map(({ node }) => node))} ${unlabelled.length === 1 ? 'has' : 'have'}`;
+    return [
+      `${subject} no ${noun}, unlike other members, so the ring assumes a separate one, ${name}, and a real ${noun} may hold more replicas of a key than it seems: ${remedy}`,
+    ];
+  };
+  return [
+    ...warning(membersWithoutDc(members), 'data centre', DEFAULT_DC, 'use torc replace with a node that has --dc'),
+    ...warning(membersWithoutZone(members), 'zone', DEFAULT_RACK, 'restart each such member with --zone'),
+  ];
+}
+
+/**
+ * The topology does not record whether a label was given. The default counts as missing if there are other labels, and
+ * none of them continues its numbering, as `rack2` does.
+ */
+function membersWithDefaultLabel(members: Members, label: 'dc' | 'rack', byDefault: string): Members {
+  const others = members.map((member) => member[label]).filter((name) => name !== byDefault);
+  const isChosen = others.length === 0 || others.some((name) => name.replace(/\d+$/, '1') === byDefault);
+  return isChosen ? [] : members.filter((member) => member[label] === byDefault);
+}
+
+function membersWithoutDc(members: Members): Members {
+  return membersWithDefaultLabel(members, 'dc', DEFAULT_DC);
+}
+
+function membersWithoutZone(members: Members): Members {
+  const byDc = groupBy(members, ({ dc }) => dc);
+  return [...byDc.values()].flatMap((inDc) => membersWithDefaultLabel(inDc, 'rack', DEFAULT_RACK));
 }
 
 function outageRemedy(domain: FailureDomainStatus, { partitionsWithoutMajority }: FailureDomainReport): string {

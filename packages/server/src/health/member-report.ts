@@ -7,8 +7,9 @@ import type { UnknownCommand } from '@torc/commands/admin/info/unknown-commands'
 import type { EvictionStatus } from '@torc/node/eviction/budget';
 import type { BudgetReport } from '@torc/node/eviction/budget-report';
 import type { ServerInfo } from '../admin/server-info.ts';
-import { type MemoryAndDiskUsage, nodeStatusOf } from '../admin/status.ts';
+import { nodeStatusOf } from '../admin/status.ts';
 import { scalingDecisionText } from '../autoscale/decision-text.ts';
+import { totalBytesOf } from '../directory/disk-space.ts';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 import type { NodeStatus } from '../status.ts';
 import type { NodeStatusWithClockOffset } from './cluster-view.ts';
@@ -17,9 +18,6 @@ const HOT_KEYS = 32;
 const SLOW_COMMANDS = 8;
 const SLOW_ARGS = 8;
 const DECISIONS = 6;
-
-/** Measuring the data directory examines every file, so the result is reused for this long. */
-const DISK_MAX_AGE_MS = 10_000;
 
 /**
  * The form of error codes that are reported by name. The first word of a script's error can be anything, including
@@ -82,8 +80,7 @@ export interface MemberHealthReportDetails {
 
 export class MemberHealthReporter {
   readonly #info: ServerInfo;
-  #sizes: MemoryAndDiskUsage = { diskBytes: 0, residentBytes: 0 };
-  #diskMeasuredMs = Number.NEGATIVE_INFINITY;
+  #residentBytes = 0;
 
   constructor(info: ServerInfo) {
     this.#info = info;
@@ -92,7 +89,8 @@ export class MemberHealthReporter {
   report(isDetailed: boolean): MemberHealthReport {
     const info = this.#info;
     const nowMs = info.clock.monotonicMs();
-    this.#measureSizes(nowMs);
+    // The figure comes from a file. A lack of descriptors must not stop the node.
+    this.#residentBytes = fallbackOnSystemError(this.#residentBytes, () => info.residentBytes());
     const { user, system } = info.cpuSeconds();
     const eviction = info.node.evictor.status();
     const errorCodes = errorCountsOf(info.stats);
@@ -103,7 +101,8 @@ export class MemberHealthReporter {
       errors: errorCodes.reduce((sum, { count }) => sum + count, 0),
       cpuMs: 1000 * (user + system),
       p99Ms: info.stats.sampler.meter.p99Ms(nowMs),
-      ...this.#sizes,
+      diskBytes: totalBytesOf(info.diskSpace.recent()),
+      residentBytes: this.#residentBytes,
       hits: info.stats.keyspaceHits,
       misses: info.stats.keyspaceMisses,
       evictedKeys: eviction.evictedKeys,
@@ -113,21 +112,14 @@ export class MemberHealthReporter {
     };
   }
 
-  #measureSizes(nowMs: number): void {
-    const isDue = nowMs - this.#diskMeasuredMs >= DISK_MAX_AGE_MS;
-    if (isDue) this.#diskMeasuredMs = nowMs;
-    // Both figures come from files. A lack of descriptors, or a folder deleted meanwhile, must not stop the node.
-    this.#sizes = fallbackOnSystemError(this.#sizes, () => ({
-      diskBytes: isDue ? this.#info.diskBytes() : this.#sizes.diskBytes,
-      residentBytes: this.#info.residentBytes(),
-    }));
-  }
-
   #details(nowMs: number): MemberHealthReportDetails {
     const { node, ringHost, stats } = this.#info;
     const decisions = ringHost?.autoscaler?.status.decisions.slice(-DECISIONS);
     return {
-      status: nodeStatusOf(node, this.#info, ringHost, this.#sizes),
+      status: nodeStatusOf(node, this.#info, ringHost, {
+        residentBytes: this.#residentBytes,
+        space: this.#info.diskSpace.recent(),
+      }),
       freeDiskBytes: node.freeDiskBytes() ?? null,
       budgets: node.evictor.budgetReport(),
       unknownCommands: stats.unknownCommands.entries,

@@ -2,20 +2,25 @@
 import { countWithNounText, durationText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
+import { dataLossProblems, unmetLevelProblems, unreadablePartitionProblems } from './availability.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
 import { contentionWarnings, type PrefixFilter } from './contended-keys.ts';
 import { inDoubtProblems } from './cross-slot-summary.ts';
 import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
+import { differingFlagWarnings } from './differing-flags.ts';
+import { diskSpaceWarnings, fullDiskRemedy } from './disk-space-text.ts';
 import { domainOutages, domainOutageText } from './failure-domains.ts';
+import { saveProblems, saveWarnings } from './save-findings.ts';
 import { sharedMachineWarnings } from './shared-machines.ts';
 
 const STUCK_SYNC_MS = 5000;
 const SLOW_DISK_REMEDY = 'look for other users of the disk with iostat -x 1, or use a faster one';
 
 /** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
-export function ringProblems({ ring, answers }: ClusterView): string[] {
+export function ringProblems(view: ClusterView): string[] {
+  const { ring, answers } = view;
   const outages = domainOutages(ring.failureDomains, (node) => answers.get(node) instanceof AskError);
   const problems = outages.map(domainOutageText);
   const others = ring.members.filter(({ node }) => !outages.some(({ members }) => members.includes(node)));
@@ -40,8 +45,7 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
       problems.push(`${node} may be missing acknowledged writes: it will vote again once its replicas are rebuilt`);
     if (fillingSeats > 0)
       problems.push(`${node} is rebuilding ${fillingSeats} replicas: wait until it has copied them from their leaders`);
-    if (answer.engine.isDiskFull)
-      problems.push(`${node} has a full disk: free some space; reads and deletes still work`);
+    if (answer.engine.isDiskFull) problems.push(`${node} has a full disk: ${fullDiskRemedy(answer)}`);
     if (answer.engine.damagedRanges > 0)
       problems.push(
         `${node} has damaged key ranges, which are rebuilt from other replicas: if this persists, stop it and run torc fsck`,
@@ -55,6 +59,8 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
       ...syncProblems(node, answer),
       ...databaseSizeProblems(node, answer),
       ...inDoubtProblems(node, answer),
+      ...dataLossProblems(node, answer),
+      ...saveProblems(node, answer),
     );
     problems.push(
       ...clockSetBackProblem(node, answer),
@@ -64,6 +70,8 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
   return [
     ...problems,
     ...others.flatMap(downMemberProblem),
+    ...unreadablePartitionProblems(view),
+    ...unmetLevelProblems(view),
     ...shardingLayoutChangeProblems(ring.databases?.closed ?? []),
   ];
 }
@@ -71,19 +79,21 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
 export function standaloneProblems(status: NodeStatus): string[] {
   const { engine } = status;
   return [
-    ...(engine.isDiskFull ? ['the disk is full: free some space; reads and deletes still work'] : []),
+    ...(engine.isDiskFull ? [`the disk is full: ${fullDiskRemedy(status)}`] : []),
     ...(engine.damagedRanges > 0 ? ['some key ranges are damaged: stop the node and run torc fsck'] : []),
     ...syncProblems('the node', status),
     ...clockSetBackProblem('the node', status),
     ...certificateProblems('the node', status),
+    ...saveProblems('the node', status),
   ];
 }
 
 /** Like `ringProblems`, for findings that do not change the exit code of `torc status`, on which scripts wait. */
 export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = () => true): string[] {
-  const slow = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : syncWarnings(node, one)));
+  const own = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : nodeWarnings(node, one)));
   return [
-    ...slow,
+    ...own,
+    ...differingFlagWarnings(view),
     ...crossSlotWarnings(view),
     ...contentionWarnings(view.answers.values(), showsPrefixes),
     ...sharedMachineWarnings(view),
@@ -91,7 +101,11 @@ export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = ()
 }
 
 export function standaloneWarnings(status: NodeStatus): string[] {
-  return syncWarnings('the node', status);
+  return nodeWarnings('the node', status);
+}
+
+function nodeWarnings(node: string, status: NodeStatus): string[] {
+  return [...syncWarnings(node, status), ...diskSpaceWarnings(node, status), ...saveWarnings(node, status)];
 }
 
 function syncProblems(node: string, { engine: { pendingSyncMs = 0, slowSyncs } }: NodeStatus): string[] {

@@ -2,6 +2,7 @@
  * Finds members that run on one machine under different host labels. The placement takes them for separate hosts, so
  * it can put several replicas of a key on that machine. Members that report no machine id are ignored.
  */
+import { listText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
 
@@ -39,5 +40,5 @@ function haveDifferentLabels(members: Members): boolean {
 
 function findingText(members: Members): string {
   const names = members.map(({ node }) => node).sort();
-  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)} run on one machine but have different host labels, so its failure can lose several replicas of a key`;
+  return `${listText(names)} run on one machine but have different host labels, so its failure can lose several replicas of a key`;
 }

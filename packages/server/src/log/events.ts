@@ -145,6 +145,11 @@ export const EVENTS = {
     text: 'found data files of Redis, which the node does not load: import them once, then move them away',
     fields: { files: 'paths of the files', command: 'the torc import command that loads them' },
   },
+  'save-failed': {
+    level: 'error',
+    text: 'SAVE or BGSAVE failed: a backup that relies on it is outdated',
+    fields: { reason: 'cause of the failure', untold: 'repeats suppressed since this event was last logged' },
+  },
   'peer-auth-optional': {
     level: 'warn',
     text: 'accepting peers without credentials: remove --peer-auth optional once every member has credentials',

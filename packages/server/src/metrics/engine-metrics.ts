@@ -1,4 +1,5 @@
 /** Storage engine metrics: data size, write volume, backlog and faults. */
+import { dataLossOf } from '@torc/node/membership/data-loss';
 import { type Metric, defineMetrics, type Sample } from './metric.ts';
 
 /**
@@ -52,6 +53,23 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
   torc_disk_full: {
     help: '1 while the disk is full. Writes fail with DISKFULL until space is freed; reads and deletes still work. On a nearly full disk the value can change every few seconds.',
     read: ({ engine }) => Number(engine.diskFull),
+  },
+  torc_disk_used_bytes: {
+    help: 'Disk space of the data directory, by kind: data, log, reserve, garbage, tombstones, hints, checkpoints, snapshots, temporary, salvaged, redis or foreign. It is measured at most every ten seconds.',
+    labels: ['kind'],
+    read: ({ info }) => Object.entries(info.diskSpace.recent().bytes).map(([kind, bytes]) => [{ kind }, bytes]),
+  },
+  torc_disk_free_bytes: {
+    help: 'Free space on the file system of the data directory.',
+    read: ({ info }) => info.diskSpace.recent().freeBytes ?? 0,
+  },
+  torc_save_failed: {
+    help: '1 if the last SAVE or BGSAVE failed, or was refused because a backup job could copy a stale file of Redis.',
+    read: ({ info }) => Number(!info.saves.lastSucceeded),
+  },
+  torc_lost_partitions: {
+    help: 'Partitions whose only replica was on a disk that this member has lost. torc recover --accept-loss resets it.',
+    read: ({ info }) => dataLossOf(info.node.engine)?.partitions ?? 0,
   },
   torc_damaged_ranges: {
     help: 'Damaged key ranges found in tables by compaction or scrubbing. Commands on these keys fail with DAMAGED. In a ring, the keys are restored from other replicas.',

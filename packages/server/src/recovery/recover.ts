@@ -75,6 +75,15 @@ export async function recoverWithDataLoss(
   return stuck;
 }
 
+/** Makes a member stop reporting that it has lost the only replica of some partitions. */
+export async function acceptLossOfOnlyReplicas(
+  status: NodeStatus,
+  node: string,
+  ask: RespCommandSender,
+): Promise<void> {
+  await askMember(status, ask, node, ['ACCEPT-LOSS']);
+}
+
 function nameOf({ placementClass, partition }: StuckPartition): string {
   return `${partition} ${placementClass}`;
 }

@@ -7,6 +7,7 @@ import { ScanCursors } from '@torc/commands/keys/scan-cursors';
 import { ScriptingState } from '@torc/commands/scripting/scripts';
 import { Tracker } from '@torc/commands/tracking/tracker';
 import type { TorcNode } from '@torc/node/node';
+import { FULL_DISK_MESSAGE } from '@torc/storage/maintenance/full-disk';
 import { Users } from '../acl/users.ts';
 import { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import { ClientPause } from '@torc/commands/admin/clients/client-pause';
@@ -18,7 +19,8 @@ import { type MonitorOutput, Monitors } from '@torc/commands/admin/monitor/monit
 import { SentinelEventPublisher } from '@torc/commands/admin/sentinel/sentinel-event-publisher';
 import { ACL_COMMAND_CATALOG, COMMANDS, SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
 import { initialServerCounters, type ServerInfo } from '../admin/server-info.ts';
-import { diskUsageBytes } from '../directory/disk-usage.ts';
+import { DiskSpaceMeter } from '../directory/disk-space-meter.ts';
+import { fullDiskAdvice } from '../health/disk-space-text.ts';
 import { LegacyBackups } from '../backup/legacy-backups.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
@@ -55,7 +57,7 @@ export function createServerInfo(
     ...observers(options, () => info),
     ...modesOf(options, () => info),
     scripts: options.scripts ?? scriptsOf(node, clock, options),
-    diskBytes: () => diskUsageBytes(options.directory),
+    ...diskOf(node, clock, options),
     startedWallMs: node.wallMs(),
     localEndpointOf: (id) => localEndpointOf(connections.get(id)?.socket, info),
     tlsPort: undefined,
@@ -74,7 +76,6 @@ export function createServerInfo(
       isMonitor: (session) => info.monitors.has(session),
     }),
     tracker: new Tracker(node, clock, (id) => connections.get(id)),
-    saves: savesOf(node, options),
     backups: backupsOf(node, clock),
     scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
     random: () => options.random(),
@@ -222,14 +223,30 @@ function scriptsOf(
   return new ScriptingState({ clock, keyLocks, libraries, catalog: () => ACL_COMMAND_CATALOG, workers: scriptWorkers });
 }
 
-function savesOf(node: TorcNode, { saves }: RespServerOptions): CheckpointSaver {
-  const writes = (): number => node.engine.publishedRecords;
-  return new CheckpointSaver({
-    ...saves,
-    checkpoint: node.engine.checkpoint.bind(node.engine),
+function diskOf(
+  node: TorcNode,
+  clock: Clock,
+  { files, onSaveFailed }: RespServerOptions,
+): Pick<ServerInfo, 'diskSpace' | 'saves' | 'deleteSalvagedFiles'> {
+  const { engine } = node;
+  const diskSpace = new DiskSpaceMeter(node, clock, files);
+  if (files !== undefined) {
+    engine.fullDiskMessage = () => {
+      const member = node.member?.ring.self?.id;
+      const where = member === undefined ? '' : `on ${member}, `;
+      return `${FULL_DISK_MESSAGE}; ${where}${fullDiskAdvice(diskSpace.recent(), false)}`;
+    };
+  }
+  const saves = new CheckpointSaver({
+    checkpoint: engine.checkpoint.bind(engine),
+    list: async () => (await files?.listCheckpoints()) ?? [],
+    remove: async (name) => files?.removeCheckpoint(name),
+    findRedisFiles: () => files?.findRedisFiles() ?? [],
+    onFailure: (reason) => onSaveFailed?.(reason),
     wallMs: () => node.wallMs(),
-    writes,
+    writes: () => engine.publishedRecords,
   });
+  return { diskSpace, saves, deleteSalvagedFiles: async () => files?.removeSalvaged() };
 }
 
 function passwordlessAccess(clock: Clock): ClientAuthenticator<Users> {

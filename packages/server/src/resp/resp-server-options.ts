@@ -10,7 +10,7 @@ import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-au
 import type { Users } from '../acl/users.ts';
 import type { ClientEviction } from './connection/client-eviction.ts';
 import type { ServerRingAccess } from '../admin/server-ring-access.ts';
-import type { CheckpointStorage } from '../directory/checkpoint-saver.ts';
+import type { DataDirectoryFiles } from '../directory/data-directory-files.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
 
@@ -44,8 +44,9 @@ export interface RespServerOptions extends ClientPortOptions, RedisEmulationOpti
   readonly directory: string;
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
-  /** Lists and removes the checkpoints that SAVE keeps in the data directory. */
-  readonly saves: Pick<CheckpointStorage, 'list' | 'remove'>;
+  /** Omitted if the data is not in the file system. */
+  readonly files?: DataDirectoryFiles | undefined;
+  readonly onSaveFailed?: (reason: string) => void;
   random(): number;
   shutdown(): void;
   /**

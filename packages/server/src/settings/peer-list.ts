@@ -8,7 +8,7 @@ import { type MemberAddress, endpointText } from '@torc/base/address';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
 import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
-import { DEFAULT_RACK } from '@torc/node/membership/first-topology';
+import { DEFAULT_DC, DEFAULT_RACK } from '@torc/node/membership/first-topology';
 import {
   DEFAULT_REPLICAS,
   formatReplicationFactor,
@@ -156,7 +156,7 @@ export function parseMember(text: string): PeerListEntry {
     host,
     peerPort,
     respPort: parsePort(take('resp', String(peerPort - PEER_PORT_OFFSET)), node),
-    dc: take('dc', 'dc1'),
+    dc: take('dc', DEFAULT_DC),
     rack: take('rack', DEFAULT_RACK),
     hostLabel: take('host', node),
     weight: parseWeight(take('weight', '1'), node),

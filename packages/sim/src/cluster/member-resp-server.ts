@@ -84,7 +84,6 @@ export function simulatedServerOptions(clock: Clock, random: SimRandom): RespSer
     directory: '',
     sync: 'always',
     debugAllowed: false,
-    saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
     random: () => random.fraction(),
     shutdown: () => {},
     scriptWorkers: new SimScriptWorkers(clock, random.fork('scripts')),

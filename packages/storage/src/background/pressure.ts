@@ -127,11 +127,8 @@ export function isOverMemtableHardLimit(usedBytes: number, memtableBytes: number
   return usedBytes > MAX_MEMTABLES * memtableBytes + OVERRUN_BYTES;
 }
 
-/** Throws a `Refusal` if the disk is full or too much data is waiting to be flushed. */
-export function throwIfDiskOrMemtablesFull(isDiskFull: boolean, usedBytes: number, memtableBytes: number): void {
-  if (isDiskFull) {
-    throw new Refusal('disk-full', 'the disk is full: nothing was written; reads and deletes still work');
-  }
+/** Throws a `Refusal` if too much data is waiting to be flushed. */
+export function throwIfMemtablesFull(usedBytes: number, memtableBytes: number): void {
   if (!isMemoryFull(usedBytes, memtableBytes)) return;
   const why = 'writes are arriving faster than this node can flush them to disk: nothing was written; try again later';
   throw new Refusal('memory-full', why);

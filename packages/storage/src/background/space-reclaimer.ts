@@ -66,6 +66,8 @@ export class SpaceReclaimer {
   #sampledRecords = -1;
   #wasSampledIdle = false;
   #nextSampleMs = 0;
+  /** The garbage that the last sample found, plus all bytes that compaction had freed by then. */
+  #foundBytes = 0;
 
   constructor(context: BackgroundContext, compactor: Compactor, log: SpaceReclaimerCommitLogPort) {
     this.#context = context;
@@ -80,6 +82,13 @@ export class SpaceReclaimer {
       this.#running = this.#check();
       this.#context.inBackground(this.#running);
     });
+  }
+
+  /** The garbage in the tables according to the last sample, less what compaction has freed since. */
+  get garbageBytes(): number {
+    return this.#foundBytes === 0
+      ? 0
+      : Math.max(0, this.#foundBytes - this.#compactor.bytesIn + this.#compactor.bytesOut);
   }
 
   logFileBytes(): number {
@@ -135,7 +144,10 @@ export class SpaceReclaimer {
     const { clock, options, versionSet, probe, isClosed } = this.#context;
     const { records } = this.#compactor.replaced;
     if (records === this.#sampledRecords && (this.#wasSampledIdle || !isIdle)) return true;
-    if (versionSet.liveBytes < minGarbageBytesToReclaim(options)) return true;
+    if (versionSet.liveBytes < minGarbageBytesToReclaim(options)) {
+      this.#foundBytes = 0;
+      return true;
+    }
     // Do not sample during a full compaction: the sample would count garbage that is about to be removed.
     if (this.#compactor.isCompactingFully || clock.monotonicMs() < this.#nextSampleMs) return false;
     const garbage = await this.#measure();
@@ -144,6 +156,7 @@ export class SpaceReclaimer {
     [this.#sampledRecords, this.#wasSampledIdle] = [records, isIdle];
     this.#nextSampleMs = clock.monotonicMs() + (1000 * readBytes) / SAMPLE_BYTES_PER_SECOND;
     const garbageBytes = flushedBytes + unflushedBytes;
+    this.#foundBytes = garbageBytes + this.#compactor.bytesIn - this.#compactor.bytesOut;
     const allowedBytes = options.upperShare * (isIdle ? 1 : BUSY_FACTOR) * (tableBytes - garbageBytes);
     if (garbageBytes < Math.max(allowedBytes, minGarbageBytesToReclaim(options)) || isClosed()) return true;
     probe.reached('garbage-sampled');

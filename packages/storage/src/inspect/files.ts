@@ -37,7 +37,7 @@ export const MAX_LOG_FILE_BYTES: number = 2 ** 31 - 1;
 export function listFiles(disk: Disk): FileReport[] {
   return disk.list('').map((path) => {
     const bytes = fileSizeOf(disk, path);
-    return { path, kind: kindOf(path), ...(bytes === undefined ? {} : { bytes }) };
+    return { path, kind: fileKindOf(path), ...(bytes === undefined ? {} : { bytes }) };
   });
 }
 
@@ -72,7 +72,7 @@ export function fileSizeOf(disk: Disk, path: string): number | undefined {
   }
 }
 
-function kindOf(path: string): FileKind {
+export function fileKindOf(path: string): FileKind {
   if (isTemporaryName(path)) return 'temporary';
   if (path.startsWith('salvaged-')) return 'salvaged';
   if (path === 'reserve') return 'reserve';

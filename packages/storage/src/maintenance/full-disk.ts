@@ -10,6 +10,8 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { runInBackground } from '../background-errors.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 
+export const FULL_DISK_MESSAGE = 'the disk is full: nothing was written; reads and deletes still work';
+
 /** Interval between checks for free space while the disk is full. */
 const RETRY_MS = 1000;
 
@@ -18,7 +20,7 @@ const RETRY_MS = 1000;
  * this many times the size of that file. The factor must exceed 1, or the space freed by deleting the file would itself
  * be enough to resume writes.
  */
-const MARGIN = 2;
+export const RESERVE_MARGIN = 2;
 
 /** The engine's reactions to a full disk. */
 export interface FullDiskHooks {
@@ -99,7 +101,7 @@ export class FullDiskHandler {
   }
 
   async #tryAgain(): Promise<void> {
-    const hasRoom = this.#reserve.fits(MARGIN) && (await this.#refill());
+    const hasRoom = this.#reserve.fits(RESERVE_MARGIN) && (await this.#refill());
     if (this.#closed) return;
     if (!hasRoom) {
       this.#retry();

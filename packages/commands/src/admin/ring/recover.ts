@@ -1,4 +1,5 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
+import { acceptDataLoss } from '@torc/node/membership/data-loss';
 import { parsePartitionRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
@@ -16,12 +17,16 @@ export const torcRecover: AdminCommandRow = {
   summary:
     "Used by torc recover. Reports this node's replicas as JSON, or makes partitions available again, accepting that writes may be lost.",
   complexity: 'O(P) with P partitions',
-  syntax: '[step class partitions]',
+  syntax: '[ACCEPT-LOSS | step class partitions]',
   run(call): void {
     const { args, ringHost: host, reply } = call;
     const recovery = host?.ring.recovery;
     if (recovery === undefined) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
+    if (args.count === 2 && call.isWord(1, 'accept-loss'))
+      return acceptDataLoss(call.node.engine)
+        ? reply.ok()
+        : reply.error(`DISKFULL ${call.node.engine.fullDiskMessage()}`);
     const step = args.count === 4 ? parsePartitionRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
     const list = step === undefined ? '' : call.text(3, MAX_CHARS);
     if (step === undefined || list.length >= MAX_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {

@@ -2,8 +2,6 @@
 import { SYNTAX_ERROR } from '../../args.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
 
-const RUNNING = 'ERR Background save already in progress';
-
 const save: AdminCommandRow = {
   name: 'save',
   flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
@@ -11,9 +9,12 @@ const save: AdminCommandRow = {
   summary: 'Writes a checkpoint of all acknowledged writes, and replies when it is durable.',
   complexity: 'O(N)',
   comesAfterAll: true,
-  begin: ({ server }) => (server.saves.isRunning ? Promise.resolve(RUNNING) : server.saves.save()),
+  begin({ server: { saves } }) {
+    const refusal = saves.admit();
+    return refusal === undefined ? saves.save() : Promise.resolve(refusal);
+  },
   run(call): void {
-    if (call.result === RUNNING) call.reply.error(RUNNING);
+    if (typeof call.result === 'string') call.reply.error(call.result);
     else call.reply.ok();
   },
 };
@@ -28,7 +29,8 @@ const bgsave: AdminCommandRow = {
   run(call): void {
     const { args, server, reply } = call;
     if (args.count > 2 || (args.count === 2 && !call.isWord(1, 'schedule'))) return reply.error(SYNTAX_ERROR);
-    if (server.saves.isRunning) return reply.error(RUNNING);
+    const refusal = server.saves.admit();
+    if (refusal !== undefined) return reply.error(refusal);
     server.saves.saveInBackground();
     reply.status('Background saving started');
   },

@@ -16,6 +16,10 @@ export const shutdown: AdminCommandRow = {
     const known = new Set(['nosave', 'save', 'now', 'force', 'abort'].filter((word) => given.includes(word)));
     if (known.size !== given.length || (known.has('nosave') && known.has('save'))) return reply.error(SYNTAX_ERROR);
     if (known.has('abort')) return reply.error(known.size > 1 ? SYNTAX_ERROR : 'ERR No shutdown in progress.');
+    // As in Redis, a failure of the requested save prevents the shutdown, unless it is forced.
+    const needsSave = known.has('save') && !known.has('force') && !call.server.saves.isRunning;
+    const refusal = needsSave ? call.server.saves.admit() : undefined;
+    if (refusal !== undefined) return reply.error(refusal);
     call.session.closing = true;
     server.shutdown();
   },

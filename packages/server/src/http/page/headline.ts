@@ -1,5 +1,5 @@
 /** Chooses the sentence at the top of the page: the most urgent fact, and what to do about it. */
-import { countWithNounText, durationText } from '@torc/base/quantity-text';
+import { countWithNounText, durationText, listText } from '@torc/base/quantity-text';
 import type { ClusterStatusHeadline, ErrorSummary, NodeSummary, BackgroundTask } from '@torc/dashboard/model';
 import { type DomainOutage, domainOutageText } from '../../health/failure-domains.ts';
 
@@ -25,6 +25,10 @@ export interface HealthSummary {
   readonly problems: readonly string[];
   /** The number of partitions in which half or more of the replicas are on nodes that are down. */
   readonly withoutMajority?: number;
+  /** The problems that say which consistency levels cannot be met. They are also in `problems`. */
+  readonly unmetLevels?: readonly string[];
+  /** Whether some member has lost data. */
+  readonly hasLostData?: boolean;
   readonly outages?: readonly DomainOutage[];
   /** Warnings about the placement of replicas. They can last for months, so other headlines take priority. */
   readonly risks?: readonly string[];
@@ -69,6 +73,8 @@ function mostUrgent({
   nodes,
   problems,
   withoutMajority = 0,
+  unmetLevels = [],
+  hasLostData = false,
   outages = [],
   leaderlessMs = 0,
   changes = [],
@@ -81,9 +87,13 @@ function mostUrgent({
   if (down.length > 0) {
     const domain = outages.find(({ members }) => members.length === down.length);
     const others = outages.filter((one) => one !== domain).map(domainOutageText);
-    return { ...outage(down, withoutMajority, domain), more: [...others, ...all] };
+    const [unmet] = withoutMajority === 0 ? unmetLevels : [];
+    const consequence = unmet === undefined ? undefined : fromProblems('critical', [unmet], nodes);
+    const more = [...others, ...all.filter((problem) => problem !== unmet)];
+    return { ...outage(down, withoutMajority, domain, consequence), more };
   }
-  if (lasting.length > 0) return fromProblems('warning', all, nodes);
+  if (unmetLevels.length > 0) return fromProblems('critical', [...new Set([...unmetLevels, ...all])], nodes);
+  if (lasting.length > 0) return fromProblems(hasLostData ? 'critical' : 'warning', all, nodes);
   const change = changes.find(({ waitsFor }) => waitsFor !== null) ?? changes[0];
   if (change?.waitsFor === null) return busy(`${change.title} has moved ${change.done} of ${change.total} replicas.`);
   if (change !== undefined) {
@@ -109,11 +119,15 @@ function busy(sentence: string): ClusterStatusHeadline {
   return { tone: 'busy', sentence, advice: 'There is nothing to do: this ends by itself.', more: [] };
 }
 
-/** `domain` is the data centre or zone that consists of exactly the nodes in `down`, if there is one. */
+/**
+ * `domain` is the data centre or zone that consists of exactly the nodes in `down`, if there is one. `consequence`
+ * describes commands that fail although every partition has a majority.
+ */
 function outage(
   down: HealthSummary['nodes'],
   withoutMajority: number,
   domain: DomainOutage | undefined,
+  consequence: ClusterStatusHeadline | undefined,
 ): Omit<ClusterStatusHeadline, 'more'> {
   const isOne = down.length === 1;
   const span = durationText(Math.min(...down.map(({ silentMs }) => silentMs)) / 1000);
@@ -128,6 +142,7 @@ function outage(
       advice: `${remedy ?? start} Until then, commands that need a leader fail in those partitions.`,
     };
   }
+  if (consequence !== undefined) return { ...consequence, sentence: `${fact} ${consequence.sentence}` };
   return {
     tone: 'warning',
     sentence: `${fact} Nothing is lost${missedWritesText(down)}.`,
@@ -165,5 +180,5 @@ function missedWritesText(nodes: HealthSummary['nodes']): string {
 
 function namesOf(names: readonly string[]): string {
   if (names.length > MAX_NAMES) return `${names.length} nodes`;
-  return names.length === 1 ? names.join() : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+  return listText(names);
 }

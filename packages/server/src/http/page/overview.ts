@@ -9,6 +9,7 @@ import {
   mergePartitionLeaderReports,
   partitionCountsOf,
 } from '../../health/cluster-view.ts';
+import { unmetLevelProblems } from '../../health/availability.ts';
 import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
 import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
@@ -65,6 +66,8 @@ export class ClusterOverviewBuilder {
     const headline = healthHeadlineOf({
       nodes,
       withoutMajority: countWithoutMajority(ring, down),
+      unmetLevels: unmetLevelProblems(view),
+      hasLostData: [...view.answers.values()].some((one) => 'ring' in one && one.ring?.dataLoss !== undefined),
       leaderlessMs: timeMs - (this.#leaderlessSinceMs ?? timeMs),
       // All users get the same headline, so it names no keys.
       problems: [...ringProblems({ ...view, ring: { ...ring, members } }), ...ringWarnings(view, () => false)],

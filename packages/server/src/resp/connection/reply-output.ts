@@ -23,8 +23,6 @@ import { RepliesAwaitingCommit } from './replies-awaiting-commit.ts';
 /** Buffered replies are sent once they reach this size, even if more commands of the same read have yet to run. */
 export const REPLY_FLUSH_THRESHOLD_BYTES: number = 256 * 1024;
 
-const DISK_FULL = 'DISKFULL the disk is full: nothing was written; reads and deletes still work';
-
 /**
  * Limits the replies that are buffered for a client that is not reading them. The limit is this fraction of the size of
  * the client's received commands that have not run yet. When the unread replies reach the limit, the client's commands
@@ -164,8 +162,9 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     this.#published?.dropAbove(isAbove ? batch : batch - 1);
     this.inbox?.wake();
     this.reply.end = voided.from;
+    const diskFull = isAbove ? '' : `DISKFULL ${this.#host.node.engine.fullDiskMessage()}`;
     for (let left = voided.replies; left > 0; left -= 1) {
-      this.reply.error(isAbove ? leadershipLostError(this.held.wasRead(left)) : DISK_FULL);
+      this.reply.error(isAbove ? leadershipLostError(this.held.wasRead(left)) : diskFull);
     }
     this.#restoreMessages();
     this.#call.replyBegin = this.reply.end;

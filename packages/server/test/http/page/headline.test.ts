@@ -97,3 +97,14 @@ test('a risk of the placement replaces "All is well", but no other headline', ()
   const moving = headline({ risks, changes: [CHANGE] }, {});
   assert.deepEqual([moving.tone, moving.more], ['busy', risks]);
 });
+
+test('writes that fail because a node is down are critical, although every partition has a majority', () => {
+  const unmet = 'writes at the level all fail in database 1, because n3 is unavailable: start it';
+  assert.deepEqual(headline({ problems: [unmet], unmetLevels: [unmet] }, {}, {}, DOWN), {
+    tone: 'critical',
+    sentence: 'n3 has been down for 40 s. Writes at the level all fail in database 1, because n3 is unavailable.',
+    advice: 'Start it.',
+    more: [],
+  });
+  assert.equal(headline({ problems: ['n1 has lost data: restore it'], hasLostData: true }, {}).tone, 'critical');
+});

@@ -1,0 +1,76 @@
+/** Describes the consequences of missing replicas: commands that fail now, and data that is gone. */
+import { groupBy } from '@torc/base/group-by';
+import { countWithNounText, durationText, listText } from '@torc/base/quantity-text';
+import type { UnmetLevel } from '@torc/node/status/level-status';
+import { AskError } from '../net/ask-server.ts';
+import type { NodeStatus } from '../status.ts';
+import type { ClusterView } from './cluster-view.ts';
+
+/** Returns one problem for each default level that some member cannot meet. Older releases report none. */
+export function unmetLevelProblems({ answers }: ClusterView): string[] {
+  const reports = [...answers].flatMap(([node, answer]) =>
+    answer instanceof AskError || answer.ring?.unmetLevels === undefined
+      ? []
+      : [{ node, all: answer.ring.unmetLevels }],
+  );
+  const found = reports.flatMap(({ node, all }) => all.map((unmet) => ({ node, unmet })));
+  return [...groupBy(found, ({ unmet }) => JSON.stringify(unmet)).values()].flatMap((alike) => {
+    const through = alike.length === reports.length ? '' : ` through ${listText(alike.map(({ node }) => node))}`;
+    return alike.slice(0, 1).map(({ unmet }) => unmetLevelText(unmet, through));
+  });
+}
+
+/** Reports the partitions whose replicas are all down, in which not even a read at the level `one` works. */
+export function unreadablePartitionProblems({ ring, answers }: ClusterView): string[] {
+  // A member that answers the operator is running, even if the asked member cannot reach it.
+  const down = ring.members.filter(({ node, isUp }) => !isUp && !isAnswer(answers.get(node)));
+  const actors = new Set(down.map(({ actor }) => actor));
+  const unreadable = ring.classes
+    .flatMap(({ seats }) => seats)
+    .filter((replicas) => replicas.some((actor) => actors.has(actor)))
+    .filter((replicas) => replicas.every((actor) => actor < 0 || actors.has(actor)));
+  if (unreadable.length === 0) return [];
+  const holders = down.filter(({ actor }) => unreadable.some((replicas) => replicas.includes(actor)));
+  const subject = `${countWithNounText(unreadable.length, 'partition')} ${unreadable.length === 1 ? 'has' : 'have'}`;
+  return [
+    `${subject} no available replica, so their keys cannot be read: start ${listText(holders.map(({ node }) => node))} with the same data, because no other member has a copy`,
+  ];
+}
+
+export function dataLossProblems(node: string, status: NodeStatus): string[] {
+  const loss = dataLossText(node, status);
+  if (loss === undefined) return [];
+  return [`${loss}: restore a backup if you have one, and confirm the loss with torc recover --accept-loss`];
+}
+
+export function dataLossText(node: string, { ring, timeMs = 0 }: NodeStatus): string | undefined {
+  if (ring?.dataLoss === undefined) return undefined;
+  const age = durationText(Math.max(0, timeMs - ring.dataLoss.timeMs) / 1000);
+  return `${node} has lost data of ${countWithNounText(ring.dataLoss.partitions, 'partition')} without another replica, because it started on an empty, outdated or salvaged disk ${age} ago`;
+}
+
+function isAnswer(answer: NodeStatus | AskError | undefined): boolean {
+  return answer !== undefined && !(answer instanceof AskError);
+}
+
+function unmetLevelText(
+  { access, level, databases, isFlag, unavailable, isImpossible }: UnmetLevel,
+  through: string,
+): string {
+  const fact = `${access}s at the level ${level}${through} fail in ${databasesText(databases)}`;
+  const lower = `lower the level with ${isFlag ? `--${access}-level or ` : ''}torc db levels`;
+  if (isImpossible)
+    return `${fact}, because it needs replicas that the ring or the member's data centre lacks: add replicas, or ${lower}`;
+  const [verb, pronoun] = unavailable.length === 1 ? ['is', 'it'] : ['are', 'them'];
+  return `${fact}, because ${listText(unavailable)} ${verb} unavailable: start ${pronoun}, let any rebuild finish, or ${lower}`;
+}
+
+/** For example `databases 0-3, 7`. */
+function databasesText(databases: readonly number[]): string {
+  const sorted = databases.toSorted((a, b) => a - b);
+  const lasts = sorted.filter((db) => !sorted.includes(db + 1));
+  const ranges = sorted
+    .filter((db) => !sorted.includes(db - 1))
+    .map((first, at) => (first === lasts[at] ? String(first) : `${first}-${lasts[at]}`));
+  return `${databases.length === 1 ? 'database' : 'databases'} ${ranges.join(', ')}`;
+}
