@@ -8,26 +8,18 @@
  * replication.
  */
 import { assert } from '@torc/base/assert';
-import { ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
+import { EMPTY_RANGE } from '@torc/base/byte-range';
 import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
-import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { ReplicationNoticeToLocalNode } from '@torc/cluster/replication/outbox';
 import { isHashRangeId } from '@torc/cluster/ring/doubling';
-import type { EngineKey } from '@torc/storage/key';
-import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
-import { HintRecordBuilder } from '../hints/hint-record-builder.ts';
 import { HintBarrier } from '../hints/hint-barrier.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
-import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
-import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
-import { ReplicaSelector } from '../hints/replica-selector.ts';
 import type { ReplicationHost, ReplicationObserver } from '../replication/replication-host.ts';
 import {
   type CommandRunner,
   type RoutedRequest,
-  type RequestOutcome,
   type NoMajorityPolicy,
   type RouterApi,
   isClientCommand,
@@ -40,6 +32,7 @@ import { RequestCounts } from './request-counts.ts';
 import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-request.ts';
 import { LargeWriteThrottle } from './large-write-throttle.ts';
 import { LeaderExecutor } from './leader-executor.ts';
+import { LeaderlessService } from './leaderless-service.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
 import { CommandCoordinator, type WaitingCommandCounts } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
@@ -80,30 +73,11 @@ interface Caller {
  */
 const NO_PARTITION = -1;
 
-const FETCH = {
-  attempt: 0,
-  firstSentStamp: 0,
-  withinMs: 0,
-  level: 'one',
-  writes: false,
-  isRetry: false,
-  isFetch: true,
-  gap: 0,
-} as const;
-
-/**
- * Request options for reading keys from a stand-in. A stand-in is a node that has no replica of the partition, but
- * temporarily stores the writes (hints) meant for an unreachable replica.
- */
-const STAND_IN_FETCH = { ...FETCH, level: 'quorum' } as const;
-
 export class Router implements RouterApi, ReplicationObserver {
   readonly routes: PartitionRoutingTable;
   readonly local: LocalCommandFastPath;
   /** Request counters. A client's command that was split among several leaders counts once per leader. */
   readonly counts: RequestCounts = new RequestCounts();
-  /** Commands that needed a leader but were served without one. */
-  sloppyCommands = 0;
   readonly #deps: Shared;
   readonly #coordinator: CommandCoordinator;
   readonly #executor: LeaderExecutor;
@@ -111,7 +85,7 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #throttle: LargeWriteThrottle;
   readonly #withheld: WithheldReplies;
   readonly #offers: ReceivedOffers;
-  readonly #leaderlessHost: LeaderlessCommandHost;
+  readonly #leaderless: LeaderlessService;
   readonly #pause: ShardingLayoutSwitchCommandGate;
   readonly #callers = new Map<number, Caller>();
   /** The commands that this node has sent to itself in this event-loop turn, which count as one message. */
@@ -142,7 +116,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#forwarding = new ForwardingQueues({ ...deps, clock, stamps });
     [this.#withheld, this.#offers] = this.#makeReplyOffers();
     this.#throttle = this.#makeThrottle();
-    this.#leaderlessHost = this.#makeLeaderlessHost();
+    this.#leaderless = this.#makeLeaderlessService();
     this.#coordinator = new CommandCoordinator({
       ...deps,
       clock,
@@ -163,21 +137,10 @@ export class Router implements RouterApi, ReplicationObserver {
       keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINED_FORWARDING),
       allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINED_FORWARDING).length === 0,
       allRunTransactions: () => this.allowsTransactions,
-      prepareLeaderless: (request, onLeaderlessEnd) => this.#prepareLeaderless(request, onLeaderlessEnd),
+      prepareLeaderless: (request, onLeaderlessEnd) => this.#leaderless.prepare(request, onLeaderlessEnd),
       suspect: (partition) => deps.leadership()?.suspect(partition, clock.monotonicMs()),
     });
-    this.local = new LocalCommandFastPath({
-      engine: deps.node.engine,
-      running: deps.node.recordStore.running,
-      leaders,
-      held: this.#coordinator.held,
-      counts: this.counts,
-      expiredDeletes: this.#executor.expiredDeletes,
-      onAppend: (batch, number) => {
-        deps.appends.wrote(batch, number);
-        deps.wake();
-      },
-    });
+    this.local = this.#makeFastPath();
     this.local.use(leaders.leadership);
     leaders.observe(this);
     peers.handlers.onMessage('run', (from, { body }) => this.#receive(from, body));
@@ -191,6 +154,11 @@ export class Router implements RouterApi, ReplicationObserver {
 
   get allowsTransactions(): boolean {
     return this.#deps.peers.knownFeatures.lacking(FEATURE_TRANSACTIONS).length === 0;
+  }
+
+  /** Commands that needed a leader but were served without one. */
+  get sloppyCommands(): number {
+    return this.#leaderless.fallbackCount;
   }
 
   get colocatedAt(): number | undefined {
@@ -425,7 +393,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #onResult(from: number, end: ForwardedResult, nowMs: number): void {
-    if (end.kind === 'fetched') this.#leaderlessHost.selector.onAnswered(from, end.count, nowMs);
+    if (end.kind === 'fetched') this.#leaderless.selector.onAnswered(from, end.count, nowMs);
     if (end.kind === 'offered') return this.#offers.add(from, end);
     if (end.kind === 'pause-writes') return this.#deps.node.workMemory.pauseForwardedWrites(from, end.leader);
     if (this.#offers.any && end.kind === 'answered') this.#offers.onAnswered(from, end);
@@ -436,7 +404,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.routes.updateReachability(this.#deps.node.ports.clock.monotonicMs());
     this.#forwarding.lost(peer);
     this.#offers.lost(peer);
-    this.#leaderlessHost.selector.lost(peer);
+    this.#leaderless.selector.lost(peer);
     this.#deps.node.workMemory.pauseForwardedWrites(peer, 0);
     this.#coordinator.lost(peer);
   }
@@ -458,7 +426,7 @@ export class Router implements RouterApi, ReplicationObserver {
       const previous = command.gap === 0 ? undefined : requests[requests.length - command.gap];
       requests.push(request);
       if (command.isFetch) {
-        this.#fetch(request);
+        this.#leaderless.serveFetch(request);
         continue;
       }
       // If the leader is unreachable, start the election from this node, because the command's sender may have no
@@ -509,6 +477,28 @@ export class Router implements RouterApi, ReplicationObserver {
     return end instanceof ForwardedRequest && end.role !== 'transaction-step';
   }
 
+  #makeFastPath(): LocalCommandFastPath {
+    const deps = this.#deps;
+    return new LocalCommandFastPath({
+      engine: deps.node.engine,
+      running: deps.node.recordStore.running,
+      leaders: deps.leaders,
+      held: this.#coordinator.held,
+      counts: this.counts,
+      expiredDeletes: this.#executor.expiredDeletes,
+      onAppend: (batch, number) => {
+        deps.appends.wrote(batch, number);
+        deps.wake();
+      },
+    });
+  }
+
+  #makeLeaderlessService(): LeaderlessService {
+    const { counts, routes } = this;
+    const nextId = (): RequestId => this.#coordinator.nextId();
+    return new LeaderlessService({ ...this.#deps, counts, routes, forwarding: this.#forwarding, nextId });
+  }
+
   #makeThrottle(): LargeWriteThrottle {
     const { node, peers } = this.#deps;
     const pause = (peer: number, durationMs: number): void => {
@@ -527,71 +517,5 @@ export class Router implements RouterApi, ReplicationObserver {
       this.#coordinator.onResult(leader, { count, attempt, kind: 'running', reply: EMPTY_RANGE, leader: 0 }),
     );
     return [new WithheldReplies(deps), offers];
-  }
-
-  #fetch(request: ForwardedRequest): void {
-    const merged = new MergedReplicaAndHintRecords(true);
-    const keys = merged.addList(request.body);
-    this.#leaderlessHost.localReader.read(keys, merged, (hasCompleteReplica) => {
-      const showsHints = request.level === STAND_IN_FETCH.level && this.#leaderlessHost.hints() !== undefined;
-      const shown = hasCompleteReplica || showsHints ? [...keys, ...merged.markKeys] : [];
-      const reply = encodeChangeList(shown, (key) => merged.get(key));
-      request.kind = 'fetched';
-      request.answer(reply.length <= REPLICATION_LIMITS.changesBytes ? ByteRange.of(reply) : undefined);
-    });
-  }
-
-  #prepareLeaderless(
-    request: RoutedRequest,
-    onEnd: (outcome: RequestOutcome) => void,
-  ): LeaderlessCommand | 'never' | 'later' {
-    const demand = request.demand.leaderless;
-    if (demand === undefined || (demand.isFallback && this.#deps.withoutMajority === 'refuse')) return 'never';
-    if (this.#leaderlessHost.hints() === undefined) return 'later';
-    const keys = this.#deps.runner().hintableKeys(request.body);
-    const sentStamp = request.mayHaveWritten ? request.firstSentStamp : 0;
-    // Without a leader, writes are stored as hints and delivered later. That is impossible in two cases, in which only
-    // a leader can serve the command:
-    // - The command does not support hints (`hintableKeys` returned undefined).
-    // - A leader may already have run the write, and the database keeps concurrent versions (siblings). A hint could
-    //   then make the write appear twice.
-    if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#leaderlessHost.maker.keepsSiblings(key))))
-      return 'never';
-    if (demand.isFallback) this.sloppyCommands += 1;
-    if (!request.writes)
-      for (const key of keys) this.#deps.node.keyChanges.listener?.readWithoutLeader(key, request.client);
-    return new LeaderlessCommand(this.#leaderlessHost, {
-      command: request,
-      partition: () => request.partition,
-      id: { node: this.#deps.node.identity.actor, boot: this.#deps.bootId, count: request.count },
-      keys,
-      demand,
-      sentStamp,
-      onEnd,
-    });
-  }
-
-  #makeLeaderlessHost(): LeaderlessCommandHost {
-    const deps = this.#deps;
-    const { store, node, recoveryStatus } = deps;
-    // While the node's disk may have been restored from an older copy, the node must not serve reads from that disk or
-    // generate ids for new writes.
-    const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? deps.leadership() : undefined);
-    const hasCompleteReplica = ({ bucket, position }: EngineKey): boolean =>
-      trusted()?.hasCompleteReplica(deps.partitions().at(bucket, position) ?? NO_PARTITION) === true;
-    return {
-      ...deps,
-      localReader: new LocalReplicaAndHintReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
-      selector: new ReplicaSelector(deps.ring, this.counts.replicaReads),
-      maker: new HintRecordBuilder(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes),
-      hasRoomFor: ({ key, next }) =>
-        next.tombstone || node.evictor.hasRoomForHint(key, next.expiresAtMs !== 0, store.hinted),
-      hints: () => (trusted()?.isPlaced === true && deps.ring.keepsHints ? trusted()?.hints : undefined),
-      isReachable: (peer) => this.routes.isReachable(peer),
-      nextId: () => this.#coordinator.nextId(),
-      standInsOf: (partition) => deps.partitions().standInsOf(partition),
-      fetch: (to, count, rangeId, body, isStandIn) =>
-        void this.#forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, rangeId, body }),
-    };
   }
 }
