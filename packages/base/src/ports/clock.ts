@@ -22,6 +22,11 @@ export interface Clock {
   lagMs(): number;
   setTimer(delayMs: number, callback: () => void): Timer;
   onTurnEnd(callback: () => void): void;
+  /**
+   * Polls for events once more before this turn ends. The caller must limit its calls in one turn. Absent if the clock
+   * does not belong to a real event loop.
+   */
+  prolongTurn?(): void;
 }
 
 /** A pending timer. `cancel` does nothing if the timer has already fired or been cancelled. */

@@ -7,6 +7,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import { DEFAULT_CONNECTION_RATE, DEFAULT_KEEPALIVE_SECONDS, DEFAULT_TLS_CONNECTION_RATE } from '../serve-defaults.ts';
 import type { ClientTlsSettings } from '../tls/node-tls.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
+import { AcceptBacklog } from './accept-backlog.ts';
 import { ConnectionRateLimiter } from './connection-rate-limiter.ts';
 import { MultiAddressListener } from './listen.ts';
 import { withSharedReadBuffer } from './shared-read-buffer.ts';
@@ -69,9 +70,11 @@ export class ClientPortListeners {
   /** Addresses that have authenticated, the most recent last. */
   readonly #known = new Set<string>();
   readonly #clock: Clock;
+  readonly #backlog: AcceptBacklog;
 
   constructor(clock: Clock, options: ClientPortOptions, handler: ClientConnectionAcceptor) {
     this.#clock = clock;
+    this.#backlog = new AcceptBacklog(clock);
     this.#options = options;
     this.#handler = handler;
   }
@@ -79,6 +82,11 @@ export class ClientPortListeners {
   /** The number of connections that are waiting for admission or in the TLS handshake. */
   get waiting(): number {
     return this.#admissions.reduce((sum, { waiting }) => sum + waiting, this.#handshaking.size);
+  }
+
+  /** The time for which a connection that is being admitted may have waited, in the kernel and here. */
+  get maxWaitMs(): number {
+    return this.#admissions.reduce((sum, { admittedAfterMs }) => sum + admittedAfterMs, this.#backlog.maxWaitMs);
   }
 
   /** Returns the bound ports. Rejects with the system error, or with a `UnixSocketError`. */
@@ -186,6 +194,7 @@ export class ClientPortListeners {
     const admission = new ConnectionRateLimiter({ clock: this.#clock, perSecond, admit, refuse });
     this.#admissions.push(admission);
     return (socket: Socket): void => {
+      this.#backlog.onAccepted();
       socket.on('error', () => socket.destroy());
       const isKnown = this.#known.size > 0 && this.#known.has(socket.remoteAddress ?? '');
       admission.arrive(socket, {

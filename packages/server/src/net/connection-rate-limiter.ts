@@ -32,6 +32,8 @@ interface Waiting<T> {
 }
 
 export class ConnectionRateLimiter<T> {
+  /** During a call of `admit`, the time for which that connection has waited. Otherwise 0. */
+  admittedAfterMs = 0;
   readonly #deps: RateLimiterDeps<T>;
   readonly #burst: number;
   readonly #known: Waiting<T>[] = [];
@@ -83,7 +85,12 @@ export class ConnectionRateLimiter<T> {
       while (nowMs - (queue[0]?.sinceMs ?? nowMs) > MAX_CONNECTION_ADMISSION_WAIT_MS)
         refuse((queue.shift() as Waiting<T>).connection);
     }
-    for (; this.#tokens >= 1 && this.waiting > 0; this.#tokens -= 1) admit(this.#next().connection);
+    for (; this.#tokens >= 1 && this.waiting > 0; this.#tokens -= 1) {
+      const { connection, sinceMs } = this.#next();
+      this.admittedAfterMs = nowMs - sinceMs;
+      admit(connection);
+    }
+    this.admittedAfterMs = 0;
     this.#timer = this.waiting === 0 ? undefined : clock.setTimer(BURST_MS / 4, () => this.#admitSome());
   }
 

@@ -39,6 +39,7 @@ export class SystemClock implements Clock {
   #head = 0;
   #tail = 0;
   #turnEndIsSet = false;
+  #isProlonged = false;
   #lagMs = 0;
   #closed = false;
   #keepsAlive = true;
@@ -90,6 +91,10 @@ export class SystemClock implements Clock {
     if (this.#closed) return;
     this.#turnEnds[this.#tail++] = callback;
     this.#setTurnEnd();
+  }
+
+  prolongTurn(): void {
+    this.#isProlonged = true;
   }
 
   /** Lets the process exit although timers are pending, including those that are set later. */
@@ -144,6 +149,10 @@ export class SystemClock implements Clock {
   }
 
   readonly #endTurn = (): void => {
+    if (this.#isProlonged) {
+      this.#isProlonged = false;
+      return void REAL_TIMERS.setImmediate(this.#endTurn);
+    }
     const end = this.#tail;
     const outer = this.tasks.enter(TASK['turn-end']);
     try {
