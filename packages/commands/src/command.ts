@@ -6,7 +6,7 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/ring-api';
-import type { RoutedRequest } from '@torc/node/request';
+import type { RequestBudget, RoutedRequest } from '@torc/node/request';
 import type { KeyLock, LockedKeySet } from '@torc/node/store/key-lock';
 import type { Reservation } from '@torc/node/memory/run-size-meter';
 import type { EngineKey } from '@torc/storage/key';
@@ -189,6 +189,8 @@ export type CallArgsAndSession = Pick<Call, 'args' | 'session'>;
 
 /** Receives the reply to one forwarded command. */
 export interface ReplySink {
+  /** The latency budget, if one applies to the command. */
+  readonly budget?: RequestBudget | undefined;
   /** Called before a request is run that carries the whole command, so that it can be ordered among others. */
   order?(request: RoutedRequest): void;
   /**

@@ -52,6 +52,7 @@ export const ERROR_PREFIX_BY_REJECTION_CODE: Readonly<Record<RejectedOutcome['co
   unavailable: 'UNAVAILABLE',
   'level-impossible': 'LEVEL',
   'timed-out': 'TIMEOUT',
+  overloaded: 'OVERLOADED',
   'no-bucket': 'ERR',
   damaged: 'DAMAGED',
   'bad-cursor': 'ERR',

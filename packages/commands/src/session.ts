@@ -2,6 +2,7 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
+import type { ClientDeparture } from '@torc/node/request';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { AclUserWithRights, KeyFilter } from './acl/rights.ts';
 import type { Call } from './call.ts';
@@ -69,6 +70,8 @@ export class Session {
   isOnSentinelPort = false;
   /** The connection ends once the replies so far have been sent. */
   closing = false;
+  /** Set once the client has closed the connection, or a call of the library has timed out or been aborted. */
+  departure: ClientDeparture | undefined = undefined;
   /**
    * The mode set by CLIENT REPLY. `skip` suppresses the reply of the next command, and `skipping` that of the current
    * command.

@@ -9,6 +9,8 @@ export type RejectionCode =
   | 'level-impossible'
   /** The deadline passed before the request started to run, or the request is a read that did not finish in time. */
   | 'timed-out'
+  /** The request was queued for longer than its latency budget. */
+  | 'overloaded'
   | 'no-bucket'
   /** A stored block of this key is damaged, and no other replica could answer for it. */
   | 'damaged'

@@ -33,6 +33,38 @@ export type RequestRole = 'command' | 'cross-slot' | 'transaction-step';
 /** Ranges of slot ids (`SlotId`), each with its first and its last one. */
 export type SlotRanges = readonly (readonly [number, number])[];
 
+/**
+ * - `left`: the client has given up waiting. Its commands must not start, and those in progress may be cancelled.
+ * - `closed`: it has closed the connection without waiting. A command may still wait for `CLOSED_CLIENT_WAIT_MS`.
+ * - `reset`: like `closed`, but no reply can reach it, so its reads are useless.
+ */
+export type ClientDeparture = 'left' | 'closed' | 'reset';
+
+/** Published in `docs/reference/limits.md`. It covers redirects and ordinary contention, but not a failover. */
+export const CLOSED_CLIENT_WAIT_MS = 500;
+
+export const CLIENT_DEPARTED = 'the client closed the connection while the command was waiting; it was not run';
+
+export interface RequestCaller {
+  /** After setting it to `left`, call `RouterApi.onClientLeft`. */
+  readonly departure: ClientDeparture | undefined;
+}
+
+/** Limits the time for which a request may be queued at its leader. */
+export interface RequestBudget {
+  readonly ms: number;
+  /** Counts a rejection, and returns its outcome. */
+  reject(): RejectedOutcome;
+}
+
+/**
+ * Why a request is taken back from its leader (`routing/request-withdrawal.ts`):
+ * - `left`, `closed`: see `ClientDeparture`.
+ * - `over-budget`: it has waited at its leader for longer than its latency budget.
+ * - `deferred`: it makes way for newer requests, and is sent again later (`ClientPatience`).
+ */
+export type WithdrawalReason = 'left' | 'closed' | 'over-budget' | 'deferred';
+
 export interface RoutedRequestInit {
   /** The id of the hash range that contains all of the command's keys. See `RouterApi.rangeIdAt`. */
   readonly rangeId: number;
@@ -44,6 +76,10 @@ export interface RoutedRequestInit {
   readonly client?: number;
   /** Default: `command`. */
   readonly role?: RequestRole;
+  /** Without one, the request is never withdrawn. */
+  readonly caller?: RequestCaller | undefined;
+  /** Needs a `caller`. The request must be the whole command, because a rejected command has no effect. */
+  readonly budget?: RequestBudget | undefined;
 }
 
 /** The progress of a request that is served from replicas and hinted writes instead of by the partition's leader. */
@@ -65,6 +101,8 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   readonly writes: boolean;
   readonly level: Level;
   readonly client: number;
+  readonly caller: RequestCaller | undefined;
+  readonly budget: RequestBudget | undefined;
 
   /** It becomes `cross-slot` if the leader finds that a script or a pattern leaves its slot. */
   role: RequestRole;
@@ -124,8 +162,12 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   mayRunLeaderless = false;
   leaderless: LeaderlessRequestProgress | undefined = undefined;
   isFinished = false;
-  /** Set by the caller when it no longer needs the outcome. A read that is still unsent is then rejected. */
-  isAbandoned = false;
+  /** The monotonic time at which the request arrived, or at which its predecessor in the chain succeeded. */
+  waitingSinceMs = 0;
+  /** The reason of the last withdrawal that was sent for this attempt, unless the leader has reported since. */
+  withdrawal: WithdrawalReason | undefined = undefined;
+  /** Whether it has made way for newer requests, which happens at most once. */
+  wasDeferred = false;
   /** Whether it waits for a leader, a lock or a follower, and so is no part of the ring's load. */
   isStalled = false;
 
@@ -144,12 +186,15 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   /** The leader's result, while it waits for those of the earlier requests. */
   earlyOutcome: RequestOutcome | undefined = undefined;
 
-  constructor({ rangeId, body, writes, level, client = 0, role = 'command' }: RoutedRequestInit, deadlineMs: number) {
+  constructor(init: RoutedRequestInit, deadlineMs: number) {
+    const { rangeId, body, writes, level, client = 0, role = 'command', caller, budget } = init;
     this.rangeId = rangeId;
     this.body = body;
     this.writes = writes;
     this.level = level;
     this.client = client;
+    this.caller = caller;
+    this.budget = budget;
     this.role = role;
     this.deadlineMs = deadlineMs;
   }
@@ -343,6 +388,8 @@ export interface RouterApi {
   pauseOf(db: number): Promise<undefined> | undefined;
   /** Sends a request to its partition's leader. The request may complete before this call returns. */
   run(request: RoutedRequest): void;
+  /** Withdraws the requests of all callers that have left, at the end of this event-loop turn. */
+  onClientLeft(): void;
   /**
    * Whether a client whose oldest pending request is `oldest` should start no other, because the node has as many in
    * progress as the ring can complete in good time. Stalled requests count only against the clients that have one.

@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { stabilityViolations } from '@torc/sim/overload/overload-scenario';
-import { HOT_KEY_OVERLOAD, runSimulatedOverload, WRITE_OVERLOAD } from '@torc/sim/overload/simulated-overload';
+import {
+  HOT_KEY_OVERLOAD,
+  IMPATIENT_OVERLOAD,
+  runSimulatedOverload,
+  WRITE_OVERLOAD,
+} from '@torc/sim/overload/simulated-overload';
 import { SEED } from '@torc/testkit/seed';
 
 for (const plan of [WRITE_OVERLOAD, { ...WRITE_OVERLOAD, isSharded: true }, HOT_KEY_OVERLOAD]) {
@@ -22,6 +27,12 @@ for (const plan of [WRITE_OVERLOAD, { ...WRITE_OVERLOAD, isSharded: true }, HOT_
     assert.deepEqual(violations, []);
   });
 }
+
+it('clients that give up and try again still get most of the capacity, and nothing starts late', async () => {
+  const report = await runSimulatedOverload(SEED, [], IMPATIENT_OVERLOAD);
+  assert.ok(report.overloaded.abandoned > 1000, 'many clients gave up');
+  assert.deepEqual([...stabilityViolations(report), ...report.violations], []);
+});
 
 it('the hints of a short cut under overload cause no further hints', async () => {
   const { overloaded, recovering, violations } = await runSimulatedOverload(SEED, [], {

@@ -81,7 +81,7 @@ it('a large command succeeds behind those of a partition without a leader, which
   for (const { text } of failing) assert.match(text, /-UNAVAILABLE/);
 });
 
-it('the unsent reads of a closed connection are withdrawn, and its writes still run', async (t) => {
+it('if a client resets the connection at once, its unsent reads are withdrawn, and its writes still run', async (t) => {
   const ring = await SimRing.start(SMALL);
   const follower = ring.replicas('k').find((id) => id !== ring.leader('k')) ?? '';
   const { router } = ring.node(follower);

@@ -10,7 +10,9 @@ export const OVERLOAD_COMMAND = defineCommand({
   description:
     'Measures the capacity of a ring of three, offers a multiple of it, and then half of it. A request of the ' +
     'workload writes is a pipeline of 100 SETs. One of hot-key is a MULTI that moves a unit from one of many keys ' +
-    'to a shared one. One of job-queue adds a job with a script, and ends when a worker has finished it. Each ' +
+    'to a shared one. One of job-queue adds a job with a script, and ends when a worker has finished it. One of ' +
+    'orders is a MULTI on a shared key, and one of slow-scripts a script with a loop; both fail the run if they start ' +
+    'after their client has left. Each ' +
     'workload and layout gets one ring for all its runs. Exits with 1 unless the ring recovers within 10 s, stays ' +
     'within its memory bound, and stores the acknowledged writes. Without a restart or a new node, it must also ' +
     'serve 70 % of its capacity, with no error, election or hint.',
@@ -25,6 +27,11 @@ export const OVERLOAD_COMMAND = defineCommand({
       '20',
     ),
     connections: flag('--connections <n>', 'connections, spread over the nodes', integer(12, 20_000), '1000'),
+    clientTimeoutMs: optionalFlag(
+      '--client-timeout <ms>',
+      'clients disconnect after this time without a reply, and try again',
+      integer(100, 60_000),
+    ),
     restart: optionalFlag(
       '--restart <node>',
       'repeat the last factor, and kill and restart this node halfway',

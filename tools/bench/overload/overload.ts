@@ -67,12 +67,12 @@ async function measureGrownCapacity(
 }
 
 function plansOf(
-  { factors, seconds, restart, add, changeSeconds }: OverloadBenchOptions,
+  { factors, seconds, restart, add, changeSeconds, clientTimeoutMs }: OverloadBenchOptions,
   grownCapacityPerSecond: number | undefined,
 ): OverloadPlan[] {
-  const last = { factor: factors.at(-1) as number, overloadMs: 1000 * changeSeconds };
+  const last = { factor: factors.at(-1) as number, overloadMs: 1000 * changeSeconds, clientTimeoutMs };
   return [
-    ...(seconds === 0 ? [] : factors.map((factor) => ({ factor, overloadMs: 1000 * seconds }))),
+    ...(seconds === 0 ? [] : factors.map((factor) => ({ factor, overloadMs: 1000 * seconds, clientTimeoutMs }))),
     ...(restart === undefined ? [] : [{ ...last, restartedNode: restart - 1 }]),
     ...(add === undefined ? [] : [{ ...last, addedNodes: add, grownCapacityPerSecond }]),
   ];
@@ -122,8 +122,9 @@ function tableOf(report: OverloadReport): string {
   return renderTable(['phase', 'offered', 'served', 'elections', 'hints', 'slowest, errors', 'bystander'], rows);
 }
 
-function outcomeText({ maxLatencyMs, errors }: LoadCounts): string {
-  return [`${maxLatencyMs.toFixed(0)} ms`, ...Object.entries(errors).map(([code, count]) => `${count} ${code}`)].join(
+function outcomeText({ abandoned, maxLatencyMs, errors }: LoadCounts): string {
+  const failures = Object.entries(errors).map(([code, count]) => `${count} ${code}`);
+  return [`${maxLatencyMs.toFixed(0)} ms`, ...(abandoned > 0 ? [`${abandoned} abandoned`] : []), ...failures].join(
     ', ',
   );
 }

@@ -164,6 +164,7 @@ export const PLANTED_BUGS = [
   'transactions-ignore-absent-member',
   'routed-requests-unlimited',
   'aborted-acquires-pile-up',
+  'abandoned-command-starts',
   'resolve-ranks-now',
   'hint-leaves-write',
   'old-hint-cancels',

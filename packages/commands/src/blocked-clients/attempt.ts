@@ -85,6 +85,7 @@ export function tryBlockingCommandAtLeader(
     writes,
     level: writes ? writeLevelIn({ node, session }, db) : blockingReadLevelIn({ node, session }, db),
     role,
+    caller: session,
   } as const;
   leaders.run(new RoutedRequestWithCallback(head, ring.monotonicMs() + ring.options.deadlineMs, onEnd));
 }

@@ -221,7 +221,8 @@ export class BlockedCall {
   #onResult(part: Part, result: BlockingAttemptResult | undefined): void {
     this.#isAttempting = false;
     if (this.#isSettled) return;
-    if (result === undefined) part.isDue = true;
+    // The error of a withdrawn attempt must not replace the silence that `abandon` has asked for.
+    if (result === undefined || (this.#lastReply === NO_REPLY && isError(result.reply))) part.isDue = true;
     else if (isCommandStillBlockedReply(result.reply)) {
       part.args = decodeBlockingRetryArgs(result.reply) ?? part.args;
       if (this.hasWaited) this.#arm(part);

@@ -53,9 +53,17 @@ class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
 
   constructor(call: Call, command: Command, rangeId: number, deadlineMs: number, sink: ReplySink, level?: Level) {
     const body = encodeForwardedCommand(call.args, call.db, call.reply.protocol);
-    const client = call.session.id;
+    const { session } = call;
     super(
-      { rangeId, body, writes: command.writes, level: level ?? consistencyLevelOf(call, command), client },
+      {
+        rangeId,
+        body,
+        writes: command.writes,
+        level: level ?? consistencyLevelOf(call, command),
+        client: session.id,
+        caller: session,
+        budget: sink.budget,
+      },
       deadlineMs,
     );
     this.#call = call;

@@ -33,7 +33,7 @@ export function requestSettingsOf(call: Call, { ring }: RingAccess, asked: Level
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */
-export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'writes' | 'level' | 'role'> {
+export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'writes' | 'level' | 'role' | 'budget'> {
   readonly session: Session;
   readonly deadlineMs: number;
 }
@@ -44,7 +44,7 @@ export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'write
  */
 export function sendRequestsToLeaders(
   leaders: RouterApi,
-  { session, writes, level, deadlineMs, role = 'command' }: ForwardedRequestSettings,
+  { session, writes, level, deadlineMs, role = 'command', budget }: ForwardedRequestSettings,
   requests: readonly HashRangeRequest[],
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
@@ -59,9 +59,8 @@ export function sendRequestsToLeaders(
       missing -= 1;
       if (missing === 0) ended(outcomes);
     };
-    leaders.run(
-      new RoutedRequestWithCallback({ rangeId, body, writes, level, client: session.id, role }, deadlineMs, onEnd),
-    );
+    const head = { rangeId, body, writes, level, client: session.id, role, caller: session, budget };
+    leaders.run(new RoutedRequestWithCallback(head, deadlineMs, onEnd));
   });
 }
 

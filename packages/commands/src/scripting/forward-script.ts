@@ -69,7 +69,7 @@ export function forwardScript(
   });
   const writes = command.writes && !script.isReadOnly;
   const level = writes ? writeLevelIn(call, db) : readLevelIn(call, db);
-  const head = { rangeId, body, writes, level, client: session.id, role };
+  const head = { rangeId, body, writes, level, client: session.id, role, caller: session, budget: sink.budget };
   const deadlineMs = call.origin.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedScript(head, deadlineMs, {
     leaders,
@@ -213,7 +213,8 @@ class ForwardedScript extends RoutedRequest implements CallArgsAndSession {
       return sink.settle(renderError(problem), 0, this);
     }
     const body = encodeScriptCall(this.args, db, reader.protocol, context);
-    const head = { rangeId, body, writes: this.writes, level: this.level, client: this.client, role: this.role };
+    const { writes, level, client, role, caller, budget } = this;
+    const head = { rangeId, body, writes, level, client, role, caller, budget };
     const request = new ForwardedScript(head, this.deadlineMs, this.#sender);
     sink.order?.(request);
     leaders.run(request);

@@ -15,7 +15,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
 import { FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
-import type { RequestOutcome } from '@torc/node/request';
+import type { RequestBudget, RequestOutcome } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
 import type { CommandForwardingContext } from '../command.ts';
@@ -89,7 +89,7 @@ type Replies = ReadonlyMap<number, LeaderResult>;
 
 export function forwardExec(call: Call, ringHost: RingAccess, { sink }: CommandForwardingContext): void {
   const caller = copyCallArgsWithSession(call);
-  new ForwardedExec(call, ringHost, (render) => sink.settle(render, 0, caller)).start();
+  new ForwardedExec(call, ringHost, (render) => sink.settle(render, 0, caller)).start(sink.budget);
 }
 
 class ForwardedExec {
@@ -118,7 +118,8 @@ class ForwardedExec {
     if (call.node.probe.planted('message-leaves-before-commit')) this.#publishEarly();
   }
 
-  start(): void {
+  /** The budget applies only if the transaction is not split. */
+  start(budget: RequestBudget | undefined): void {
     if (this.#queue.some(lacksLeader)) return this.#settle(renderError(NO_SINGLE_LEADER));
     const steps = this.#steps;
     const place = new HashRangeOfKeysFinder(this.#ringHost.leaders);
@@ -135,6 +136,7 @@ class ForwardedExec {
     if (problem !== undefined) return this.#sendSeparately(problem);
     if (rangeId === undefined) return this.#answerLater(new Map());
     for (const step of steps) step.parts = [{ rangeId, picks: undefined }];
+    this.#settings = { ...this.#settings, budget };
     this.#send([[rangeId, groupsOf(steps).get(rangeId) ?? []]], ([outcome]) => {
       const reply = wholeReply(steps, outcome as RequestOutcome);
       if (isArray(reply) && steps.length < this.#queue.length) {

@@ -66,6 +66,29 @@ export interface ForwardedCommand {
   readonly hintedSlots?: SlotRanges | undefined;
 }
 
+/** A withdrawal cancels a command only while it is `queued` behind others, or at any time while it is `uncommitted`. */
+export type WithdrawalScope = 'queued' | 'uncommitted';
+
+const NO_BODY = new Uint8Array(0);
+
+/**
+ * Returns the entry that withdraws a request. It travels among the commands, so it cannot overtake its request. Earlier
+ * releases take it for an empty read that has come too late, and their result matches no attempt.
+ */
+export function withdrawalOf(
+  { count, rangeId }: Pick<ForwardedCommand, 'count' | 'rangeId'>,
+  scope: WithdrawalScope,
+): ForwardedCommand {
+  const unused = { firstSentStamp: 0, level: 'quorum', writes: false, gap: 0, body: NO_BODY } as const;
+  return { ...unused, count, rangeId, attempt: 0, withinMs: 0, isRetry: scope === 'uncommitted' };
+}
+
+/** Returns `undefined` if the entry is not a withdrawal. */
+export function withdrawalScopeOf({ attempt, isFetch, isRetry }: ForwardedCommand): WithdrawalScope | undefined {
+  if (attempt > 0 || isFetch === true) return undefined;
+  return isRetry ? 'uncommitted' : 'queued';
+}
+
 /**
  * The kinds of result:
  *
@@ -84,6 +107,7 @@ export interface ForwardedCommand {
  * - `in-doubt`: the command did not run, because a key has an intent whose outcome cannot be determined now.
  * - `offered`: the command ran, and its reply is sent once it is accepted. `leader` holds the size of the reply.
  * - `pause-writes`: not the result of a command. Its receiver must forward no large write for `leader` ms.
+ * - `withdrawn`: the command did not run, because its sender has withdrawn it.
  */
 export const RESULT_KINDS = [
   'answered',
@@ -99,6 +123,7 @@ export const RESULT_KINDS = [
   'in-doubt',
   'offered',
   'pause-writes',
+  'withdrawn',
 ] as const;
 
 export type ResultKind = (typeof RESULT_KINDS)[number];

@@ -19,6 +19,8 @@
  *    older request, commits an older hint, or reports that the command is running or was queued for too long. The
  *    timeout of a leaderless command also restarts when older commands exhaust the turn's budget. Older work is finite,
  *    so a command that is stuck times out however many others succeed.
+ * 9. A command whose client has left is not sent, and does not become a hint. If a leader has it, that leader is asked
+ *    to withdraw it (`request-withdrawal.ts`).
  */
 // oxlint-disable max-lines -- this is the one state machine of a request, and its transitions call each other
 import { assert } from '@torc/base/assert';
@@ -41,12 +43,13 @@ import {
   unknownOutcome,
   isClientCommand,
 } from '../request.ts';
+import type { ClientPatience } from '../scheduling/client-patience.ts';
 import type { PeerWorkBudget } from '../scheduling/peer-work-budget.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import type { RequestOutcomeMetricLabel, RequestCounts } from './request-counts.ts';
 import { EarliestDeadline } from '../time/earliest-deadline.ts';
-import { type ForwardedResult, WAITS_FOR_DISK } from './command-codec.ts';
+import { type ForwardedResult, WAITS_FOR_DISK, type WithdrawalScope } from './command-codec.ts';
 import {
   RequestBatch,
   canRunLeaderlessWithoutReordering,
@@ -73,6 +76,7 @@ import {
   unavailable,
 } from './request-failures.ts';
 import { RequestWindow } from './request-window.ts';
+import { abandonedOutcomeOf, departureReasonOf, scopeOf, withdrawalReasonOf } from './request-withdrawal.ts';
 import type { TransactionHandler } from './transaction-handler.ts';
 import { UnresponsiveLeaderDetector } from './unresponsive-leader-detector.ts';
 
@@ -118,6 +122,11 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
    * `CommandCoordinator.onResult`.
    */
   send(node: number, request: RoutedRequest, nowMs: number): void;
+  /**
+   * Asks the node that has the command to return it with the result `withdrawn`. It may send another result instead.
+   */
+  withdraw(node: number, request: RoutedRequest, scope: WithdrawalScope): void;
+  readonly patience: ClientPatience;
   /** The distance from the command at `place` to the next one for the node, or 0 if they cannot share a message. */
   gapAfter(node: number, place: number): number;
   /** Whether the node is known to have the feature `pipelines`. */
@@ -171,6 +180,8 @@ export class CommandCoordinator {
   readonly #behindOtherHints: RoutedRequest[] = [];
   /** The requests that have become the first of their chains in this event-loop turn, and have yet to start. */
   readonly #due: RoutedRequest[] = [];
+  /** The requests that have made way for newer ones, oldest first. */
+  readonly #deferred = new Set<RoutedRequest>();
   /** For each node, the sequence number of the oldest request that it has answered since the last tick. */
   readonly #oldestAnswered = new Map<number, number>();
   /** Replica sets that had no leader. Partitions with the same replicas usually lose their leaders together. */
@@ -180,12 +191,16 @@ export class CommandCoordinator {
   readonly #hasRoute = (partition: number): boolean => this.#deps.routes.to(partition) !== undefined;
   /** A planted bug: requests are not limited, and a slow leader counts as a failed one. */
   readonly #ignoresLoad: boolean;
+  /** A planted bug: a leader does not learn that a client has left. */
+  readonly #keepsAbandoned: boolean;
+  #hasClientLeft = false;
   #count = 0;
   #stalledCount = 0;
 
   constructor(deps: CommandCoordinatorDeps) {
     this.#deps = deps;
     this.#ignoresLoad = deps.probe.planted('routed-requests-unlimited');
+    this.#keepsAbandoned = deps.probe.planted('abandoned-command-starts');
     this.#expiry = new EarliestDeadline(deps.deadlines, () => this.#expire());
   }
 
@@ -252,6 +267,7 @@ export class CommandCoordinator {
     request.mayRunLeaderless = demand.leaderless !== undefined && request.body.length > 0 && request.role === 'command';
     request.afterHint = this.#deps.hints.serial;
     request.timeoutMs ||= request.deadlineMs - this.#deps.clock.monotonicMs();
+    request.waitingSinceMs = request.deadlineMs - request.timeoutMs;
     request.progressMs = this.#leaderTimeout.awakeMs;
     request.sentMs = request.progressMs;
     this.#open.add(request.count, request);
@@ -260,6 +276,12 @@ export class CommandCoordinator {
     if (request.previous === undefined) return this.#start(request);
     insertIntoRequestChain(request, request.previous);
     this.#startWithPrevious(request);
+  }
+
+  /** See `RouterApi.onClientLeft`. */
+  onClientLeft(): void {
+    this.#hasClientLeft = true;
+    this.#deps.wake();
   }
 
   /** See `RouterApi.mayFollow`. */
@@ -313,6 +335,8 @@ export class CommandCoordinator {
       case 'pause-writes':
         // The router handles this kind.
         return;
+      case 'withdrawn':
+        return this.#onWithdrawn(request);
       case 'short':
         return this.#onTooFewReplicas(request);
       case 'elsewhere':
@@ -383,12 +407,14 @@ export class CommandCoordinator {
     this.#window.tick(nowMs);
     for (const request of this.#behindOtherHints.splice(0)) if (!request.isFinished) this.#start(request);
     if (this.#open.size === 0 && this.held.size === 0) return this.#oldestAnswered.clear();
+    for (const request of this.#deferred) this.#checkDeferred(request, nowMs);
+    this.#withdrawUnwanted(nowMs);
     const silent = new Set<number>();
     this.#open.forEach((request) => {
       const { at, partition, sentMs, leaderless } = request;
       if (request.previous?.isStalled === true) this.#setStalled(request, true);
       if (leaderless !== undefined || (at === undefined && request.previous !== undefined)) return;
-      if (at === undefined && request.isAbandoned && !request.writes) return this.#end(request, ABANDONED);
+      if (request.wasDeferred && this.#deferred.has(request)) return;
       const leader = at ?? routes.to(partition);
       this.#renewIfAdvanced(request, leader, nowMs);
       if (at !== undefined && at !== node && busy.isBusy(at, nowMs)) this.#leaderTimeout.onMessage(at);
@@ -417,6 +443,7 @@ export class CommandCoordinator {
 
   /** Advances the commands that were waiting for earlier ones, for hints, or for records to be fetched. */
   endTurn(nowMs: number): void {
+    if (this.#hasClientLeft) this.#withdrawUnwanted(nowMs);
     if (this.#leaderless.size > 0) this.#advanceLeaderless(nowMs);
     if (this.#due.length > 0) {
       // A request that ends at once adds its successor to the list.
@@ -430,6 +457,52 @@ export class CommandCoordinator {
       // Each attempt causes another turn, so a request that keeps being returned must wait for the next tick.
       if (this.held.get(partition)?.every(({ attempt }) => attempt <= MAX_HOPS) === true) this.retryHeld(partition);
     }
+  }
+
+  /** Applies rule 9, the latency budget and the clients' patience to the requests that have been started. */
+  #withdrawUnwanted(nowMs: number): void {
+    this.#hasClientLeft = false;
+    this.#open.forEach((request) => {
+      const { at, leaderless } = request;
+      if (leaderless?.hasWritten === false && request.caller?.departure === 'left') this.#endIfAbandoned(request);
+      if (at === undefined || request.earlyOutcome !== undefined || this.#keepsAbandoned) return;
+      const reason = withdrawalReasonOf(request, this.#deps.patience, nowMs);
+      if (reason === undefined || reason === request.withdrawal) return;
+      request.withdrawal = reason;
+      this.#deps.withdraw(at, request, scopeOf(reason));
+    });
+  }
+
+  #onWithdrawn(request: RoutedRequest): void {
+    const { clock, patience, probe } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    const reason = withdrawalReasonOf(request, patience, nowMs);
+    probe.reached('request: withdrawn');
+    if (request.previous !== undefined || reason === undefined) return this.#hold(request);
+    markAsUnsent(request);
+    if (reason === 'over-budget' && request.budget !== undefined) return this.#end(request, request.budget.reject());
+    if (reason !== 'deferred') return this.#end(request, abandonedOutcomeOf(request));
+    request.wasDeferred = true;
+    this.#setStalled(request, true);
+    this.#deferred.add(request);
+    patience.onDeferred(nowMs);
+  }
+
+  #checkDeferred(request: RoutedRequest, nowMs: number): void {
+    if (this.#endIfAbandoned(request)) return;
+    this.#renew(request, nowMs);
+    request.sentMs = this.#leaderTimeout.awakeMs;
+    if (!this.#deps.patience.endsDeferral(nowMs - request.waitingSinceMs, nowMs)) return;
+    this.#deferred.delete(request);
+    this.#start(request);
+  }
+
+  /** Ends a request that no leader has, if its client's departure forbids it to start. Returns whether it did. */
+  #endIfAbandoned(request: RoutedRequest): boolean {
+    if (request.caller?.departure === undefined) return false;
+    if (departureReasonOf(request, this.#deps.clock.monotonicMs()) === undefined) return false;
+    this.#end(request, abandonedOutcomeOf(request));
+    return true;
   }
 
   /** If a whole backlog became hints in one turn, this node and the other holders would look dead, and cause more. */
@@ -454,7 +527,8 @@ export class CommandCoordinator {
     const blockedClients = hints.isStuck(partition) ? new Set<number>() : undefined;
     for (const request of held) {
       const mayBypass = blockedClients?.has(request.client) === false;
-      if (request.isFinished || tryRelease(request, mayBypass || this.#isFirstInQueue(request))) continue;
+      if (request.isFinished || this.#endIfAbandoned(request)) continue;
+      if (tryRelease(request, mayBypass || this.#isFirstInQueue(request))) continue;
       this.#hold(request);
       if (mayBypass && request.client !== 0 && hints.mayUseOtherKeys(request)) blockedClients.add(request.client);
     }
@@ -466,6 +540,7 @@ export class CommandCoordinator {
 
   /** Starts a request that follows no other. */
   #start(request: RoutedRequest): void {
+    if (this.#endIfAbandoned(request)) return;
     const prefersReplicas = request.demand.leaderless?.isFallback === false;
     if (prefersReplicas && this.#mayStopWaiting(request) && this.#runLeaderless(request)) return;
     if (this.#isFirstInQueue(request) && this.#sendToLeader(request)) return;
@@ -481,6 +556,7 @@ export class CommandCoordinator {
   #startWithPrevious(request: RoutedRequest): boolean {
     const { previous } = request;
     if (previous === undefined || request.at !== undefined || request.leaderless !== undefined) return false;
+    if (request.caller?.departure === 'left') return false;
     if (previous.leaderless !== undefined) return this.#mayStopWaiting(request) && this.#beginLeaderless(request);
     const gap = previous.partition === request.partition ? this.#gapAfter(previous) : 0;
     if (gap === 0 || previous.at !== this.#destinationOf(request)) return false;
@@ -558,6 +634,7 @@ export class CommandCoordinator {
     request.at = to;
     request.gap = gap;
     request.attempt += 1;
+    request.withdrawal = undefined;
     request.sentMs = this.#leaderTimeout.awakeMs;
     request.beginByMs = nowMs + withinMs;
     request.withinMs = withinMs;
@@ -672,7 +749,7 @@ export class CommandCoordinator {
     const mayStillRun = this.#deps.clock.monotonicMs() < request.inFlightUntilMs;
     if (request.previous !== undefined || (mayStillRun && request.mayRunLeaderless)) return this.#hold(request);
     markAsUnsent(request);
-    if (this.#runLeaderless(request)) return;
+    if (this.#endIfAbandoned(request) || this.#runLeaderless(request)) return;
     this.#end(request, request.mayHaveWritten ? unknownOutcome(KEY_IN_DOUBT) : unavailable(request, KEY_IN_DOUBT));
   }
 
@@ -684,6 +761,8 @@ export class CommandCoordinator {
   #onStillRunning(request: RoutedRequest, waitsForDisk: boolean): void {
     // Commands that wait for the disk still count against the request window, which limits the backlog.
     this.#setStalled(request, !waitsForDisk);
+    // A withdrawal may have been lost, or have found the command between two queues.
+    request.withdrawal = undefined;
     request.sentMs = this.#leaderTimeout.awakeMs;
     if (!request.hasLeaderReported && request.role === 'command') request.reportingLeaderCount += 1;
     request.hasLeaderReported = true;
@@ -792,6 +871,7 @@ export class CommandCoordinator {
     request.isFinished = true;
     this.#setStalled(request, false);
     this.#open.take(request.count);
+    if (request.wasDeferred) this.#deferred.delete(request);
     assert(this.#stalledCount <= this.#open.size, 'only an open request can be stalled');
     if (outcome.outcome === 'answered')
       this.#window.onAnswered(request.count, this.#leaderTimeout.awakeMs - request.sentMs);
@@ -814,7 +894,9 @@ export class CommandCoordinator {
     const hasSucceeded = outcome === 'answered' || outcome === 'done';
     // After a failure, the successor gets more time only if it may still be served without a leader.
     if (next.earlyOutcome !== undefined || !(hasSucceeded || next.mayRunLeaderless)) return;
-    next.deadlineMs = Math.max(next.deadlineMs, this.#deps.clock.monotonicMs() + next.timeoutMs);
+    const nowMs = this.#deps.clock.monotonicMs();
+    next.deadlineMs = Math.max(next.deadlineMs, nowMs + next.timeoutMs);
+    if (hasSucceeded) next.waitingSinceMs = nowMs;
     if (hasSucceeded && ended.leaderless === undefined) next.progressMs = this.#leaderTimeout.awakeMs;
   }
 

@@ -15,6 +15,7 @@ import {
   MAX_COMMAND_MESSAGE_HEADER_BYTES,
   type ForwardedCommand,
   type ForwardedResult,
+  withdrawalScopeOf,
   writeCommand,
   writeCommandsHeader,
   writeResult,
@@ -49,7 +50,7 @@ export interface ForwardingQueuesDeps {
 /** A batch of encoded commands or results that is sent as one message. Its buffer starts with space for the header. */
 class MessageBatch {
   readonly writer = new ByteWriter(4096, MAX_COMMAND_MESSAGE_HEADER_BYTES);
-  /** For each command or result in this batch, the sequence number of the request that it belongs to. */
+  /** For each command or result in this batch, the sequence number of its request, or 0. */
   readonly counts: number[] = [];
   sinceMs = 0;
 
@@ -109,7 +110,8 @@ export class ForwardingQueues {
     assert(command.gap <= run.counts.length, 'a command is in the same message as the one that it follows');
     run.writer.borrowRoom(command.body.length);
     writeCommand(run.writer, command);
-    run.counts.push(command.count);
+    // If a withdrawal cannot be sent, its request must not be reported as unsent. That may have run.
+    run.counts.push(withdrawalScopeOf(command) === undefined ? command.count : 0);
     lane.sentCount += 1;
     return lane.sentCount - 1;
   }

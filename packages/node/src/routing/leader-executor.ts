@@ -28,6 +28,7 @@ import type { LogBatchToReplicationAppendMap } from '../replication/log-batch-to
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
 import type { PeerWorkBudget } from '../scheduling/peer-work-budget.ts';
 import { waitIn, WaitingCommand } from '../scheduling/waiting-command.ts';
+import type { WithdrawalScope } from './command-codec.ts';
 import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { PartitionRoutingTable } from './partition-routing-table.ts';
@@ -151,6 +152,17 @@ export class LeaderExecutor implements TransactionExecutor {
     const endedMs = this.#start(request, nowMs);
     peerWork.charge('forwarded', endedMs - nowMs);
     return endedMs;
+  }
+
+  /** Cancels a waiting command at its sender's request. If it has got further than the scope allows, it continues. */
+  withdraw(id: RequestId, scope: WithdrawalScope): void {
+    this.#suspended.withdraw(id, scope);
+    this.#deps.transactions().withdraw(id, scope);
+  }
+
+  /** See `SuspendedRequests.onSenderLeft`. */
+  onSenderLeft(sender: number): void {
+    this.#suspended.onSenderLeft(sender);
   }
 
   /** Prepares a command to run after the one before it in its chain. Returns false if it must not run yet. */

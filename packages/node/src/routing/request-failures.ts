@@ -1,14 +1,14 @@
 /** The outcomes with which a coordinator ends a request that no leader has answered. */
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { rejectedOutcome } from '../outcome.ts';
-import { type RequestOutcome, type RoutedRequest, unknownOutcome } from '../request.ts';
+import { CLIENT_DEPARTED, type RequestOutcome, type RoutedRequest, unknownOutcome } from '../request.ts';
 
 export const TOO_LARGE: RequestOutcome = rejectedOutcome(
   'batch-too-large',
   `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes); nothing was written`,
 );
 export const TIMED_OUT: RequestOutcome = unknownOutcome('no answer came before the deadline');
-export const ABANDONED: RequestOutcome = rejectedOutcome('unavailable', 'the client has disconnected');
+export const ABANDONED: RequestOutcome = rejectedOutcome('unavailable', CLIENT_DEPARTED);
 export const NO_MAJORITY = "no majority of the key's replicas can be reached";
 export const PARTITIONS_SPLIT_ERROR_MESSAGE = 'partitions were split while the command was waiting';
 const LEADER_CHANGED = 'the leader changed while the command was in progress';

@@ -33,7 +33,14 @@ import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-reque
 import { LargeWriteThrottle } from './large-write-throttle.ts';
 import { LeaderExecutor } from './leader-executor.ts';
 import { LeaderlessService } from './leaderless-service.ts';
-import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
+import {
+  type CommandsMessage,
+  decodeCommandMessage,
+  type ForwardedResult,
+  withdrawalOf,
+  type WithdrawalScope,
+  withdrawalScopeOf,
+} from './command-codec.ts';
 import { CommandCoordinator, type WaitingCommandCounts } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
 import type { LeaderToClientAffinity } from '../balancing/leader-to-client-affinity.ts';
@@ -133,6 +140,8 @@ export class Router implements RouterApi, ReplicationObserver {
         if (to !== node) request.place = this.#forwarding.send(to, request);
         else this.#runOwn({ node, bootId: deps.bootId, sentMs, onEnd }, request);
       },
+      withdraw: (to, request, scope) => this.#withdraw(to, request, scope),
+      patience: deps.node.scheduler.patience,
       gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
       keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINED_FORWARDING),
       allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINED_FORWARDING).length === 0,
@@ -245,6 +254,10 @@ export class Router implements RouterApi, ReplicationObserver {
     if (refusal !== undefined) return request.onEnd(refusal);
     this.#coordinator.run(request, partition);
     this.#deps.wake();
+  }
+
+  onClientLeft(): void {
+    this.#coordinator.onClientLeft();
   }
 
   mayFollow(request: RoutedRequest): boolean {
@@ -370,6 +383,13 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#deps.wake();
   }
 
+  #withdraw(to: number, request: RoutedRequest, scope: WithdrawalScope): void {
+    const { bootId, node } = this.#deps;
+    if (to !== node.identity.actor) this.#forwarding.send(to, withdrawalOf(request, scope));
+    else this.#executor.withdraw({ node: to, boot: bootId, count: request.count }, scope);
+    this.#deps.wake();
+  }
+
   #ownGapAfter(place: number): number {
     return place < this.#earlierOwnCount ? 0 : this.#earlierOwnCount + this.#ownRequests.length - place;
   }
@@ -413,6 +433,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#callers.delete(peer);
     this.#forwarding.left(peer);
     this.#withheld.left(peer);
+    this.#executor.onSenderLeft(peer);
   }
 
   #serve(from: number, { commands, bootId, sentMs }: CommandsMessage, receivedMs: number): void {
@@ -427,6 +448,11 @@ export class Router implements RouterApi, ReplicationObserver {
       requests.push(request);
       if (command.isFetch) {
         this.#leaderless.serveFetch(request);
+        continue;
+      }
+      const withdrawalScope = withdrawalScopeOf(command);
+      if (withdrawalScope !== undefined) {
+        this.#executor.withdraw(request, withdrawalScope);
         continue;
       }
       // If the leader is unreachable, start the election from this node, because the command's sender may have no

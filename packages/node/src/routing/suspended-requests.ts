@@ -10,6 +10,7 @@ import type { RequestId } from '@torc/cluster/replication/messages';
 import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { NodeParts } from '../node-parts.ts';
 import type { WaitingCommand } from '../scheduling/waiting-command.ts';
+import type { WithdrawalScope } from './command-codec.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 
 /** The interval between reports. It is below the time after which a silent leader is suspected. */
@@ -81,9 +82,28 @@ export class SuspendedRequests {
     if (suspension !== undefined) this.#report(suspension.request, this.#nowMs);
   }
 
+  /** Cancels a request's command at its sender's request, if it has one that the scope covers. */
+  withdraw(requestId: RequestId, scope: WithdrawalScope): void {
+    const id = requestIdText(requestId);
+    const { request, command } = this.#byId.get(id) ?? {};
+    if (request === undefined || command === undefined) return;
+    if (!(scope === 'queued' ? command.isQueued : command.isCancellable)) return;
+    const wasReturned = command.reason === 'sender';
+    this.#byId.delete(id);
+    command.cancel();
+    if (!wasReturned) request.end('withdrawn');
+  }
+
+  /**
+   * Call when a sender's connection has closed. Its clients may be gone, and otherwise it sends their commands again.
+   */
+  onSenderLeft(sender: number): void {
+    for (const { request } of this.#byId.values()) if (request.node === sender) this.withdraw(request, 'queued');
+  }
+
   /** Cancels the commands in the selected partitions, and returns them to their senders. */
   returnAll(isSelected: (partition: number) => boolean): void {
-    this.#withdraw(({ partition }) => isSelected(partition), 'elsewhere');
+    this.#cancelAll(({ partition }) => isSelected(partition), 'elsewhere');
   }
 
   get #nowMs(): number {
@@ -137,7 +157,7 @@ export class SuspendedRequests {
       if (this.#deps.isReachable(request.node) || !command.isCancellable) request.deadlineMs = nowMs + START_WITHIN_MS;
       if (this.#isReported(command, oldestLoaded)) this.#report(request, nowMs);
     }
-    this.#withdraw(({ deadlineMs }) => deadlineMs <= nowMs, 'left');
+    this.#cancelAll(({ deadlineMs }) => deadlineMs <= nowMs, 'left');
   }
 
   /**
@@ -158,7 +178,7 @@ export class SuspendedRequests {
   }
 
   /** The results are sent last, because this node's own clients retry at once. */
-  #withdraw(isSelected: (request: ForwardedRequest) => boolean, result: 'elsewhere' | 'left'): void {
+  #cancelAll(isSelected: (request: ForwardedRequest) => boolean, result: 'elsewhere' | 'left'): void {
     const unanswered: ForwardedRequest[] = [];
     for (const [id, { request, command }] of this.#byId) {
       if (!isSelected(request)) continue;

@@ -1,5 +1,6 @@
 /** The interface between routing and the protocol for commands across slots, which `../transactions` implements. */
-import type { CommandRunner, RequestOutcome, RoutedRequest } from '../request.ts';
+import type { CommandRunner, RequestId, RequestOutcome, RoutedRequest } from '../request.ts';
+import type { WithdrawalScope } from './command-codec.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 
 export type OutcomeListener = (request: RoutedRequest, outcome: RequestOutcome) => void;
@@ -16,6 +17,8 @@ export interface TransactionHandler {
   joinEarlierAttempt(request: ForwardedRequest): boolean | Promise<unknown>;
   /** Runs a `cross-slot` command, and answers it later. Returns false if it must run as an ordinary command. */
   start(request: ForwardedRequest): boolean;
+  /** Ends a `cross-slot` command at its sender's request, if it runs here and the scope covers it. */
+  withdraw(id: RequestId, scope: WithdrawalScope): void;
   /** On the client's node, converts the outcome of a `cross-slot` command into an ordinary one. */
   finish(request: RoutedRequest, outcome: RequestOutcome, onEnd: OutcomeListener): void;
   /** Called from within the replication protocol, at the moment at which this node may run a partition's commands. */

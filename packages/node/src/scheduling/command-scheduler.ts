@@ -9,6 +9,7 @@
 import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
 import { handleBackgroundError } from '@torc/storage/background-errors';
+import { ClientPatience } from './client-patience.ts';
 import { CommandQueue, type QueuedCommand } from './command-queue.ts';
 import type { TurnBudget } from './turn-budget.ts';
 import { type Wait, WAIT_REASONS, WaitingCommand, type WaitReason, type WaitRegistry } from './waiting-command.ts';
@@ -23,6 +24,7 @@ const MIN_RESUMED_SHARE = 1 / 32;
 export class CommandScheduler {
   /** The commands that only need a turn with room for them. */
   readonly nextTurn: CommandQueue = new CommandQueue('turn', () => true);
+  readonly patience: ClientPatience = new ClientPatience();
   readonly #clock: Clock;
   readonly #budget: TurnBudget;
   readonly #registry: WaitRegistry;

@@ -54,6 +54,9 @@ export interface WaitRegistry {
 /** These waits are short and depend on no lock, so new locks can wait for them without a deadlock. */
 const KEEPS_PRECEDENCE: ReadonlySet<WaitReason> = new Set(['disk', 'turn', 'sender']);
 
+/** The waits in which other commands or an operator delay a command. */
+const QUEUES: ReadonlySet<WaitReason> = new Set(['turn', 'memory', 'key-lock', 'new-lock', 'transaction', 'pause']);
+
 export class WaitingCommand<Step = unknown> implements QueuedCommand {
   readonly arrival: number;
   /** The position of the latest wait among all waits on this node, in the order in which they began. */
@@ -69,6 +72,7 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
   readonly #registry: WaitRegistry;
   #wait: Wait<Step> | undefined = undefined;
   #release: (() => void) | undefined = undefined;
+  #hasStarted = false;
 
   constructor(registry: WaitRegistry, arrival: number) {
     this.#registry = registry;
@@ -86,12 +90,18 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
     return this.#wait !== undefined && this.#wait.reason !== 'preparation';
   }
 
+  /** Whether the command waits for others, and has not begun a long run or preparation that `cancel` would waste. */
+  get isQueued(): boolean {
+    return this.#wait !== undefined && !this.#hasStarted && QUEUES.has(this.#wait.reason);
+  }
+
   wait(wait: Wait<Step>): this {
     assert(this.#wait === undefined, 'a command has one wait at a time');
     this.#wait = wait;
     // A wait that keeps the step, such as the result of a long run, also keeps the way to free it.
     this.#release = wait.release ?? (wait.next === this.step ? this.#release : undefined);
     this.step = wait.next;
+    this.#hasStarted ||= wait.reason === 'long-run' || wait.reason === 'preparation';
     this.hasPrecedence &&= KEEPS_PRECEDENCE.has(wait.reason);
     this.#registry.add(this, wait);
     const resumed = wait.until?.then(

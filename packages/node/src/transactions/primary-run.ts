@@ -24,7 +24,7 @@ import type { NodeParts } from '../node-parts.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { RoutedRequest } from '../request.ts';
-import type { ResultKind } from '../routing/command-codec.ts';
+import type { ResultKind, WithdrawalScope } from '../routing/command-codec.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { TransactionExecutor } from '../routing/transaction-handler.ts';
 import { keyNameOf } from '../store/slot-locks.ts';
@@ -155,7 +155,7 @@ export class PrimaryRun {
    * the senders that have had a report in this round, and so know that this node is alive.
    */
   check(nowMs: number, informed: Set<number>): void {
-    if (this.#ticket.state === 'waiting' && !this.#isAwaited()) return this.#withdraw();
+    if (this.#ticket.state === 'waiting' && !this.#isAwaited()) return this.#returnToSender();
     if (this.#isPaused) this.#beganMs = nowMs;
     const leaderlessSlot = this.#findLeaderlessSlot();
     const lacksLeader = leaderlessSlot !== undefined;
@@ -197,7 +197,13 @@ export class PrimaryRun {
   /** Call when the sender's connection has closed. A command that is running continues, so that a retry can join it. */
   onSenderLeft(): void {
     this.#orphanedRequest = this.request;
-    if (this.#ticket.state === 'waiting') this.#withdraw();
+    if (this.#ticket.state === 'waiting') this.#returnToSender();
+  }
+
+  /** Ends the command at its sender's request, unless it has got further than the scope allows. */
+  withdraw(scope: WithdrawalScope): void {
+    const isQueued = this.#ticket.state === 'waiting' || this.#isPaused;
+    if (scope === 'queued' ? isQueued : !this.#isLogged) this.#end('withdrawn');
   }
 
   /** Also keeps the failure detector probing the sender, to which this node may send no other request. */
@@ -210,7 +216,7 @@ export class PrimaryRun {
   }
 
   /** A sender that is still there sends the command again. */
-  #withdraw(): void {
+  #returnToSender(): void {
     this.#deps.node.ports.probe.reached('transaction: withdrawn');
     this.#end('elsewhere');
   }
@@ -425,7 +431,8 @@ export class PrimaryRun {
 
   #end(kind: ResultKind, reply?: Uint8Array): void {
     if (this.#hasEnded) return;
-    assert(!this.#isLogged || (kind !== 'elsewhere' && kind !== 'behind'), 'a logged command is not reported as unrun');
+    const isUnrun = kind === 'elsewhere' || kind === 'behind' || kind === 'withdrawn';
+    assert(!this.#isLogged || !isUnrun, 'a logged command is not reported as unrun');
     this.#hasEnded = true;
     this.#records?.transaction.abort();
     this.#deps.admission.leave(this.#ticket);

@@ -16,7 +16,8 @@ import type { HeldSnapshots } from '../backup/held-snapshots.ts';
 import { type JointSnapshot, takeJointSnapshot } from './joint-snapshot.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Partitions } from '../replication/partitions.ts';
-import type { RequestOutcome, RoutedRequest } from '../request.ts';
+import type { RequestId, RequestOutcome, RoutedRequest } from '../request.ts';
+import type { WithdrawalScope } from '../routing/command-codec.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { OutcomeListener, TransactionHandler, TransactionHandlerDeps } from '../routing/transaction-handler.ts';
 import { sleep } from '../time/sleep.ts';
@@ -146,6 +147,10 @@ export class TransactionHost implements TransactionHandler {
     void runInBackground(this.#deps.node.ports.clock, run.run());
     this.#scheduleCheck();
     return true;
+  }
+
+  withdraw(id: RequestId, scope: WithdrawalScope): void {
+    this.#runs.get(requestIdText(id))?.withdraw(scope);
   }
 
   finish(request: RoutedRequest, outcome: RequestOutcome, onEnd: OutcomeListener): void {

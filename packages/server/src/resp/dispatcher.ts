@@ -49,6 +49,7 @@ export class Dispatcher {
   #waiting: WaitingCall | undefined;
   /** Whether the next command has waited for the memory to forward it. */
   #hasQueued = false;
+  #isDeferred = false;
   readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
     return keysOfBufferedCommands(this.#decoder, this.#call.db);
@@ -71,6 +72,11 @@ export class Dispatcher {
   /** Whether the next command has made an attempt, and continues from its result. */
   get isResuming(): boolean {
     return this.#waiting?.step !== undefined;
+  }
+
+  /** See `WaitingCommand.isQueued`. */
+  get isQueued(): boolean {
+    return this.#waiting?.isQueued === true;
   }
 
   /**
@@ -201,6 +207,17 @@ export class Dispatcher {
     if (this.isWaiting) this.#onResume();
   }
 
+  /** Takes the queued command out of its queue until `endDeferral`. It keeps its arrival number. */
+  defer(): void {
+    this.#waiting?.cancel();
+    this.#waiting?.wait({ reason: 'turn' });
+    this.#isDeferred = true;
+  }
+
+  endDeferral(): void {
+    if (this.#isDeferred) this.#waiting?.resume();
+  }
+
   #resetWait(): void {
     this.#waiting = undefined;
     this.begun = undefined;
@@ -249,6 +266,7 @@ export class Dispatcher {
 
   readonly #onResume = (): void => {
     const { isUnderWay } = this;
+    this.#isDeferred = false;
     this.isWaiting = false;
     this.isUnderWay = false;
     this.#call.session.isPaused = false;

@@ -22,6 +22,7 @@ import { ClientAdmission } from './client-admission.ts';
 import { Connection } from './connection.ts';
 import type { ConnectionHostServer, ConnectionAsSeenByServer } from './connection/connection-host.ts';
 import { DeferredFlushes } from './connection/deferred-flushes.ts';
+import { DepartureTimer } from './connection/departure-timer.ts';
 import { LatencyBudget } from './connection/load-shedder.ts';
 import { ConnectionScheduler } from './connection/connection-scheduler.ts';
 import { createServerInfo } from './create-server-info.ts';
@@ -57,6 +58,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   readonly socketQueues: KernelSocketQueues;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
+  readonly departureTimer: DepartureTimer;
   readonly scheduler: ConnectionScheduler;
   readonly #options: RespServerOptions;
   readonly admission: ClientAdmission;
@@ -76,7 +78,9 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.deferred = new DeferredFlushes(clock);
     this.socketQueues = new KernelSocketQueues(clock);
     this.limits = options.limits;
-    this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
+    this.departureTimer = new DepartureTimer(clock);
+    const countRejection = (): void => void (this.info.overloaded.ring += 1);
+    this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs, countRejection) : undefined;
     this.#options = options;
     this.inboxes = new SubscriberInboxes(clock, node.workMemory.queued.maxBytes);
     this.maxWaitingBytes = node.workMemory.queued.maxBytes * WAITING_SHARE;
@@ -207,6 +211,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   async close(): Promise<void> {
     REAL_TIMERS.clearInterval(this.#sampler);
     this.info.idleTimeout.seconds = 0;
+    this.departureTimer.close();
     this.info.tracker.close();
     const closed = this.admission.close();
     const cut = REAL_TIMERS.setTimeout(() => {
@@ -228,6 +233,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.info.totalConnections += 1;
     const connection = new Connection(this, socket, this.info.totalConnections);
     this.#connections.set(connection.session.id, connection);
+    connection.flow.departure.onAdmitted(this.admission.ports.maxWaitMs);
     return connection;
   }
 }

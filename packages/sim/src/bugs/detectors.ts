@@ -13,6 +13,7 @@ import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection
 import { runGossipSimulation } from '../gossip/gossip-run.ts';
 import {
   HOT_KEY_OVERLOAD,
+  IMPATIENT_OVERLOAD,
   runSimulatedOverload,
   type SimulatedOverloadPlan,
   WRITE_OVERLOAD,
@@ -572,6 +573,11 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   },
   'routed-requests-unlimited': overloading({ ...WRITE_OVERLOAD, cutMs: 2500 }),
   'aborted-acquires-pile-up': overloading({ ...HOT_KEY_OVERLOAD, connections: 900 }),
+  'abandoned-command-starts': {
+    name: 'no command starts after its client has left',
+    cost: 200,
+    run: async (seed, planted) => (await runSimulatedOverload(seed, planted, IMPATIENT_OVERLOAD)).lateStarts,
+  },
   'resolve-ranks-now': acrossSlots('a later hint arrives after the intent'),
   'hint-leaves-write': acrossSlots('a later hint meets an intent'),
   'old-hint-cancels': acrossSlots('an earlier hint meets an intent'),

@@ -15,6 +15,8 @@ export interface LoadCounts {
   succeeded: number;
   /** Requests that found all connections busy. */
   dropped: number;
+  /** Attempts whose clients disconnected after their timeout, and tried again. */
+  abandoned: number;
   /** Failed requests by error code. */
   errors: Record<string, number>;
   maxLatencyMs: number;
@@ -43,6 +45,7 @@ export function livenessViolations({ recovered, leftovers }: RecoveryObservation
   const [served, offered] = [servedPerSecond(recovered), recovered.offeredPerSecond];
   const failures = requestErrors(recovered);
   if (recovered.dropped > 0) failures.push(`${recovered.dropped} requests found all connections busy`);
+  if (recovered.abandoned > 0) failures.push(`clients gave up on ${recovered.abandoned} attempts`);
   if (!(served > MIN_SERVED_SHARE * offered))
     failures.push(`${served.toFixed(1)} of ${offered.toFixed(1)} requests a second succeeded`);
   return [...failures.map((what) => `${RECOVERY_MS / 1000} s after the overload, ${what}`), ...left];

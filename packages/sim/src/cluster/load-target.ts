@@ -21,7 +21,7 @@ export function loadTargetOf(world: ClusterWorld): LoadTarget {
         server.accept(socket);
         world.clock.setTimer(0, () => events.opened());
       }
-      return { write: (bytes) => socket.receive(bytes), destroy: () => socket.destroy() };
+      return { write: (bytes) => socket.receive(bytes), destroy: () => socket.closeByClient() };
     },
   };
 }

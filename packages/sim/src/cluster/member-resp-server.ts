@@ -18,7 +18,7 @@ import { SimScriptWorkers } from '../script-workers.ts';
 export const COMMAND_TIMEOUT_MS = 2500;
 
 export interface SimServerSettings
-  extends Pick<RespServerOptions, 'sentinelMinority'>,
+  extends Pick<RespServerOptions, 'latencyBudgetMs' | 'sentinelMinority'>,
     Partial<Pick<ServerRingAccess, 'keyScope' | 'multiOverSlots' | 'placeOf'>> {
   /** Default: `COMMAND_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
@@ -41,6 +41,7 @@ export class SimMemberRespServer {
     this.resp = new RespServer(member.node, clock, {
       ...simulatedServerOptions(clock, random),
       sentinelMinority,
+      latencyBudgetMs: settings.latencyBudgetMs,
       ringHost: {
         ring,
         leaders,
@@ -95,22 +96,34 @@ export class SimSocket extends EventEmitter {
   readonly writableLength = 0;
   readonly writableNeedDrain = false;
   destroyed = false;
-  /** Delivers a reply to the client immediately, without backpressure. */
-  readonly write: (bytes: Uint8Array) => void;
+  readonly #deliver: (bytes: Uint8Array) => void;
   readonly #clock: Clock;
   readonly #onDestroy: (() => void) | undefined;
+  #isClosedByClient = false;
 
   /** `onDestroy` tells the client of the end. Unlike the event `close`, it is also called if the node was killed. */
   constructor(clock: Clock, write: (bytes: Uint8Array) => void, onDestroy?: () => void) {
     super();
     this.#clock = clock;
-    this.write = write;
+    this.#deliver = write;
     this.#onDestroy = onDestroy;
   }
 
   /** Passes a client's bytes to the server in its next turn. */
   receive(bytes: Uint8Array): void {
     this.#clock.setTimer(0, () => this.emit('data', bytes));
+  }
+
+  /** Delivers a reply to the client immediately, without backpressure. */
+  write(bytes: Uint8Array): void {
+    if (this.#isClosedByClient) this.destroy();
+    else this.#deliver(bytes);
+  }
+
+  /** As with TCP, the server sees only the end of its input, until a reply makes the client reset the connection. */
+  closeByClient(): void {
+    this.#isClosedByClient = true;
+    this.#clock.setTimer(0, () => this.destroyed || this.emit('end'));
   }
 
   setNoDelay(): void {}

@@ -31,6 +31,8 @@ const MIN_CAPACITY_PER_SECOND = 2;
 /** The pool has a connection for each request that the ring can serve in this time, which exceeds every timeout. */
 const BACKLOG_SECONDS = 5;
 const FACTOR = 5;
+/** In some bursts the clients disconnect and try again, so that withdrawals meet the other faults. */
+const CLIENT_TIMEOUTS_MS = [undefined, undefined, 300, 1000];
 /** Less than half, because other faults can move the leaders, and so lower the capacity. */
 const LIGHT_SHARE = 0.25;
 /** Below this share of the measured capacity, even an ideal ring cannot work off the backlog in time. */
@@ -83,7 +85,7 @@ export class OverloadEpisodes {
   }
 
   async #overload(workload: Workload, overloadMs: number): Promise<void> {
-    const { world } = this.#host;
+    const { random, world } = this.#host;
     const beganMs = world.scheduler.nowMs();
     const trial = await this.#connect(workload, CAPACITY_CONCURRENCY);
     const measured = servedPerSecond(await trial.saturate(CAPACITY_CONCURRENCY, STEP_MS));
@@ -91,7 +93,10 @@ export class OverloadEpisodes {
     const leaderDcs = leaderDcsOf(world);
     const capacity = Math.max(measured, MIN_CAPACITY_PER_SECOND);
     const load = await this.#connect(workload, Math.ceil(BACKLOG_SECONDS * capacity));
+    load.setTimeout(random.pick(CLIENT_TIMEOUTS_MS));
     const burst = await load.offer(FACTOR * capacity, overloadMs);
+    load.setTimeout(undefined);
+    if (burst.abandoned > 0) world.probe.reached('overload: clients gave up');
     const lightPerSecond = LIGHT_SHARE * capacity;
     const after = await load.offer(lightPerSecond, RECOVERY_MS);
     world.trace.note(() => `overload: ${workload.constructor.name} ${JSON.stringify({ capacity, burst, after })}`);

@@ -43,6 +43,11 @@ export class ReplyRecordingConnection {
     );
   }
 
+  /** Closes only the sending side, so that replies still arrive. */
+  end(): void {
+    this.#clock.setTimer(0, () => this.#socket.emit('end'));
+  }
+
   close(): void {
     this.#socket.destroy();
   }

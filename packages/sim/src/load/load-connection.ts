@@ -5,6 +5,9 @@ import { causeOfError, ErrorReply, type Reply } from '@torc/wire/resp/reply';
 
 export const RECONNECT_MS = 500;
 
+/** The error of a pipeline whose client has closed the connection after its timeout. */
+export const GAVE_UP = 'gave up';
+
 /** A simulated or a real ring, as its clients see it. */
 export interface LoadTarget {
   readonly nodeCount: number;
@@ -15,11 +18,15 @@ export interface LoadTarget {
 
 export interface PipelineResult {
   readonly replies: Reply[];
-  /** The code of the first error, or `disconnected`. */
+  /** The code of the first error, `disconnected` or `GAVE_UP`. */
   error: string | undefined;
+  /** The time at which the client gave up. */
+  leftMs?: number;
 }
 
 export class LoadConnection {
+  /** A pipeline that takes longer is abandoned, and ends once the connection has been replaced. */
+  timeoutMs: number | undefined = undefined;
   readonly #target: LoadTarget;
   readonly #node: number;
   #link: ClientConnection;
@@ -46,6 +53,7 @@ export class LoadConnection {
       this.#pending = { length: commands.length, result, resolve: () => resolve(result) };
       if (!this.isReady) return this.#endPipeline('disconnected');
       this.#link.write(Buffer.concat(commands.map((command) => encodeRespCommand(command, allocatePooled))));
+      if (this.timeoutMs !== undefined) void this.#giveUpAfter(this.timeoutMs, result);
     });
   }
 
@@ -55,11 +63,22 @@ export class LoadConnection {
   }
 
   #connect(): ClientConnection {
-    return new ClientConnection((events) => this.#target.dial(this.#node, events), [], {
-      ready: () => {},
+    const link: ClientConnection = new ClientConnection((events) => this.#target.dial(this.#node, events), [], {
+      ready: () => this.#endPipeline(),
       reply: (reply) => this.#onReply(reply),
-      ended: () => void this.#reconnect(),
+      ended: () => void (this.#link === link && this.#reconnect()),
     });
+    return link;
+  }
+
+  async #giveUpAfter(timeoutMs: number, result: PipelineResult): Promise<void> {
+    await this.#target.sleep(timeoutMs);
+    if (this.#pending?.result !== result || this.#isClosed) return;
+    const abandoned = this.#link;
+    result.error = GAVE_UP;
+    result.leftMs = this.#target.nowMs();
+    this.#link = this.#connect();
+    abandoned.close('the request has timed out');
   }
 
   async #reconnect(): Promise<void> {

@@ -1,9 +1,10 @@
 /**
  * A load whose requests arrive at a fixed rate, however slowly the ring answers. Like an application, it has a pool of
- * connections with one request each. A request that finds no free connection is dropped, and none is retried.
+ * connections with one request each. A request that finds no free connection is dropped. A request is repeated only if
+ * its client has a timeout, and has given up on it.
  */
 import type { LoadCounts } from '../checkers/liveness.ts';
-import { LoadConnection, type LoadTarget } from './load-connection.ts';
+import { GAVE_UP, LoadConnection, type LoadTarget } from './load-connection.ts';
 import type { Workload } from './workload.ts';
 
 const TICK_MS = 10;
@@ -19,6 +20,7 @@ export class OpenLoopLoad {
   #pendingCount = 0;
   /** In a closed loop, the number of requests to keep pending. */
   #concurrency = 0;
+  #timeoutMs: number | undefined = undefined;
 
   /** If the workload has workers, they get a third of the connections. */
   constructor(target: LoadTarget, workload: Workload, connectionCount: number) {
@@ -32,6 +34,11 @@ export class OpenLoopLoad {
 
   get pendingCount(): number {
     return this.#pendingCount;
+  }
+
+  /** Makes the clients disconnect and try again after this time, from their next request on. Workers keep waiting. */
+  setTimeout(timeoutMs: number | undefined): void {
+    this.#timeoutMs = timeoutMs;
   }
 
   /** Offers requests for a time. Like the next two methods, it counts those that have ended since the last call. */
@@ -87,7 +94,7 @@ export class OpenLoopLoad {
     const beganMs = this.#target.nowMs();
     this.#free.delete(connection);
     this.#pendingCount += 1;
-    const error = await this.#workload.request(connection);
+    const error = await this.#attempt(connection);
     this.#pendingCount -= 1;
     this.#free.add(connection);
     if (error === undefined) this.#counts.succeeded += 1;
@@ -96,11 +103,20 @@ export class OpenLoopLoad {
     if (this.#pendingCount < this.#concurrency) this.#send();
   }
 
+  async #attempt(connection: LoadConnection): Promise<string | undefined> {
+    for (;;) {
+      connection.timeoutMs = this.#timeoutMs;
+      const error = await this.#workload.request(connection);
+      if (error !== GAVE_UP) return error;
+      this.#counts.abandoned += 1;
+    }
+  }
+
   #countError(code: string): void {
     this.#counts.errors[code] = (this.#counts.errors[code] ?? 0) + 1;
   }
 }
 
 function emptyCounts(): LoadCounts {
-  return { durationMs: 0, succeeded: 0, dropped: 0, errors: {}, maxLatencyMs: 0 };
+  return { durationMs: 0, succeeded: 0, dropped: 0, abandoned: 0, errors: {}, maxLatencyMs: 0 };
 }

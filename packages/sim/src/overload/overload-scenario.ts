@@ -13,15 +13,18 @@ import {
 import { JobQueue } from '../load/job-queue.ts';
 import type { LoadTarget } from '../load/load-connection.ts';
 import { OpenLoopLoad } from '../load/open-loop-load.ts';
-import { storedDataViolations, type Workload } from '../load/workload.ts';
+import { TimedOrders } from '../load/timed-orders.ts';
+import { lateStartViolations, storedDataViolations, type Workload } from '../load/workload.ts';
 import { BystanderIncrements, HotKeyTransfers, PlainWrites } from '../load/write-workloads.ts';
 
-export const OVERLOAD_WORKLOADS = ['writes', 'hot-key', 'job-queue'] as const;
+export const OVERLOAD_WORKLOADS = ['writes', 'hot-key', 'job-queue', 'orders', 'slow-scripts'] as const;
 
 const WORKLOADS: Readonly<Record<(typeof OVERLOAD_WORKLOADS)[number], () => Workload>> = {
   writes: () => new PlainWrites({ groups: 1000, pipelineLength: 100 }),
   'hot-key': () => new HotKeyTransfers(10_000),
   'job-queue': () => new JobQueue(),
+  orders: () => new TimedOrders(),
+  'slow-scripts': () => new TimedOrders(100_000),
 };
 
 /** A contended key is fastest with few pending requests, and plain writes with many. */
@@ -63,6 +66,8 @@ export interface OverloadPlan {
   /** The offered load, as a multiple of the capacity. */
   readonly factor: number;
   readonly overloadMs: number;
+  /** The time after which a client disconnects and tries again. Default: it keeps waiting. */
+  readonly clientTimeoutMs?: number | undefined;
   /** The node that is restarted in the middle of the overload, if any. */
   readonly restartedNode?: number | undefined;
   /** The number of nodes that are added in the middle of the overload. */
@@ -82,6 +87,8 @@ export interface OverloadReport extends RecoveryObservation {
   readonly overloaded: OverloadPhase;
   readonly recovering: OverloadPhase;
   readonly recovered: OverloadPhase;
+  /** Commands that have started after their clients had left. They are among the `violations` too. */
+  readonly lateStarts: readonly string[];
   /** Failures of the recovery, and wrong data. `stabilityViolations` judges the overload itself. */
   readonly violations: readonly string[];
 }
@@ -116,6 +123,7 @@ export class OverloadScenario {
   async overload(capacityPerSecond: number, plan: OverloadPlan): Promise<OverloadReport> {
     const target = this.#target;
     const load = new OpenLoopLoad(target, this.#workload, this.#plan.connections);
+    load.setTimeout(plan.clientTimeoutMs);
     const bystander = new OpenLoopLoad(target, this.#increments, target.nodeCount);
     await target.sleep(SETTLE_MS);
     let totals = Promise.resolve(await target.disruptions());
@@ -139,14 +147,16 @@ export class OverloadScenario {
     await target.sleep(SETTLE_MS);
     const leftovers = { 'unanswered requests': unanswered, ...(await target.leftovers()) };
     const phases = { overloaded: await overloaded(), recovering: await recovering(), recovered: await recovered() };
+    const lateStarts = await lateStartViolations(target, this.#workload);
     const violations = [
       ...failures,
+      ...lateStarts,
       ...livenessViolations({ ...phases, leftovers }),
       ...lateErrors.map((text) => `after the load, ${text}`),
       ...requestErrors(phases.recovered.bystander).map((text) => `after the recovery, the bystander's ${text}`),
       ...(unanswered > 0 ? [] : await storedDataViolations(target, [this.#workload, this.#increments])),
     ];
-    return { capacityPerSecond, ...phases, leftovers, violations };
+    return { capacityPerSecond, ...phases, leftovers, lateStarts, violations };
   }
 
   /** Resolves to the failures. */

@@ -42,6 +42,13 @@ export const HOT_KEY_OVERLOAD: SimulatedOverloadPlan = {
   isSharded: true,
   connections: 400,
 };
+/** The clients give up long before a backlog of all their requests could be served. */
+export const IMPATIENT_OVERLOAD: SimulatedOverloadPlan = {
+  ...HOT_KEY_OVERLOAD,
+  workload: 'orders',
+  factor: 3,
+  clientTimeoutMs: 1000,
+};
 /** Each producer leaves a job behind, and the ring must be able to work them off in the time for its recovery. */
 export const JOB_QUEUE_OVERLOAD: SimulatedOverloadPlan = {
   ...HOT_KEY_OVERLOAD,

@@ -20,6 +20,7 @@ export class ConnectionCloser {
   /** Whether `finish` is ending the connection, so that new commands are rejected instead of being discarded. */
   isFinishing = false;
   #isLeavingMaster = false;
+  #refusal: string = errors.NODE_STOPPING_ERROR;
   #hasInputEnded = false;
   #refusalBytes = 0;
   /** Bytes received while unauthenticated. */
@@ -74,6 +75,19 @@ export class ConnectionCloser {
     this.finish();
   }
 
+  /** Like `finish`, for a client that has departed. Its waiting command is cancelled, unless that is too late. */
+  withdrawCommands(): void {
+    const { call, dispatcher } = this.#parts;
+    if (call.session.closing && !this.isFinishing) return;
+    this.#refusal = errors.CLIENT_DEPARTED_ERROR;
+    call.session.closing = true;
+    // While `isFinishing` is set, the end of the wait would run the command.
+    this.isFinishing = false;
+    dispatcher.cancel();
+    this.isFinishing = true;
+    if (!dispatcher.isUnderWay) this.refuseRest();
+  }
+
   /** Rejects the complete commands that have not started, so the client can send them to another node. */
   refuseRest(): void {
     const { call, connection, input } = this.#parts;
@@ -83,7 +97,7 @@ export class ConnectionCloser {
     let count = 0;
     while (reply.end < maxEnd && input.next() === COMMAND_READY) {
       if (session.replies !== 'on' || this.#isLeavingMaster) continue;
-      reply.error(errors.NODE_STOPPING_ERROR);
+      reply.error(this.#refusal);
       count += 1;
     }
     this.#refusalBytes += reply.end - call.replyBegin;
@@ -134,10 +148,11 @@ export class ConnectionCloser {
     return true;
   }
 
-  /** Called when the client has closed its side. The commands that it has sent still run. */
+  /** Called when the client has closed its side. `departure-detector.ts` decides whether its commands still run. */
   inputEnded(): void {
     const { blocked, connection } = this.#parts;
     this.#hasInputEnded = true;
+    if (this.#flow.departure.onClosed() && this.#flow.isPaused && !blocked.isActive) return this.withdrawCommands();
     // The client may be gone, so a blocking command must not take anything more.
     if (blocked.isWaiting) this.#abandonWait();
     else blocked.abandon();
@@ -146,13 +161,13 @@ export class ConnectionCloser {
 
   socketClosed(): void {
     const { blocked, call, connection, dispatcher, host, output } = this.#parts;
+    this.#flow.departure.onClosed();
     // Setting `closing` also cancels any long-running command of this connection.
     call.session.closing = true;
     this.#flow.socketClosed();
     host.info.access.end(call.session);
     this.#discardInput();
     blocked.end();
-    this.#parts.ring.withdrawReads();
     output.drop();
     output.closeInbox();
     dispatcher.cancel();

@@ -1,4 +1,8 @@
 /** The errors that a connection gives by itself, instead of a command's reply. */
+import { CLIENT_DEPARTED } from '@torc/node/request';
+
+/** A client that has only closed its sending side still receives this. */
+export const CLIENT_DEPARTED_ERROR: string = `UNAVAILABLE ${CLIENT_DEPARTED}`;
 
 /** The reply to commands that arrive during shutdown. */
 export const NODE_STOPPING_ERROR =

@@ -11,6 +11,7 @@ import type { KernelSocketQueues } from '../../net/kernel-socket-queues.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
 import type { ConnectionScheduler, ScheduledConnection } from './connection-scheduler.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
+import type { DepartureTimer } from './departure-timer.ts';
 import type { LatencyBudget } from './load-shedder.ts';
 import type { ReplyOutput } from './reply-output.ts';
 
@@ -19,6 +20,7 @@ export interface ConnectionAsSeenByServer extends ScheduledConnection {
   readonly socket: ClientSocket;
   readonly output: ReplyOutput;
   readonly inputBytes: number;
+  readonly closer: { withdrawCommands(): void };
 }
 
 export interface ConnectionHostServer {
@@ -34,6 +36,7 @@ export interface ConnectionHostServer {
   readonly budget: LatencyBudget | undefined;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
+  readonly departureTimer: DepartureTimer;
   readonly scheduler: ConnectionScheduler;
   /** Reports that a connection is being closed because of its memory use. */
   onEvicted(connection: ConnectionAsSeenByServer, why: ClientEviction['why'], heldBytes: number): void;

@@ -5,11 +5,15 @@
 import type { ConnectionAsSeenByServer } from './connection-host.ts';
 import type { ConnectionParts } from './connection-parts.ts';
 import { type ConnectionState, type PauseReason, checkedStateTransition } from './connection-state.ts';
+import { DepartureDetector } from './departure-detector.ts';
 import { REPLY_FLUSH_THRESHOLD_BYTES } from './reply-output.ts';
 import { ClientReadStallDetector } from './stall-detector.ts';
 
 /** A connection stops running commands while the storage engine has this many bytes of writes waiting for a sync. */
 const OPEN_BYTES = 8 * 1024 * 1024;
+
+/** A paused connection reads this far ahead to find the end of its input. */
+const DEPARTURE_READ_AHEAD_BYTES = 64 * 1024;
 
 /** Checking the turn's work budget consumes it, so only the command loop does that, and calls `yieldTurn`. */
 type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
@@ -18,7 +22,9 @@ type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
 type MemoryNeed = 'queue' | 'buffer';
 
 export class FlowControl {
+  readonly departure: DepartureDetector;
   #state: ConnectionState = 'running';
+  #isReading = true;
   /** The kinds of memory that the connection has asked for. */
   readonly #awaits: Record<MemoryNeed, boolean> = { queue: false, buffer: false };
   readonly #parts: ConnectionParts;
@@ -26,6 +32,7 @@ export class FlowControl {
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
+    this.departure = new DepartureDetector(parts, this);
     this.#stall = new ClientReadStallDetector(parts.host, parts.connection);
   }
 
@@ -77,6 +84,11 @@ export class FlowControl {
     this.#parts.host.scheduler.resumeNextTurn(this.#parts.connection, hadShare);
   }
 
+  /** Pauses a connection that is running, until the caller schedules it to resume. */
+  hold(): void {
+    this.#enterPause('awaiting-turn');
+  }
+
   /** Stops reading the socket until more input may be queued. If the connection is paused, that pause ends as usual. */
   waitToQueue(): void {
     this.#waitForMemory('queue');
@@ -111,7 +123,7 @@ export class FlowControl {
 
   /** Ends a pause unless there is still an obstacle. If it returns true, the caller must run the buffered commands. */
   tryResume(): boolean {
-    if (!this.isPaused || this.#parts.socket.destroyed) return false;
+    if (!this.isPaused || this.#parts.socket.destroyed || this.departure.isUnconfirmed) return false;
     const obstacle = this.obstacle();
     if (obstacle === undefined) this.#enter('running');
     else this.pause(obstacle);
@@ -124,6 +136,12 @@ export class FlowControl {
    */
   stopCommands(): void {
     this.#enter('closing');
+    this.resumeReading();
+  }
+
+  resumeReading(): void {
+    if (!this.#isReading) this.departure.onReadingResumed();
+    this.#isReading = true;
     this.#parts.socket.resume();
   }
 
@@ -145,24 +163,30 @@ export class FlowControl {
     const { host, input, output, socket } = this.#parts;
     const isFull = input.waitingBytes >= host.maxWaitingBytes;
     const { isBlocked } = output;
-    if (!this.#lacksMemory && (isBlocked ? !isFull : this.#readsAhead())) socket.resume();
-    else socket.pause();
+    if (!this.#lacksMemory && (isBlocked ? !isFull : this.#readsAhead())) this.resumeReading();
+    else {
+      this.#isReading = false;
+      socket.pause();
+    }
     if (isBlocked && isFull) this.#stall.begin();
     else this.#stall.end();
   }
 
-  /** Reading ahead detects a blocked client's disconnection, and records arrival times for the latency budget. */
+  /** Reading ahead detects a waiting client's disconnection, and records arrival times for the latency budget. */
   #readsAhead(): boolean {
     const { blocked, call, host, input, loadShedder } = this.#parts;
     if (blocked.isActive) return input.waitingBytes <= blocked.readAheadBytes;
-    if (loadShedder === undefined || call.session.account === undefined) return false;
+    const watchesClient = this.departure.needsReading && input.waitingBytes < DEPARTURE_READ_AHEAD_BYTES;
+    if (call.session.account === undefined || !(watchesClient || loadShedder?.mayReadAhead() === true)) return false;
     const { bytes, maxBytes } = host.node.workMemory.queued;
-    return bytes < maxBytes / 2 && loadShedder.mayReadAhead();
+    return bytes < maxBytes / 2;
   }
 
   #enterPause(reason: PauseReason): void {
     const { loadShedder, ring } = this.#parts;
+    const wasRunning = this.#state === 'running';
     this.#enter(reason);
+    this.departure.onPaused(wasRunning);
     if (loadShedder !== undefined) loadShedder.scope = ring.isWaiting ? 'ring' : 'node';
     this.updateReading();
   }

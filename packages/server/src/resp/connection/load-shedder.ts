@@ -9,13 +9,16 @@
  * 4. Nothing is rejected under `CLIENT REPLY OFF` or `SKIP`, because the client would not see the error.
  * 5. A paused connection normally keeps reading its socket, to record when each command arrives. All connections
  *    stop doing so while rejections use too much of the node's time (`@torc/node/pacing/load-shedding-time-limit`).
+ * 6. A forwarded command that is queued at its leader is rejected by the router, which withdraws it from there.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { Command } from '@torc/commands/command';
 import { arityFits } from '@torc/commands/dispatch';
 import { EXEC_ABORT } from '@torc/commands/errors';
+import { type RejectedOutcome, rejectedOutcome } from '@torc/node/outcome';
 import { AdmissionControl } from '@torc/node/pacing/admission-control';
 import { LoadSheddingTimeLimit } from '@torc/node/pacing/load-shedding-time-limit';
+import type { RequestBudget } from '@torc/node/request';
 import { COMMAND_READY, NEED_MORE } from '@torc/wire/resp/decoder';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 import type { CommandInput } from './command-input.ts';
@@ -36,23 +39,40 @@ export type CommandDelayCause = 'node' | 'ring';
  * Holds the value of `--latency-budget`, and the error replies for commands that exceed it. The replies are encoded in
  * advance, because rejecting a command must be cheap.
  */
-export class LatencyBudget {
+export class LatencyBudget implements RequestBudget {
   readonly ms: number;
   readonly refusals: LoadSheddingTimeLimit;
   readonly #replies: Readonly<Record<CommandDelayCause, Uint8Array>>;
+  readonly #onRejected: () => void;
 
-  constructor(ms: number) {
+  /** `onRejected` counts a command that was withdrawn from its leader's queue. */
+  constructor(ms: number, onRejected: () => void) {
     this.ms = ms;
+    this.#onRejected = onRejected;
     this.refusals = new LoadSheddingTimeLimit(ms);
     this.#replies = { node: asciiBytes(`-${this.text('node')}\r\n`), ring: asciiBytes(`-${this.text('ring')}\r\n`) };
   }
 
+  /** Applies rule 2. */
+  covers({ keySpecs, runsQueue, skipsQueue }: Command): boolean {
+    return runsQueue === true || (keySpecs.length > 0 && skipsQueue !== true);
+  }
+
   text(scope: CommandDelayCause): string {
-    return `OVERLOADED scope=${scope} retry-after-ms=${Math.ceil(this.ms)} the command waited too long and was not run`;
+    return `OVERLOADED ${this.#details(scope)}`;
   }
 
   reply(scope: CommandDelayCause): Uint8Array {
     return this.#replies[scope];
+  }
+
+  reject(): RejectedOutcome {
+    this.#onRejected();
+    return rejectedOutcome('overloaded', this.#details('ring'));
+  }
+
+  #details(scope: CommandDelayCause): string {
+    return `scope=${scope} retry-after-ms=${Math.ceil(this.ms)} the command waited too long and was not run`;
   }
 }
 
@@ -151,8 +171,8 @@ export class LoadShedder {
     const { transaction } = this.#call.session;
     const command = this.#call.server.table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
     if (command === undefined || !arityFits(command, args.count)) return undefined;
-    if (command.runsQueue === true) return transaction?.isOpen === true ? command : undefined;
-    return command.keySpecs.length > 0 && command.skipsQueue !== true ? command : undefined;
+    if (command.runsQueue === true && transaction?.isOpen !== true) return undefined;
+    return this.#budget.covers(command) ? command : undefined;
   }
 
   #answer(command: Command): void {

@@ -20,7 +20,7 @@ import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
-import type { RoutedRequest } from '@torc/node/request';
+import type { RequestBudget, RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-heat-sampler';
@@ -47,6 +47,10 @@ export interface CrossNodePipelineListener {
   published(): void;
 }
 
+interface CommandBudget extends RequestBudget {
+  covers(command: Command): boolean;
+}
+
 /** The place in the reply order of a command that is waiting for other nodes. */
 class PendingSlot extends ReplySlot implements ReplySink {
   readonly command: Command;
@@ -58,6 +62,7 @@ class PendingSlot extends ReplySlot implements ReplySink {
   request: RoutedRequest | undefined = undefined;
   /** The memory of a large request. */
   requestMemory: MemoryHolding | undefined = undefined;
+  budget: RequestBudget | undefined = undefined;
   readonly #pipeline: CrossNodeCommandPipeline;
 
   constructor(line: CrossNodeCommandPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
@@ -97,16 +102,18 @@ export class CrossNodeCommandPipeline {
   readonly #call: ServerCommandCall;
   readonly #listener: CrossNodePipelineListener;
   readonly #replies: ReplyQueue;
+  readonly #budget: CommandBudget | undefined;
   /** The pending request that the current command follows. */
   #previous: RoutedRequest | undefined = undefined;
   /** The pending command for which the current command waits. */
   #awaited: ReplySlot | undefined = undefined;
   readonly redirect: ClientRedirectReplyCallback = (command) => movedReply(this.#call, command, this.departure);
 
-  constructor(call: ServerCommandCall, listener: CrossNodePipelineListener) {
+  constructor(call: ServerCommandCall, listener: CrossNodePipelineListener, budget: CommandBudget | undefined) {
     this.departure = new NodeDrainClientRedirector(call.ringHost);
     this.#call = call;
     this.#listener = listener;
+    this.#budget = budget;
     this.#replies = new ReplyQueue(listener.written);
   }
 
@@ -226,16 +233,11 @@ export class CrossNodeCommandPipeline {
     this.#listener.underWay(1);
     if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
+    if (this.#budget?.covers(command) === true && slot.replies > 0) slot.budget = this.#budget;
     slot.endSample = server.stats.countRouted(command, call);
     const { forwarding } = call.node.workMemory;
     if (forwarding.isLarge(sizeBytes)) slot.requestMemory = forwarding.hold(sizeBytes);
     forward(call, host, command, slot, this.redirect);
-  }
-
-  /** Call when the connection has closed. Its writes still run, because a client need not wait for their replies. */
-  withdrawReads(): void {
-    for (const slot of this.#replies.slots)
-      if (slot instanceof PendingSlot && slot.isRead && slot.request !== undefined) slot.request.isAbandoned = true;
   }
 
   /** @internal The reply of a forwarded command has arrived. */

@@ -89,10 +89,6 @@ export class ReplyQueue {
     return this.dequeuedCount + this.#slots.length;
   }
 
-  get slots(): readonly ReplySlot[] {
-    return this.#slots;
-  }
-
   get next(): ReplySlot | undefined {
     return this.#slots.length > 0 ? this.#slots[0] : undefined;
   }
