@@ -6,6 +6,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { whyTmpfsIsUnavailable } from '@torc/testkit/nemesis/faults/fillable-tmpfs';
 import { NemesisRing, runTorc } from '@torc/testkit/nemesis/faults/ring';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
@@ -47,4 +48,22 @@ test('DISKFULL names the checkpoint and the command that frees its space', {
   assert.ok(freed.isOk, freed.output);
   await until('writes succeed', 30_000, async () => (await set(0)) === '');
   assert.doesNotMatch((await runTorc(port, 'status')).output, /checkpoint/);
+});
+
+test('torc status shows the space of a held snapshot and of salvaged files', { timeout: 120_000 }, async (t) => {
+  const place = new TorcShellSandbox();
+  t.after(() => place.remove());
+  const port = await place.node('--reserve', '1mb');
+  using client = await RawRespClient.connect(port);
+  await client.command('SET', 'k', randomBytes(3 * MIB));
+  await runTorc(port, 'compact');
+  assert.equal(await errorOf(client, 'TORC.BACKUP', 'OPEN', '0', '0'), '');
+  await client.command('DEL', 'k');
+  await runTorc(port, 'compact');
+  assert.match((await runTorc(port, 'status')).output, /^disk space: .*3\.0 MiB tables held by snapshots/m);
+
+  await place.sh('head -c 2M /dev/urandom > node-0/salvaged-log-0000000001');
+  assert.match((await runTorc(port, 'status')).output, /^note: .*salvaged files take 2\.0 MiB.*--delete-salvaged/m);
+  await runTorc(port, 'compact', '--delete-salvaged');
+  assert.doesNotMatch((await runTorc(port, 'status')).output, /salvaged/);
 });
