@@ -10,3 +10,11 @@ const RELEASES = [
 ];
 
 for (const release of RELEASES) testRollingUpgrade({ ...release, hasCommandsAcrossSlots: false });
+
+testRollingUpgrade({
+  name: '0.4',
+  commit: '18f3fe69',
+  hasOnlyStrings: false,
+  hasCommandsAcrossSlots: true,
+  flags: ['--unsharded', '1-15', ...FEW_PARTITIONS],
+});

@@ -3,8 +3,8 @@ import { FEW_PARTITIONS } from '@torc/testkit/processes/torc-ring';
 import { testRollingUpgrade } from './rolling-upgrade.ts';
 
 testRollingUpgrade({
-  name: '0.4',
-  commit: '18f3fe69',
+  name: '0.5',
+  commit: '9fa3cdda',
   hasOnlyStrings: false,
   hasCommandsAcrossSlots: true,
   // The load then has a database in each layout.

@@ -9,6 +9,7 @@ export const RELEASE_COMMITS: Readonly<Record<string, string>> = {
   '0.2': 'd78ca06f',
   '0.3': '968d9d48',
   '0.4': '18f3fe69',
+  '0.5': '9fa3cdda',
 };
 
 /** A command, as a line that is split at spaces or as its words. */
