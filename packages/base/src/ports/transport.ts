@@ -36,6 +36,8 @@
  * - `opened` is called at most once, before any other callback. `closed` is called exactly once, last, whichever side
  *   ended the connection. After a local `close`, the only callback is `closed`, with the reason `closed`.
  */
+import { PROTOCOL, protocolFeature } from '../protocol.ts';
+
 export interface Transport {
   readonly limits: TransportLimits;
   /** Starts accepting connections. `accept` is called after the handshake, with `peer` set, and before `opened`. */
@@ -206,19 +208,10 @@ export const FEATURE_DASHBOARD_REPORTS = 'reports';
  */
 export const FEATURE_ACL_USERS = 'users';
 
-/**
- * Protocol features that every Torc release with leader-based replication supports. This release assumes that its peers
- * have them. It still announces them in the handshake, because release 0.1 looks for them there.
- *
- * A server's handshake has all 32 features that earlier releases accept. `tables` is left out to make room: without it,
- * a leader of 0.1 fills a replica with records instead of table files.
- */
-const BASELINE_FEATURES = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'arcs'];
-
 /** The protocol features that a node announces to its peers in the handshake. */
 export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_LEADER_REPLICATION,
-  ...BASELINE_FEATURES,
+  protocolFeature(PROTOCOL),
   FEATURE_WALL_TIME_REQUESTS,
   FEATURE_UNSHARDED_DATABASES,
   FEATURE_CONDITIONAL_WRITES,

@@ -2,10 +2,12 @@
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
 import { FEATURE_COLLECTIONS, FEATURE_TRANSACTIONS, type Connection, type Transport } from '@torc/base/ports/transport';
+import { protocolOf } from '@torc/base/protocol';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
 import type { PeerHandlers } from './peer-handlers.ts';
+import { PeerProtocols } from './peer-protocols.ts';
 import type { PendingRequest, NoReplyReason } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { memberActorIdOf } from './unknown-peers.ts';
@@ -52,6 +54,7 @@ export interface OutgoingLinksDeps {
 
 export class OutgoingLinks {
   readonly links: Map<number, Link> = new Map();
+  readonly protocols: PeerProtocols = new PeerProtocols();
   readonly knownFeatures: KnownPeerFeatures = new KnownPeerFeatures();
   /** Members that run an older release without leader-based replication. The handshake with them fails. */
   readonly incompatible: Set<number> = new Set();
@@ -73,6 +76,7 @@ export class OutgoingLinks {
     const { ring } = this.#deps;
     const members = new Map((ring.self === undefined ? [] : ring.topology.members).map(({ actor, id }) => [actor, id]));
     members.delete(ring.actor);
+    this.protocols.setMembers([...members.keys()]);
     this.#allUpUntilMs = Number.NEGATIVE_INFINITY;
     for (const [actor, link] of this.links) {
       if (members.has(actor)) continue;
@@ -143,7 +147,9 @@ export class OutgoingLinks {
   admit(actor: number, { peer }: Connection): boolean {
     if (peer === undefined) return true;
     if (requiredFeaturesOf(this.#deps.ring.topology).some((feature) => !peer.features.includes(feature))) return false;
-    if (this.links.has(actor)) this.knownFeatures.note(actor, peer.features);
+    if (!this.links.has(actor)) return true;
+    this.knownFeatures.note(actor, peer.features);
+    this.protocols.note(actor, protocolOf(peer.features));
     return true;
   }
 

@@ -19,6 +19,7 @@ import { MessageIo } from './message-io.ts';
 import { type KnownPeerFeatures, type Link, OutgoingLinks } from './outgoing-links.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { PeerListener } from './peer-listener.ts';
+import type { PeerProtocols } from './peer-protocols.ts';
 import {
   PendingRequest,
   type RequestBody,
@@ -59,6 +60,7 @@ export class Peers {
   readonly inbound: InboundConnections;
   readonly busy: StallWarningTracker;
   readonly stallWarnings: EventLoopStallWarningExchange;
+  readonly protocols: PeerProtocols;
   readonly knownFeatures: KnownPeerFeatures;
   /** See `OutgoingLinks.incompatible`. */
   readonly incompatible: ReadonlySet<number>;
@@ -84,6 +86,7 @@ export class Peers {
       onTooOld: (actor) => this.inbound.of(actor)?.close(),
     });
     this.#links = this.#outgoing.links;
+    this.protocols = this.#outgoing.protocols;
     this.knownFeatures = this.#outgoing.knownFeatures;
     this.incompatible = this.#outgoing.incompatible;
     this.#heartbeats = new Heartbeats({ ...parts, links: this.#links });
