@@ -68,6 +68,10 @@ export class Session {
   isLivePage = false;
   /** Whether the client connected to `--sentinel-port`, where the node acts only as a Sentinel. */
   isOnSentinelPort = false;
+  /** Set by CONFIG GET. */
+  hasAskedForConfig = false;
+  /** Set by COMMAND DOCS without arguments, with which redis-cli starts its prompt. */
+  hasAskedForDocs = false;
   /** The connection ends once the replies so far have been sent. */
   closing = false;
   /** Set once the client has closed the connection, or a call of the library has timed out or been aborted. */

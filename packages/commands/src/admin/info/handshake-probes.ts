@@ -21,6 +21,7 @@ const EXPECTED_ERRORS: ReadonlyMap<string, RegExp> = new Map([
   ['cluster|slots', NO_CLUSTER],
   ['command|docs', ANY_ERROR],
   ['hello', /^NOPROTO /],
+  ['sentinel|masters', /serves data/],
 ]);
 
 /** Whether a command that Torc does not have is a probe. */

@@ -2,18 +2,22 @@
  * SENTINEL: the queries with which clients find a master. Every node answers them for the ring, and a standalone node
  * for itself. Failover is automatic, so the subcommands that configure a Sentinel do not exist.
  */
+import type { SentinelClients } from '@torc/node/sentinel/sentinel-clients';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { AdminCall, AdminContainerCommand, AdminSubcommand } from '../admin-server.ts';
+import { isObserver, mustRefuseMasters, probesWithMasters } from './sentinel-probes.ts';
 import { masterFields, replicaFields, sentinelFields, type SentinelView, sentinelView } from './sentinel-view.ts';
 
 /** Predis asks its next Sentinel only after this error code. */
 const NO_MASTER = 'IDONTKNOW this node knows no master that reaches a majority: ask another node';
 
+const NOT_A_SENTINEL = 'ERR this port serves data: Redis Insight can use a Sentinel only on --sentinel-port';
+
 const replicas: AdminSubcommand = {
   since: '5.0.0',
   summary: 'Describes the members other than the master.',
   complexity: 'O(N)',
-  begin: (call) => (namesMaster(call) ? call.ringHost?.ring.sentinelMaster.clients.noteReplicaQuery() : undefined),
+  begin: (call) => (namesMaster(call) ? clientsToNotify(call)?.noteReplicaQuery() : undefined),
   ...aboutMaster((view, reply) => reply.value(view.replicas.map((replica) => replicaFields(replica, view)))),
 };
 
@@ -52,7 +56,8 @@ export const sentinel: AdminContainerCommand = {
     masters: {
       summary: 'Like SENTINEL MASTER, as a list with one entry.',
       run(call): void {
-        noteMasterQuery(call);
+        if (mustRefuseMasters(call.session)) return call.reply.error(NOT_A_SENTINEL);
+        if (!probesWithMasters(call.session)) noteMasterQuery(call);
         call.reply.value([masterFields(sentinelView(call))]);
       },
     },
@@ -86,8 +91,12 @@ function aboutMaster(
   };
 }
 
-function noteMasterQuery({ ringHost }: AdminCall): void {
-  ringHost?.ring.sentinelMaster.clients.noteMasterQuery();
+function noteMasterQuery(call: AdminCall): void {
+  clientsToNotify(call)?.noteMasterQuery();
+}
+
+function clientsToNotify({ ringHost, session }: AdminCall): SentinelClients | undefined {
+  return isObserver(session) ? undefined : ringHost?.ring.sentinelMaster.clients;
 }
 
 function namesMaster(call: AdminCall): boolean {

@@ -38,6 +38,7 @@ export const command: AdminContainerCommand = {
       complexity: 'O(N)',
       syntax: '[command-name ...]',
       run(call): void {
+        if (call.args.count === 2) call.session.hasAskedForDocs = true;
         const rows = askedRows(call).filter((row) => row !== undefined);
         call.reply.map(rows.length);
         for (const row of rows) {

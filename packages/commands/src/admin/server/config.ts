@@ -33,6 +33,7 @@ export const config: AdminContainerCommand = {
       syntax: '{parameter} ...',
       run(call): void {
         const { args, server, reply } = call;
+        call.session.hasAskedForConfig = true;
         const globs: Glob[] = [];
         for (let at = 2; at < args.count; at += 1) globs.push(new Glob(asciiBytes(call.text(at).toLowerCase())));
         const found = SETTINGS.filter(({ name }) =>
