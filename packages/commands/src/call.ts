@@ -48,13 +48,12 @@ export interface ServicesForCommands {
   onDenied(session: Session, reason: PermissionDenial['reason'], object: string, command: string): void;
 }
 
-/** Collects command statistics. `ran` and `rejected` are called after the reply has been written. */
+/** Collects command statistics. `ranQueued` and `rejected` are called after the reply has been written. */
 export interface CommandStatsObserver {
   keyspaceHits: number;
   keyspaceMisses: number;
-  /** Records the start time of the next command, for measuring its duration. */
-  mark(): void;
-  ran(command: Command, call: Call): void;
+  /** Counts a command of a transaction, which began at the monotonic time `beganMs`. */
+  ranQueued(command: Command, call: Call, beganMs: number): void;
   rejected(command: Command | undefined, call: Call): void;
 }
 
@@ -215,10 +214,11 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
    * buffer, because other commands use this call's meanwhile.
    */
   detached(args: CommandArgs): Call<Server> {
-    const { account, address, id, needsAclCheck } = this.session;
+    const { account, address, id, name, needsAclCheck } = this.session;
     const session = new Session(new ReplyBuffer(this.node.limits.replyBytes), id, address);
     session.reply.protocol = this.reply.protocol;
     session.db = this.db;
+    session.name = name;
     session.account = account;
     session.needsAclCheck = needsAclCheck;
     const call = new Call(this.server, session, args);

@@ -178,6 +178,8 @@ export interface LongRunningCommandContext {
    * and it gets an error reply. Other errors are thrown, and fail the whole run.
    */
   nested(call: Call, command: Command): Promise<void>;
+  /** Resolves when the next slice may begin, or is undefined if the current one has time left. */
+  pauseIfDue(): Promise<void> | undefined;
   /** Runs a generator to its end. */
   steps(steps: Generator<void, void, void>): Promise<void>;
   /** Ends the run unless its lock is valid. Call it after each wait. */
@@ -445,4 +447,9 @@ export interface Command
    * timing each call. Default: true if the command has the flag `fast`.
    */
   readonly isQuick: boolean;
+  /**
+   * Whether `begin` and `onRing` do the command's work, as in KEYS, so that they count as execution time. Otherwise they
+   * only wait, as in WAIT. Default: true in the category `keyspace`.
+   */
+  readonly timesAsyncWork: boolean;
 }

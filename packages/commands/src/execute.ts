@@ -230,8 +230,9 @@ function prepare(call: Call, command: Command, arrival: number | undefined): Com
   const mayQueue = mayOpenBarrier(command) && !call.origin.isEmbedded;
   const queue = mayQueue ? call.node.keyLocks.queueFor('barrier', arrival) : undefined;
   if (queue !== undefined) return waitIn(queue, START);
-  const work = command.begin?.(call);
-  return work && { reason: 'preparation', until: work.then((result) => ({ kind: 'run', result }), preparationFailed) };
+  const workBeganMs = command.timesAsyncWork ? call.server.clock.monotonicMs() : undefined;
+  const until = command.begin?.(call)?.then((result): CommandStep => ({ kind: 'run', result }), preparationFailed);
+  return until && { reason: 'preparation', until, workBeganMs };
 }
 
 function preparationFailed(error: unknown): CommandStep {

@@ -42,7 +42,7 @@ export function tryBlockingCommandLocally(
     return;
   }
   appendBlockingRetryArgs(call, command);
-  const tookUs = (server.clock.monotonicMs() - beganMs) * 1000;
+  const tookUs = (server.clock.monotonicMs() - beganMs + (resumed?.workedMs ?? 0)) * 1000;
   onResult({ reply: reply.bytes.subarray(0, reply.end), waitBatch: call.waitBatch, tookUs });
 }
 

@@ -150,7 +150,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     const wantsResend = ranScript && writeResend(call, command);
     const published = outbox.size > 0;
     const endedMs = clock.monotonicMs();
-    const tookUs = Math.max(0, Math.round((endedMs - beganMs) * 1000));
+    const tookUs = Math.max(0, Math.round((endedMs - beganMs + (waiting?.workedMs ?? 0)) * 1000));
     return {
       reply: encodeResult(call, tookUs),
       endedMs,

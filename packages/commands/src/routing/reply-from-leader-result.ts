@@ -6,7 +6,7 @@ import { type CommandArgs, optionValueIndex } from '../args.ts';
 import type { Command } from '../command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
 import { ERROR_PREFIX_BY_REJECTION_CODE } from '../render.ts';
-import { pubSubMessagesOf, replyBytesOfLeaderResult } from './wire-format.ts';
+import { leaderExecutionTimeUsOf, pubSubMessagesOf, replyBytesOfLeaderResult } from './wire-format.ts';
 
 const LOST = 'UNKNOWN the command was applied exactly once, but its reply was lost in a failover';
 
@@ -33,6 +33,10 @@ export function replyFromLeaderResult(outcome: RequestOutcome): Uint8Array {
 /** The messages that the command published on its leader. They are lost if its reply is. */
 export function messagesPublishedOnLeader(outcome: RequestOutcome): PublishedMessage[] {
   return outcome.outcome === 'answered' ? pubSubMessagesOf(outcome.reply) : [];
+}
+
+export function longestLeaderTimeUsOf(outcomes: readonly RequestOutcome[]): number {
+  return outcomes.reduce((max, one) => (one.outcome === 'answered' ? Math.max(max, leaderExecutionTimeUsOf(one.reply)) : max), 0);
 }
 
 export function encodeErrorReply(text: string): Uint8Array {

@@ -106,6 +106,10 @@ export class LongRunningCommand implements LongRunningCommandContext {
     }
   }
 
+  pauseIfDue(): Promise<void> | undefined {
+    return this.#slicer.isSliceOver ? this.#slicer.pause() : undefined;
+  }
+
   steps(steps: TimeSlicedSteps): Promise<void> {
     return this.#slicer.run(steps);
   }

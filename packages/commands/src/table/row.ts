@@ -38,6 +38,7 @@ interface Declaration<Server extends ServicesForCommands>
   readonly replyIfChanged?: string | Command['replyIfChanged'];
   readonly needsFeature?: string | Command['needsFeature'];
   readonly isQuick?: boolean;
+  readonly timesAsyncWork?: boolean;
   readonly needsConnection?: boolean;
 }
 
@@ -143,6 +144,7 @@ function command(row: CommandTableRow, group: CommandGroup, subcommands?: readon
     runsInScripts: !flags.includes('noscript') && !flags.includes('admin') && row.optionsAt === undefined,
     hasMovableKeys: flags.includes('movablekeys'),
     isQuick: row.isQuick ?? flags.includes('fast'),
+    timesAsyncWork: row.timesAsyncWork ?? (row.categories ?? GROUP_CATEGORIES[group]).includes('keyspace'),
     keySpecs,
     group,
     categories: row.categories ?? GROUP_CATEGORIES[group],

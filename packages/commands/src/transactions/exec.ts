@@ -144,11 +144,10 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
   if (call.transaction?.isRepeatable !== true) call.node.runSize.exempt();
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
-    beginQueuedCommand(call, queued, step);
+    const beganMs = beginQueuedCommand(call, queued, step);
     if (call.slicing.mayRunLong) countWorkOrRestart(call, 1);
-    call.server.stats.mark();
     runNestedCommand(call, command);
-    endQueuedCommand(call, transaction, command, step);
+    endQueuedCommand(call, transaction, step, beganMs);
   }
   outer.waitBatch = Math.max(outer.waitBatch, call.waitBatch);
 }

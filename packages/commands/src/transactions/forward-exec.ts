@@ -45,6 +45,7 @@ import {
 } from '../routing/shared-hash-range.ts';
 import {
   encodeErrorReply,
+  longestLeaderTimeUsOf,
   messagesPublishedOnLeader,
   replyFromLeaderResult,
 } from '../routing/reply-from-leader-result.ts';
@@ -89,7 +90,7 @@ type Replies = ReadonlyMap<number, LeaderResult>;
 
 export function forwardExec(call: Call, ringHost: RingAccess, { sink }: CommandForwardingContext): void {
   const caller = copyCallArgsWithSession(call);
-  new ForwardedExec(call, ringHost, (render) => sink.settle(render, 0, caller)).start(sink.budget);
+  new ForwardedExec(call, ringHost, (render, tookUs) => sink.settle(render, tookUs, caller)).start(sink.budget);
 }
 
 class ForwardedExec {
@@ -102,11 +103,13 @@ class ForwardedExec {
   #settings: ForwardedRequestSettings;
   /** A ring position in the transaction's slot. */
   #position = 0;
+  /** The execution time at the leaders. Of requests that ran at the same time, the slowest counts. */
+  #tookUs = 0;
 
-  constructor(call: Call, ringHost: RingAccess, settle: (render: ReplyRenderer) => void) {
+  constructor(call: Call, ringHost: RingAccess, settle: (render: ReplyRenderer, tookUs: number) => void) {
     this.#call = call;
     this.#ringHost = ringHost;
-    this.#settle = settle;
+    this.#settle = (render) => settle(render, this.#tookUs);
     this.#watched = call.session.transaction?.watched ?? [];
     this.#queue = queuedTransactionCalls(call).map((one) =>
       runsAtLeader(one) ? { ...one, parts: [], indexes: [] } : one,
@@ -226,7 +229,10 @@ class ForwardedExec {
       rangeId,
       body: encodeTransaction(this.#watched, group, protocol, context),
     }));
-    sendRequestsToLeaders(this.#ringHost.leaders, this.#settings, requests, ended);
+    sendRequestsToLeaders(this.#ringHost.leaders, this.#settings, requests, (outcomes) => {
+      this.#tookUs += longestLeaderTimeUsOf(outcomes);
+      ended(outcomes);
+    });
   }
 
   #answerLater(replies: Replies): void {
@@ -270,9 +276,9 @@ class ForwardedExec {
     if (command.onRing !== undefined) return command.onRing(call, this.#ringHost.ring, this.#ringHost);
     return () => {
       call.begin();
-      call.server.stats.mark();
+      const beganMs = call.server.clock.monotonicMs();
       runCommand(call, command);
-      call.server.stats.ran(command, call);
+      call.server.stats.ranQueued(command, call, beganMs);
     };
   }
 

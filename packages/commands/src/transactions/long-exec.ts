@@ -28,7 +28,6 @@ export function longRunningTransaction(outer: Call): LongRunningCommandWork {
 async function runQueue(run: LongRunningCommandContext, transaction: Transaction<Command>): Promise<void> {
   const { call } = run;
   const { queue } = transaction;
-  const { stats } = call.server;
   let isChanged = false;
   // Reading the watched keys again also adds them to the lock.
   function* checkWatched(): TimeSlicedSteps {
@@ -44,10 +43,11 @@ async function runQueue(run: LongRunningCommandContext, transaction: Transaction
   markCallAsInTransaction(call, transaction);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
-    beginQueuedCommand(call, queued, step);
+    // The turns of other clients must not count as this command's time.
+    await run.pauseIfDue();
+    const beganMs = beginQueuedCommand(call, queued, step);
     await (command.script === undefined ? run.nested(call, command) : runScript(run, command));
-    stats.mark();
-    endQueuedCommand(call, transaction, command, step);
+    endQueuedCommand(call, transaction, step, beganMs);
   }
 }
 

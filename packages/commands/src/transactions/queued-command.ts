@@ -33,19 +33,21 @@ export function admitTransaction(call: Call, queue: readonly QueuedCommand<Comma
   }
 }
 
-export function beginQueuedCommand(call: Call, { args, db }: QueuedCommand<Command>, step: number): void {
+/** Returns the monotonic time, for `endQueuedCommand`. */
+export function beginQueuedCommand(call: Call, { args, db }: QueuedCommand<Command>, step: number): number {
   const { reply, session } = call;
   session.outbox.step = step;
   // `call.waitBatch` is not reset, because the transaction's reply waits for the reads of all its commands.
   call.replyBegin = reply.end;
   call.args = args;
   call.db = db ?? session.db;
+  return call.server.clock.monotonicMs();
 }
 
 /** Counts the command in the statistics. Throws if the replies so far could not be delivered. */
-export function endQueuedCommand(call: Call, transaction: Transaction<Command>, command: Command, step: number): void {
+export function endQueuedCommand(call: Call, transaction: Transaction<Command>, step: number, beganMs: number): void {
   if (step >= transaction.countedCommands) {
-    call.server.stats.ran(command, call);
+    call.server.stats.ranQueued((transaction.queue[step] as QueuedCommand<Command>).command, call, beganMs);
     transaction.countedCommands += 1;
   }
   const { keyspace, transaction: mode } = call;

@@ -100,8 +100,9 @@ export class CommandScheduler {
     this.wake();
   }
 
-  #delete(command: WaitingCommand, { reason, queue }: Wait<unknown>): void {
+  #delete(command: WaitingCommand, { reason, queue, workBeganMs }: Wait<unknown>): void {
     assert(this.#counts[reason] > 0, 'each wait ends once');
+    if (workBeganMs !== undefined) command.workedMs += this.#clock.monotonicMs() - workBeganMs;
     this.#counts[reason] -= 1;
     queue?.delete(command);
     if (queue?.length === 0) this.#queues.delete(queue);

@@ -34,6 +34,8 @@ export interface Wait<Step> {
   readonly until?: Promise<Step | undefined> | undefined;
   /** The next step, unless `until` ends the wait. */
   readonly next?: Step | undefined;
+  /** Present if the command waits for its own work: the monotonic time at which that began. */
+  readonly workBeganMs?: number | undefined;
   /** Stops the awaited work, or frees its result. It must be idempotent. */
   readonly release?: () => void;
 }
@@ -65,6 +67,8 @@ export class WaitingCommand<Step = unknown> implements QueuedCommand {
   step: Step | undefined = undefined;
   /** Whether a lock has delayed the command, which therefore goes before new locks. */
   hasPrecedence = false;
+  /** The duration of the finished waits that had a `workBeganMs`. It counts as execution time. */
+  workedMs = 0;
   /** Makes the next attempt. The owner must set it in the turn in which the first wait begins. */
   onResume: () => void = requireOwner;
   /** Receives an exception of the awaited work. */

@@ -105,8 +105,11 @@ export class Dispatcher {
     const call = this.#call;
     if (call.session.lastCommand !== command.name) call.session.lastCommand = command.name;
     if (isBlockingCommand(command) && this.#blocks(command)) return false;
+    const { stats } = this.#server;
+    const workedMs = this.#waiting?.workedMs ?? 0;
+    stats.begin(command);
     if (!(this.#local === undefined ? this.#runLocally(command) : this.#route(command, this.#local))) return false;
-    this.#server.stats.ran(command, call);
+    stats.ran(command, call, workedMs);
     this.#feedMonitors(command);
     return true;
   }

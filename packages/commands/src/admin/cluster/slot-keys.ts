@@ -15,6 +15,7 @@ import { clampToSafeInteger, type Int64 } from '../../values/int64.ts';
 export const clusterCountkeysinslot: Subcommand = {
   summary: 'Counts the keys of a slot.',
   syntax: 'slot:integer',
+  timesAsyncWork: true,
   databases: (_args, db) => [db],
   ...defineAsyncCommandHandlers((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
 };
@@ -24,6 +25,7 @@ export const clusterGetkeysinslot: Subcommand = {
   summary: 'Returns keys of a slot.',
   complexity: 'O(log(N))',
   syntax: 'slot:integer count:integer',
+  timesAsyncWork: true,
   databases: (_args, db) => [db],
   ...defineAsyncCommandHandlers((call) =>
     keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys),

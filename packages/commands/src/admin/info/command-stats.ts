@@ -1,7 +1,7 @@
 /**
  * Command statistics: calls, failures, latency histograms, errors by code, the slow log and the latency monitor. This
- * class also counts down to the next command that is sampled for hot key detection. Execution time excludes waiting for
- * the disk.
+ * class also counts down to the next command that is sampled for hot key detection. Execution time includes all
+ * slices of a long command, but not its waits for locks, for memory, for a commit, or for a key to become ready.
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
@@ -35,6 +35,11 @@ export class CommandCallStats extends DurationHistogram {
   calls = 0;
   failed = 0;
   rejected = 0;
+
+  /** Fewer than `calls` if scripts have called the command. */
+  get timedCalls(): number {
+    return this.histogram.reduce((sum, count) => sum + count, 0);
+  }
 }
 
 export class CommandStats implements CommandStatsObserver {
@@ -122,11 +127,16 @@ export class CommandStats implements CommandStatsObserver {
     if (this.#untimedCalls > 0) this.#recordElapsed();
   }
 
-  ran(command: Command, call: Call): void {
+  /** Call before each attempt of a command, so that its time is not shared with earlier commands of another name. */
+  begin(command: Command): void {
+    if (this.#untimedCalls > 0 && command !== this.#lastCommand) this.#recordElapsed();
+  }
+
+  /** `workedMs` is the time for which the command has worked before its last attempt. */
+  ran(command: Command, call: Call, workedMs: number): void {
     const { replyBegin: begin } = call;
     const { bytes: reply, end } = call.reply;
     if (command !== this.#lastCommand) {
-      if (this.#untimedCalls > 0) this.#recordElapsed();
       this.#lastCommand = command;
       this.#last = this.#countsOf(command);
       this.#isQuick = command.isQuick;
@@ -139,13 +149,23 @@ export class CommandStats implements CommandStatsObserver {
     }
     this.#untimedCalls += 1;
     this.#untilSample -= 1;
-    if (this.#untimedCalls < SHARED_CALLS && this.#untilSample > 0 && this.#mayShareTiming()) return;
+    if (workedMs > 0) this.#markMs -= workedMs;
+    else if (this.#untimedCalls < SHARED_CALLS && this.#untilSample > 0 && this.#mayShareTiming()) return;
     const tookUs = this.#recordElapsed();
     this.#recordIfSlow(command, tookUs, call);
     if (this.#untilSample > 0) return;
     this.#sample(command, call)(tookUs, end - begin, call.waitBatch);
     // Do not charge the sampling time to the next command.
     this.#markMs = this.#nowMs();
+  }
+
+  /** As in Redis, the time counts both for the command and for EXEC. */
+  ranQueued(command: Command, call: Call, beganMs: number): void {
+    const { reply, replyBegin } = call;
+    const tookUs = (this.#nowMs() - beganMs) * 1000;
+    this.#count(command, tookUs, reply.bytes, replyBegin, reply.end);
+    this.#recordIfSlow(command, tookUs, call);
+    this.countRouted(command, call)?.(tookUs, reply.end - replyBegin, call.waitBatch);
   }
 
   /** Counts a command that a script has called. Its time and its error count as the script's. */
@@ -179,8 +199,9 @@ export class CommandStats implements CommandStatsObserver {
   }
 
   /** Records a slow command in the slow log and the latency monitor. */
-  #recordIfSlow(command: Command, tookUs: number, caller: CallArgsAndSession): void {
-    if (tookUs >= this.slowLog.thresholdUs && this.slowLog.thresholdUs >= 0 && !skipsSlowLog(command, caller)) {
+  #recordIfSlow(command: Command, tookUs: number, caller: CallArgsAndSession, isForwarded = false): void {
+    const { thresholdUs } = this.slowLog;
+    if (tookUs >= thresholdUs && thresholdUs >= 0 && !skipsSlowLog(command, caller, isForwarded)) {
       const { args, session } = caller;
       this.slowLog.add({
         args: withoutSecrets(command, args),
@@ -195,15 +216,7 @@ export class CommandStats implements CommandStatsObserver {
     }
   }
 
-  /**
-   * Records a command that completed asynchronously through the ring. Its duration is the total time until the reply.
-   * `begin` is the reply's offset in `reply`.
-   */
-  answered(command: Command, beganMs: number, reply: Uint8Array, begin: number, end: number): void {
-    this.#count(command, Math.max(0, (this.#nowMs() - beganMs) * 1000), reply, begin, end);
-  }
-
-  /** Records a forwarded command. `tookUs` is its execution time on the leader. */
+  /** Records a command that has involved other nodes, or has blocked. `tookUs` is its execution time. */
   forwarded(
     command: Command,
     tookUs: number,
@@ -213,7 +226,7 @@ export class CommandStats implements CommandStatsObserver {
     caller: CallArgsAndSession,
   ): void {
     this.#count(command, tookUs, reply, begin, end);
-    this.#recordIfSlow(command, tookUs, caller);
+    this.#recordIfSlow(command, tookUs, caller, true);
   }
 
   #count(command: Command, tookUs: number, reply: Uint8Array, begin: number, end: number): void {
@@ -301,8 +314,9 @@ export class CommandStats implements CommandStatsObserver {
 
 /**
  * Whether the command is excluded from the slow log. A command is excluded if its arguments may contain a secret, or if
- * it only runs other commands, or if the live page has sent it.
+ * it only runs other commands, or if the live page has sent it. A forwarded EXEC is logged, because its commands are
+ * logged only at their leader, which does not know the client.
  */
-function skipsSlowLog({ flags }: Command, { session }: CallArgsAndSession): boolean {
-  return flags.includes('skip_slowlog') || session.isLivePage;
+function skipsSlowLog({ flags, runsQueue }: Command, { session }: CallArgsAndSession, isForwarded: boolean): boolean {
+  return session.isLivePage || (flags.includes('skip_slowlog') && !(isForwarded && runsQueue === true));
 }

@@ -228,18 +228,18 @@ function commandStats({ stats }: AdminCommandServices): Record<string, string> {
 function latencyStats({ stats }: AdminCommandServices): Record<string, string> {
   const fields: Record<string, string> = {};
   for (const [{ name }, counts] of stats.counts) {
-    if (counts.calls === 0) continue;
+    if (counts.timedCalls === 0) continue;
     const shares = [50, 99, 99.9].map((percent) => `p${percent}=${percentileUs(counts, percent)}`);
     fields[`latency_percentiles_usec_${name}`] = shares.join(',');
   }
   return fields;
 }
 
-function percentileUs({ calls, histogram }: CommandCallStats, percent: number): number {
+function percentileUs({ timedCalls, histogram }: CommandCallStats, percent: number): number {
   let sum = 0;
   for (let i = 0; i < histogram.length; i += 1) {
     sum += histogram[i] as number;
-    if (sum >= (calls * percent) / 100) return 2 ** i;
+    if (sum >= (timedCalls * percent) / 100) return 2 ** i;
   }
   return 2 ** histogram.length;
 }

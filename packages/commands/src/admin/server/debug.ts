@@ -23,6 +23,7 @@ export const debug: AdminCommandRow = {
   complexity: 'Depends on subcommand',
   syntax: '<SLEEP seconds:double | ERROR text | HELP>',
   comesAfterAll: true,
+  timesAsyncWork: true,
   begin(call): Promise<void> | undefined {
     if (!call.server.debugAllowed || call.args.count !== 3 || !call.isWord(1, 'sleep')) return undefined;
     const sleepMs = Math.min(MAX_SLEEP_MS, Number(call.text(2)) * 1000);

@@ -4,6 +4,7 @@ import type { AdminCommandRow } from '../admin-server.ts';
 
 const save: AdminCommandRow = {
   name: 'save',
+  timesAsyncWork: true,
   flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
   since: '1.0.0',
   summary: 'Writes a checkpoint of all acknowledged writes, and replies when it is durable.',

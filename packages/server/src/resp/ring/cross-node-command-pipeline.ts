@@ -15,7 +15,7 @@ import {
   renderException,
 } from '@torc/commands/render';
 import { mustRunOnPartitionLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
-import { targetHashRangeIdOf, forward, type ClientRedirectReplyCallback } from '@torc/commands/routing/forward';
+import { copyCallArgsWithSession, targetHashRangeIdOf, forward, type ClientRedirectReplyCallback } from '@torc/commands/routing/forward';
 import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
@@ -254,8 +254,8 @@ export class CrossNodeCommandPipeline {
    * on every call of `onForwarded`.
    */
   #settleLater(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
-    this.#settleRender(slot, toReplyRenderer(reply), ({ bytes, end }, begin) =>
-      this.#count(slot, tookUs, caller, bytes, begin, end),
+    this.#settleRender(slot, toReplyRenderer(reply), ({ bytes, end }, begin, renderUs) =>
+      this.#count(slot, tookUs + renderUs, caller, bytes, begin, end),
     );
   }
 
@@ -273,24 +273,29 @@ export class CrossNodeCommandPipeline {
 
   #runOnRing(slot: PendingSlot, host: ServerRingAccess): void {
     const { command } = slot;
-    const { stats } = this.#call.server;
+    const { clock, stats } = this.#call.server;
+    const caller = copyCallArgsWithSession(this.#call);
     const beganMs = stats.mark();
-    const answered = (render: ReplyRenderer): void =>
-      this.#settleRender(slot, render, ({ bytes, end }, begin) => stats.answered(command, beganMs, bytes, begin, end));
     const rendered = command.onRing?.(this.#call, host.ring, host);
+    const startedMs = stats.mark();
+    const answered = (render: ReplyRenderer): void => {
+      const endedMs = command.timesAsyncWork ? clock.monotonicMs() : startedMs;
+      this.#settleLater(slot, render, (endedMs - beganMs) * 1000, caller);
+    };
     const settled = rendered?.then(answered, (error: unknown) => answered(renderException(error)));
-    if (settled !== undefined) void runInBackground(this.#call.server.clock, settled);
+    if (settled !== undefined) void runInBackground(clock, settled);
   }
 
   /**
    * Completes a pending command with `render`, the function that writes its reply. `count` is called after the reply
-   * has been written, to update the statistics.
+   * has been written, to update the statistics. `renderUs` matters for commands such as LCS, which run in `render`.
    */
-  #settleRender(slot: ReplySlot, render: ReplyRenderer, count: (reply: ReplyBuffer, begin: number) => void): void {
+  #settleRender(slot: ReplySlot, render: ReplyRenderer, count: (reply: ReplyBuffer, begin: number, renderUs: number) => void): void {
+    const { clock } = this.#call.server;
     const write: ReplyRenderer = (reply) => {
-      const begin = reply.end;
+      const [begin, beganMs] = [reply.end, clock.monotonicMs()];
       renderWhole(render, reply);
-      count(reply, begin);
+      count(reply, begin, (clock.monotonicMs() - beganMs) * 1000);
       if (slot.replies === 0) reply.end = begin;
     };
     if (render.hasFailed === true) write.hasFailed = true;
