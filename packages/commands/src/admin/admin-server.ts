@@ -112,6 +112,8 @@ interface ClientConnections extends ClientRegistry {
   connections(): number;
   /** The number of connections that are waiting for admission or in the TLS handshake. */
   waitingConnections(): number;
+  /** The number of connections that wait in WAIT, or for the end of CLIENT PAUSE. */
+  suspendedClients(): number;
   /** All clients, oldest connection first. */
   clients(): readonly ClientInfo[];
   localEndpointOf(id: number): LocalEndpoint;

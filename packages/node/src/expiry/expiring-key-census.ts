@@ -1,11 +1,12 @@
 /**
- * Counts the keys that have an expiry, for INFO. No such count is stored, so it reads each database from its start, up
- * to a limit. Keys are ordered by a hash, so the part that it reads is a sample of a larger database.
+ * Counts the keys that have an expiry, for INFO. No such count is stored, so it reads a sample of each database. It
+ * splits the database into parts of equal size, and reads the start of each, so that a large hash tag gets its share.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { runInBackground } from '@torc/storage/background-errors';
+import { splitBucket } from '@torc/storage/read/split-bucket';
 import type { NodeParts } from '../node-parts.ts';
 import { keyExpiryMsOfRecord } from '../store/expired-key-access-reporter.ts';
 import { keyRangeOfBucket } from '../store/ranges.ts';
@@ -14,6 +15,9 @@ import { RecordWalk } from '../store/record-walk.ts';
 /** The size of a sample, including tombstones. Published in `docs/reference/limits.md`. */
 const MAX_RECORDS = 16_384;
 const MAX_BYTES: number = 16 * 1024 * 1024;
+
+/** Each part costs a seek in every sorted run. */
+const PARTS = { maxCount: 64, minEntries: 512 };
 
 /** A database above either size is sampled again only after the interval, and the caller does not wait for it. */
 const SMALL_RECORDS = 1024;
@@ -26,14 +30,28 @@ const MAX_WAIT_MS = 1000;
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-interface Sample {
-  readonly takenAtMs: number;
-  /** The result of `writeMark` when the sample was begun. */
-  readonly writes: number;
-  isLarge: boolean;
+interface Counts {
   keys: number;
   expiring: number;
   expirySumMs: number;
+}
+
+/** The records that were read at the start of one part. */
+interface Window extends Counts {
+  records: number;
+  isWhole: boolean;
+}
+
+interface Cost {
+  records: number;
+  bytes: number;
+}
+
+interface Sample extends Counts {
+  readonly takenAtMs: number;
+  /** The result of `writeMark` when the sample was begun. */
+  readonly writes: number;
+  readonly isLarge: boolean;
 }
 
 type CensusDeps = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'buckets'>;
@@ -90,28 +108,55 @@ export class ExpiringKeyCensus {
   async #sample(db: number): Promise<void> {
     const { engine, ports } = this.#deps;
     const begun = { takenAtMs: ports.clock.monotonicMs(), writes: writeMark(engine) };
-    const sample: Sample = { ...begun, isLarge: false, keys: 0, expiring: 0, expirySumMs: 0 };
+    const [keyCount, ranges] = [engine.keyCount(db), splitBucket(engine.parts, keyRangeOfBucket(db), PARTS)];
     // An exact snapshot would first sync the commit log, and block the node for as long as a slow disk takes.
     const snapshot = engine.snapshots.takeUncommitted();
-    let [records, sizeBytes] = [0, 0];
+    const spent = { records: 0, bytes: 0 };
+    const windows: Window[] = [];
     try {
-      const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));
-      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
-        count(sample, walk);
-        records += 1;
-        sizeBytes += walk.cursor.recordEnd - walk.recordStart;
-        if (records >= MAX_RECORDS || sizeBytes >= MAX_BYTES) break;
-        if (records % PAUSE_EVERY === 0) await engine.pause();
+      for (const [at, range] of ranges.entries()) {
+        const partsLeft = ranges.length - at;
+        const records = (MAX_RECORDS - spent.records) / partsLeft;
+        const limit = { records, bytes: (MAX_BYTES - spent.bytes) / partsLeft };
+        windows.push(await this.#read(new RecordWalk(engine, snapshot, range), limit, spent));
       }
-    } catch (error) {
-      // The records before an unreadable block are still a sample.
-      if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
     } finally {
       snapshot.close();
     }
-    sample.isLarge = records > SMALL_RECORDS || sizeBytes > SMALL_BYTES;
-    this.#samples.set(db, sample);
+    const isLarge = spent.records > SMALL_RECORDS || spent.bytes > SMALL_BYTES;
+    this.#samples.set(db, { ...begun, isLarge, ...extrapolate(windows, keyCount) });
   }
+
+  /** Reads the start of one part, up to `limit`, and adds the cost to `spent`. */
+  async #read(walk: RecordWalk, limit: Cost, spent: Cost): Promise<Window> {
+    const window: Window = { records: 0, isWhole: false, keys: 0, expiring: 0, expirySumMs: 0 };
+    const endBytes = spent.bytes + limit.bytes;
+    try {
+      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        if (window.records > 0 && (window.records >= limit.records || spent.bytes >= endBytes)) return window;
+        count(window, walk);
+        spent.records += 1;
+        spent.bytes += walk.cursor.recordEnd - walk.recordStart;
+        if (spent.records % PAUSE_EVERY === 0) await this.#deps.engine.pause();
+      }
+      window.isWhole = true;
+    } catch (error) {
+      // The records before an unreadable block are still a sample.
+      if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+    }
+    return window;
+  }
+}
+
+/** Adds up the windows. The keys that were not read are assumed to resemble the start of their parts. */
+function extrapolate(windows: readonly Window[], keyCount: number): Counts {
+  const partial = windows.filter(({ isWhole, keys }) => !isWhole && keys > 0);
+  const unreadCount = Math.max(0, windows.reduce((rest, { keys }) => rest - keys, keyCount));
+  const liveShares = partial.reduce((sum, { keys, records }) => sum + keys / records, 0);
+  const total = (field: keyof Counts): number =>
+    windows.reduce((sum, window) => sum + window[field], 0) +
+    partial.reduce((sum, window) => sum + (unreadCount * window[field]) / window.records / liveShares, 0);
+  return { keys: total('keys'), expiring: total('expiring'), expirySumMs: total('expirySumMs') };
 }
 
 /** A number that rises with every write. The batch covers a follower's overwrites, which are not counted as records. */
@@ -119,10 +164,11 @@ function writeMark({ openBatch, publishedRecords }: CensusDeps['engine']): numbe
   return openBatch + publishedRecords;
 }
 
-function count(sample: Sample, { recordBytes, recordStart }: RecordWalk): void {
+function count(window: Window, { recordBytes, recordStart }: RecordWalk): void {
+  window.records += 1;
   if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
   const expiresAtMs = keyExpiryMsOfRecord(recordBytes, recordStart);
-  sample.keys += 1;
-  sample.expiring += Number(expiresAtMs !== 0);
-  sample.expirySumMs += expiresAtMs;
+  window.keys += 1;
+  window.expiring += Number(expiresAtMs !== 0);
+  window.expirySumMs += expiresAtMs;
 }

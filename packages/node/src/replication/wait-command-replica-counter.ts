@@ -10,6 +10,7 @@ import { partitionOfHashRange } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { RoutedRequestWithCallback, type RequestOutcome } from '../request.ts';
 import type { RingMember } from '../member.ts';
+import { reachableReplicas } from '../peers/reachable.ts';
 import { sleep } from '../time/sleep.ts';
 
 /** Timeout for one query. Cancellation is checked between queries. */
@@ -48,6 +49,16 @@ export class WaitCommandReplicaCounter {
       for (const { replicas } of (classes[index] ?? classes[0])?.placements ?? []) {
         min = Math.min(min, replicas.filter(({ counted }) => counted).length);
       }
+    }
+    return Number.isFinite(min) ? min : 0;
+  }
+
+  /** The lowest number of replicas that a write to any partition can reach now, including the leader. */
+  get minReachableReplicaCount(): number {
+    let min = Number.POSITIVE_INFINITY;
+    for (const { replicas } of this.#member.ring.topology.classes.flatMap(({ placements }) => placements)) {
+      const counted = replicas.filter((replica) => replica.counted);
+      min = Math.min(min, reachableReplicas(this.#member, counted).length);
     }
     return Number.isFinite(min) ? min : 0;
   }

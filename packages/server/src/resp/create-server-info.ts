@@ -82,6 +82,7 @@ export function createServerInfo(
     shutdown: () => options.shutdown(),
     refusedBatches: 0,
     connections: () => connections.size,
+    suspendedClients: () => [...connections.values()].filter(({ isSuspended }) => isSuspended).length,
     waitingCommands: () => countWaitingCommands(node, connections.values()),
     ...initialServerCounters(),
     inputMemory: inputMemoryOf(server.node.workMemory),

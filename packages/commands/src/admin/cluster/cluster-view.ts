@@ -148,30 +148,39 @@ export const STANDALONE_CLUSTER_INFO: ClusterInfoFields = {
   cluster_my_epoch: 1,
 };
 
-/** The cluster fields of CLUSTER INFO and INFO. */
+/**
+ * The cluster fields of CLUSTER INFO and INFO. A slot is `fail` while no majority of its replicas is up, and `pfail`
+ * during an election. As in Redis, `cluster_size` counts the masters that have slots.
+ */
 export function clusterInfoFields(host: AdminRingAccess, db: number): ClusterInfoFields {
   const { ring } = host;
+  const slots = ring.slots(db);
   const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
-  const assigned = ring.slots(db).reduce((sum, { from, to }) => sum + to - from + 1, 0);
+  const assigned = slotCountOf(slots);
+  const failed = slotCountOf(slots.filter(({ replicas }) => 2 * replicas.filter((actor) => !ring.isDown(actor)).length <= replicas.length));
   const served = servedSlots(host, db);
   // The ioredis client does not connect while `cluster_state` is `fail`. Report `ok` as long as GET and SET work on all
   // slots, even if some slots are served without a majority of their replicas.
-  const isCovered = ring.slots(db).every(({ replicas }) => replicas.some((actor) => !ring.isDown(actor)));
+  const isCovered = slots.every(({ replicas }) => replicas.some((actor) => !ring.isDown(actor)));
   const isOk = served === SLOTS || (ring.servesWithoutMajority && isCovered);
   return {
     cluster_enabled: 1,
     cluster_state: isOk ? 'ok' : 'fail',
     cluster_slots_assigned: assigned,
     cluster_slots_ok: served,
-    cluster_slots_pfail: assigned - served,
-    cluster_slots_fail: 0,
+    cluster_slots_pfail: assigned - served - failed,
+    cluster_slots_fail: failed,
     cluster_known_nodes: ring.members.length,
-    cluster_size: ring.members.length,
+    cluster_size: new Set(slotRangesOf(host, db).map(({ replicas }) => replicas[0])).size,
     cluster_current_epoch: ring.epoch,
     cluster_my_epoch: ring.epoch,
     torc_nodes_up: up,
     torc_cluster_id: ring.clusterId,
   };
+}
+
+function slotCountOf(ranges: readonly SlotRange[]): number {
+  return ranges.reduce((sum, { from, to }) => sum + to - from + 1, 0);
 }
 
 export function clusterInfoText(fields: ClusterInfoFields): string {

@@ -76,7 +76,7 @@ function nodeSections(
       },
     },
     { title: 'Stats', fields: statsFields(info) },
-    { title: 'Replication', fields: { role: 'master', connected_slaves: 0 } },
+    { title: 'Replication', fields: replicationFields(host) },
     { title: 'CPU', fields: cpuFields(info) },
     { title: 'Modules', fields: {} },
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
@@ -101,6 +101,15 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
   return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
 }
 
+/**
+ * `connected_slaves` is a count that WAIT can reach for any key, because Redisson waits for that many replicas with each
+ * lock. There are no `slave0` lines, since Lettuce and Predis would connect to those nodes as read-only replicas.
+ */
+function replicationFields(host: AdminRingAccess | undefined): InfoSection['fields'] {
+  const replicaCount = host?.ring.replicaCounter.minReachableReplicaCount ?? 1;
+  return { role: 'master', connected_slaves: Math.max(0, replicaCount - 1), master_failover_state: 'no-failover' };
+}
+
 function cpuFields(info: AdminCommandServices): InfoSection['fields'] {
   const { system, user } = info.cpuSeconds();
   return {
@@ -112,11 +121,10 @@ function cpuFields(info: AdminCommandServices): InfoSection['fields'] {
 }
 
 function clientFields(info: AdminCommandServices): InfoSection['fields'] {
-  const paused = info.pauses.isOn ? info.clients().filter(({ session }) => session.isPaused).length : 0;
   return {
     connected_clients: info.connections(),
     maxclients: info.maxConnections,
-    blocked_clients: info.blockedClients + paused,
+    blocked_clients: info.blockedClients + info.suspendedClients(),
     pubsub_clients: info.node.broker.subscriptions.subscribers,
     tracking_clients: info.tracker.clientCount,
   };

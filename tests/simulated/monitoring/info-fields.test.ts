@@ -1,0 +1,39 @@
+/** The fields of INFO and CLUSTER INFO that alerts read have the meaning that they have in Redis. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Pipeline, SimRing } from '@torc/testkit/sim-ring';
+
+async function fields(send: Pipeline, command: string, ...names: readonly string[]): Promise<string[]> {
+  const text = String((await send(command))[0]);
+  return names.map((name) => new RegExp(`^${name}:(.*)\r$`, 'm').exec(text)?.[1] ?? 'absent');
+}
+
+test('INFO and CLUSTER INFO show lost members', async () => {
+  const ring = await SimRing.start({ partitionBits: 2, unsharded: [] });
+  const n1 = ring.pipeline('n1');
+  const state = async (): Promise<string> => {
+    const replication = await fields(n1, 'INFO replication', 'connected_slaves', 'slave0');
+    const cluster = await fields(n1, 'CLUSTER INFO', 'cluster_size', 'cluster_slots_pfail', 'cluster_slots_fail');
+    return [...replication, ...cluster].join(' ');
+  };
+  assert.equal(await state(), '2 absent 3 0 0');
+  ring.cutOff('n3');
+  await ring.world.pass(10_000);
+  assert.equal(await state(), '1 absent 2 0 0');
+  ring.openSocket('n1', () => {}).receive(Buffer.from('SET k 1\r\nWAIT 2 500\r\n'));
+  await ring.world.pass(200);
+  assert.deepEqual(await fields(n1, 'INFO clients', 'blocked_clients'), ['1']);
+  ring.sim('n2').crash('process');
+  await ring.world.pass(10_000);
+  assert.equal(await state(), '0 absent 1 0 16384');
+});
+
+test('with more members than replicas, WAIT reaches connected_slaves', async () => {
+  const ring = await SimRing.start({ nodes: 5, partitionBits: 3 });
+  const n1 = ring.pipeline('n1');
+  assert.deepEqual(await fields(n1, 'INFO', 'connected_slaves', 'cluster_size'), ['2', '5']);
+  assert.deepEqual(await n1('SET k 1', 'WAIT 2 1000'), ['OK', 2]);
+  ring.sim('n5').crash('process');
+  await ring.world.pass(10_000);
+  assert.deepEqual(await fields(n1, 'INFO', 'connected_slaves'), ['1']);
+});
