@@ -489,6 +489,7 @@ export function toRespServerOptions(
     sentinelName: options.sentinelName,
     sentinelMinority: options.sentinelMinority,
     sentinelReplicaRole: options.sentinelReplicaRole,
+    clientScope: options.clientScope,
     zone: options.zone,
     scriptWorkers: new ScriptThreads(),
     files: new DataDirectoryFiles(dataDirectory, options.redisPaths),

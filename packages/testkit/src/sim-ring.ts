@@ -45,8 +45,8 @@ export interface SimRingOptions
     Partial<Omit<ClusterShape['classes'][number], 'name'>>,
     Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
-    Pick<SimServerSettings, 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
-    Pick<NonNullable<MemberOverrides['membership']>, 'withoutMajority'>,
+    Pick<SimServerSettings, 'clientScope' | 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
+    Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'withoutMajority'>,
     Pick<MemberOverrides, 'wrapTransport'>,
     Partial<Pick<NodeOptions, 'levels' | 'limits' | 'treeSizes' | 'workMemory'>> {
   readonly seed?: number | string;
@@ -287,9 +287,9 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
   const { limits = DEFAULT_NODE_OPTIONS.limits, treeSizes, workMemory } = options;
   const [node, server] = [
     { levels: options.levels, limits, workMemory, ...(treeSizes && { treeSizes }) },
-    { keyScope, multiOverSlots, sentinelMinority },
+    { keyScope, multiOverSlots, sentinelMinority, clientScope: options.clientScope },
   ];
-  const membership = { repairsVoters: options.voters === undefined, withoutMajority };
+  const membership = { repairsVoters: options.voters === undefined, withoutMajority, hasReports: options.hasReports === true };
   if (options.isStressed === true) return { node, membership, server, wrapTransport };
   return {
     node: { ...node, engine: IN_MEMORY_ENGINE },

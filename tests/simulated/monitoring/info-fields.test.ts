@@ -18,7 +18,7 @@ test('INFO and CLUSTER INFO show lost members', async () => {
   };
   assert.equal(await state(), '2 absent 3 0 0');
   ring.cutOff('n3');
-  await ring.world.pass(10_000);
+  await ring.world.pass(15_000);
   assert.equal(await state(), '1 absent 2 0 0');
   ring.openSocket('n1', () => {}).receive(Buffer.from('SET k 1\r\nWAIT 2 500\r\n'));
   await ring.world.pass(200);

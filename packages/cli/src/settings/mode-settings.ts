@@ -53,6 +53,13 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
     ['auto', 'master', 'slave'],
     (sentinelReplicaRole) => ({ sentinelReplicaRole }),
   ),
+  choiceSetting(
+    'client-scope',
+    'whose connections CLIENT LIST and CLIENT KILL cover; "ring" covers all members and fails while one is down, and "reachable" omits those that are down',
+    'node',
+    ['node', 'ring', 'reachable'],
+    (clientScope) => ({ clientScope }),
+  ),
 ];
 
 export function clusterDisabledFlagConflicts({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {

@@ -75,6 +75,7 @@ function other(name: string, defaultValue: string | undefined): string {
     'sentinel-name': 'cache',
     'sentinel-minority': 'serve',
     'sentinel-replica-role': 'master',
+    'client-scope': 'ring',
     'latency-budget': '100ms',
     'notify-keyspace-events': 'Ex',
     'protected-mode': 'no',

@@ -12,6 +12,7 @@ import type { AdminRingAccess } from './admin-ring.ts';
 import type { ClientAuthenticator } from './clients/client-authenticator.ts';
 import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
 import type { ClientPause } from './clients/client-pause.ts';
+import type { ClientScope } from './clients/client-scope.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { InfoSampler } from './info/info-sampler.ts';
 import type { Monitors } from './monitor/monitors.ts';
@@ -85,6 +86,8 @@ interface ServerSettings {
   readonly sentinelName: string;
   readonly sentinelMinority: SentinelMinorityPolicy;
   readonly sentinelReplicaRole: SentinelReplicaRole;
+  /** The default scope of CLIENT LIST and CLIENT KILL. */
+  readonly clientScope: ClientScope;
   /** The value of `--zone`. */
   readonly zone: string | undefined;
 }

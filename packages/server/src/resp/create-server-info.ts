@@ -201,6 +201,7 @@ function modesOf(
     sentinelName = DEFAULT_SENTINEL_NAME,
     sentinelMinority = 'down',
     sentinelReplicaRole = 'auto',
+    clientScope = 'node',
     zone,
   }: RedisEmulationOptions,
   info: () => ServerInfo,
@@ -211,6 +212,7 @@ function modesOf(
     sentinelName,
     sentinelMinority,
     sentinelReplicaRole,
+    clientScope,
     zone,
     masterWatch: new SentinelEventPublisher(info),
   };

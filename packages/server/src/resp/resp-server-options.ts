@@ -1,4 +1,5 @@
 /** The settings and dependencies of the RESP server. */
+import type { ClientScope } from '@torc/commands/admin/clients/client-scope';
 import type { SentinelMinorityPolicy, SentinelReplicaRole } from '@torc/commands/admin/sentinel/ring-snapshot';
 import type { AdvertisedAddress } from '@torc/base/address';
 import type { Libraries } from '@torc/commands/scripting/libraries';
@@ -27,6 +28,8 @@ export interface RedisEmulationOptions {
   readonly sentinelMinority?: SentinelMinorityPolicy | undefined;
   /** The answer to ROLE while another member is the master for Sentinel clients. Default: `auto`. */
   readonly sentinelReplicaRole?: SentinelReplicaRole | undefined;
+  /** The nodes that CLIENT LIST and CLIENT KILL cover. Default: `node`. */
+  readonly clientScope?: ClientScope | undefined;
   /** The availability zone that clients are told. A member also records it as its rack. */
   readonly zone?: string | undefined;
 }

@@ -11,6 +11,8 @@ import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientEviction } from './connection/client-eviction.ts';
+import { ringClientId } from '@torc/commands/admin/clients/client-ids';
+import { answerClientQuery } from '@torc/commands/admin/clients/client-query';
 import { sampleInfo } from '@torc/commands/admin/info/info-sections';
 import type { ServerRingAccess } from '../admin/server-ring-access.ts';
 import { COMMANDS } from '../admin/server-commands.ts';
@@ -116,6 +118,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.info.ringHost = ringHost;
     this.node.broker.keepsEventsLocal = ringHost.keyScope === 'node';
     for (const connection of this.#connections.values()) connection.enterRing();
+    ringHost.ring.reports.clientSource = (query) => answerClientQuery(this.info, query);
     notifyClientsWhenDrained(ringHost, this.#connections);
     ringHost.ring.sentinelMaster.start(() => {
       this.info.masterWatch.publish();
@@ -231,7 +234,9 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
 
   #connect(socket: ClientSocket): Connection {
     this.info.totalConnections += 1;
-    const connection = new Connection(this, socket, this.info.totalConnections);
+    const { clientScope, ringHost, totalConnections: number } = this.info;
+    const id = ringHost === undefined || clientScope === 'node' ? number : ringClientId(ringHost.ring.actor, number);
+    const connection = new Connection(this, socket, id);
     this.#connections.set(connection.session.id, connection);
     connection.flow.departure.onAdmitted(this.admission.ports.maxWaitMs);
     return connection;

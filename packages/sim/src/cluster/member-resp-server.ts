@@ -18,7 +18,7 @@ import { SimScriptWorkers } from '../script-workers.ts';
 export const COMMAND_TIMEOUT_MS = 2500;
 
 export interface SimServerSettings
-  extends Pick<RespServerOptions, 'latencyBudgetMs' | 'sentinelMinority'>,
+  extends Pick<RespServerOptions, 'clientScope' | 'latencyBudgetMs' | 'sentinelMinority'>,
     Partial<Pick<ServerRingAccess, 'keyScope' | 'multiOverSlots' | 'placeOf'>> {
   /** Default: `COMMAND_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
@@ -42,6 +42,7 @@ export class SimMemberRespServer {
       ...simulatedServerOptions(clock, random),
       sentinelMinority,
       latencyBudgetMs: settings.latencyBudgetMs,
+      clientScope: settings.clientScope,
       ringHost: {
         ring,
         leaders,

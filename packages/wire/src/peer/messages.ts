@@ -28,7 +28,7 @@ import type {
   DrainStatusRequest,
 } from './move-messages.ts';
 import type { PubSubMessage } from './pubsub-messages.ts';
-import type { DashboardReportRequest, DashboardReportReply } from './report-messages.ts';
+import type { ClientQueryRequest, DashboardReportRequest, DashboardReportReply } from './report-messages.ts';
 import type { ScriptMessage } from './script-messages.ts';
 import type { SentinelMessage } from './sentinel-messages.ts';
 import type { TrackingMessage } from './tracking-messages.ts';
@@ -354,5 +354,6 @@ export type PeerMessage =
   | ShardingLayoutSwitchReply
   | DashboardReportRequest
   | DashboardReportReply
+  | ClientQueryRequest
   | ReplicationEnvelope
   | ForwardedCommandsEnvelope;

@@ -10,6 +10,13 @@ export interface DashboardReportRequest extends Request {
   readonly isDetailed: boolean;
 }
 
+/** Runs a part of CLIENT LIST, KILL or UNBLOCK. It is sent only to a member whose report has `servesClientQueries`. */
+export interface ClientQueryRequest extends Request {
+  readonly kind: 'query-clients';
+  /** JSON, as defined in `packages/commands/src/admin/clients/client-query.ts`. The reply is a `report`. */
+  readonly document: Uint8Array;
+}
+
 export interface DashboardReportReply extends Reply {
   readonly kind: 'report';
   /** JSON, as defined in `packages/server/src/health/member-report.ts`. */

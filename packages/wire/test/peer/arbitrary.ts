@@ -228,6 +228,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   }),
   'uses-merged': fields({ kind: only('uses-merged'), ...reply }, { document: bytes }),
   'ask-report': fields({ kind: only('ask-report'), ...request, isDetailed: fc.boolean() }),
+  'query-clients': fields({ kind: only('query-clients'), ...request, document: bytes }),
   report: fields({ kind: only('report'), ...reply, document: bytes }),
   'ask-time': fields({ kind: only('ask-time'), ...request }),
   time: fields({ kind: only('time'), ...reply, wallMs: u53 }),

@@ -165,6 +165,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   },
   'ask-report': { kind: 'ask-report', ...request, isDetailed: true },
   report: { kind: 'report', ...reply, document: asciiBytes('{}') },
+  'query-clients': { kind: 'query-clients', ...request, document: asciiBytes('{}') },
   'ask-time': { kind: 'ask-time', ...request },
   time: { kind: 'time', ...reply, wallMs: 1_735_689_600_000 },
   'ask-load': { kind: 'ask-load', ...request },

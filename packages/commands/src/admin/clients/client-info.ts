@@ -29,12 +29,12 @@ export interface ClientRegistry {
 }
 
 /** Formats one line of CLIENT LIST with Redis's fields. Fields for features that Torc lacks are 0. */
-export function clientListLine(facts: ClientInfo): string {
+export function clientListLine(facts: ClientInfo, id: number = facts.session.id): string {
   const { session, inputBytes, outputBytes, unsentBytes } = facts;
   const multi = session.transaction?.isOpen === true ? session.transaction.queue.length : -1;
   const topics = session.subscriber?.topics;
   const fields: readonly (readonly [string, string | number])[] = [
-    ['id', session.id],
+    ['id', id],
     ['addr', facts.address],
     ['laddr', facts.localAddress],
     ['fd', -1],

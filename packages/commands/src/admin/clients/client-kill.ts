@@ -1,76 +1,67 @@
 /** CLIENT KILL, with an address or with filters that must all match. */
 import { argText, SYNTAX_ERROR } from '../../args.ts';
 import type { AdminCall, AdminSubcommand } from '../admin-server.ts';
-import { type ClientInfo, parseClientType, clientTypeOf } from './client-info.ts';
-
-type Filter = (client: ClientInfo) => boolean;
+import { parseClientType } from './client-info.ts';
+import type { ClientFilter } from './client-query.ts';
+import { type ClientRequest, type ClientScope, parseClientScope, scopedClientHandlers } from './client-scope.ts';
 
 export const clientKill: AdminSubcommand = {
   arity: -3,
   flags: ['admin', 'noscript', 'loading', 'stale'],
-  summary: 'Closes connections.',
+  summary: 'Closes connections. SCOPE overrides `--client-scope`.',
   complexity: 'O(N)',
   syntax:
-    '<ip:port | <[ID client-id:integer] | [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME yes/no]> ...>',
-  run(call): void {
-    const { args, server, reply } = call;
-    if (args.count === 3) {
-      const one = server.clients().find(({ address }) => address === call.text(2));
-      if (one === undefined) return reply.error('ERR No such client');
-      kill(call, one);
-      return reply.ok();
-    }
-    const filters = parse(call);
-    if (typeof filters === 'string') return reply.error(filters);
-    const chosen = server.clients().filter((client) => filters.every((fits) => fits(client)));
-    for (const client of chosen) kill(call, client);
-    reply.integer(chosen.length);
-  },
+    '<ip:port | <[ID client-id:integer] | [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME yes/no] | [SCOPE <NODE | RING | REACHABLE>]> ...>',
+  ...scopedClientHandlers((call) => (call.args.count === 3 ? parseAddress(call) : parseFilters(call))),
 };
 
-/** Closes a client's connection. If the client is the one that sent CLIENT KILL, it receives the reply first. */
-function kill(call: AdminCall, client: ClientInfo): void {
-  if (client.session === call.session) call.session.closing = true;
-  else call.server.kill(client.session.id);
+/** Clients of different nodes can have the same address, so one of this node takes precedence. */
+function parseAddress(call: AdminCall): ClientRequest {
+  const value = call.text(2);
+  return {
+    action: 'kill',
+    filters: [{ by: 'addr', value }],
+    scope: call.server.clients().some(({ address }) => address === value) ? 'node' : undefined,
+    reply: (into, { count }) => (count === 0 ? into.error('ERR No such client') : into.ok()),
+  };
 }
 
-/** Returns the filters, or an error reply. */
-function parse(call: AdminCall): Filter[] | string {
+function parseFilters(call: AdminCall): ClientRequest | string {
   const { args } = call;
-  const filters: Filter[] = [];
-  let skipsMe = true;
+  const filters: ClientFilter[] = [];
+  let skipsCaller = true;
+  let scope: ClientScope | undefined;
   for (let at = 2; at < args.count; at += 2) {
     if (at + 1 >= args.count) return SYNTAX_ERROR;
     if (call.isWord(at, 'skipme')) {
-      skipsMe = call.isWord(at + 1, 'yes');
-      if (!skipsMe && !call.isWord(at + 1, 'no')) return SYNTAX_ERROR;
-      continue;
+      skipsCaller = call.isWord(at + 1, 'yes');
+      if (!skipsCaller && !call.isWord(at + 1, 'no')) return SYNTAX_ERROR;
+    } else if (call.isWord(at, 'scope')) {
+      scope = parseClientScope(call, at + 1);
+      // Without a filter, a slip would close every connection.
+      if (scope === undefined || args.count === 4) return SYNTAX_ERROR;
+    } else {
+      const filter = parseFilter(call, at);
+      if (typeof filter === 'string') return filter;
+      filters.push(filter);
     }
-    const filter = parseFilter(call, at);
-    if (typeof filter === 'string') return filter;
-    filters.push(filter);
   }
-  if (skipsMe) filters.push((client) => client.session !== call.session);
-  return filters;
+  return { action: 'kill', filters, skipsCaller, scope, reply: (into, { count }) => into.integer(count) };
 }
 
-function parseFilter(call: AdminCall, at: number): Filter | string {
+function parseFilter(call: AdminCall, at: number): ClientFilter | string {
   const text = call.text(at + 1);
   if (call.isWord(at, 'id')) {
     const id = call.int64(at + 1);
-    if (id === undefined || id <= 0) return 'ERR client-id should be greater than 0';
-    return (client) => client.session.id === id;
+    return id === undefined || id <= 0 ? 'ERR client-id should be greater than 0' : { by: 'id', ids: [Number(id)] };
   }
   if (call.isWord(at, 'type')) {
-    const type = parseClientType(call, at + 1);
-    if (type === undefined) return `ERR Unknown client type '${text}'`;
-    return ({ session }) => clientTypeOf(session) === type;
+    const value = parseClientType(call, at + 1);
+    return value === undefined ? `ERR Unknown client type '${text}'` : { by: 'type', value };
   }
-  if (call.isWord(at, 'addr')) return ({ address }) => address === text;
-  if (call.isWord(at, 'laddr')) return ({ localAddress }) => localAddress === text;
+  if (call.isWord(at, 'addr')) return { by: 'addr', value: text };
+  if (call.isWord(at, 'laddr')) return { by: 'laddr', value: text };
   if (!call.isWord(at, 'user')) return SYNTAX_ERROR;
-  const { users } = call.server.access;
-  const account = users.find(argText(call.args, at + 1));
-  if (account === undefined) return `ERR No such user '${text}'`;
-  return (client) => (client.session.account ?? users.default) === account;
+  const value = argText(call.args, at + 1);
+  return call.server.access.users.find(value) === undefined ? `ERR No such user '${text}'` : { by: 'user', value };
 }

@@ -1,14 +1,14 @@
 /** CLIENT: inspects and controls connections. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import { subcommandSyntaxError } from '../../errors.ts';
-import { clampToSafeInteger, type Int64 } from '../../values/int64.ts';
+import { clampToSafeInteger } from '../../values/int64.ts';
 import type { AdminCall, AdminContainerCommand, AdminSubcommand } from '../admin-server.ts';
-import { clientListLine, parseClientType, clientTypeOf } from './client-info.ts';
+import { clientListLine, parseClientType } from './client-info.ts';
 import { clientKill } from './client-kill.ts';
 import { INVALID_NAME_ERROR, isClientName, MAX_NAME_BYTES } from './client-name.ts';
+import type { ClientFilter } from './client-query.ts';
+import { type ClientRequest, parseClientScope, scopedClientHandlers } from './client-scope.ts';
 import { TRACKING_SUBCOMMANDS } from './client-tracking.ts';
-
-const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
 export const client: AdminContainerCommand = {
   name: 'client',
@@ -48,27 +48,10 @@ export const client: AdminContainerCommand = {
     list: {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       tips: ['nondeterministic_output'],
-      summary: 'Lists the connections, one per line.',
+      summary: 'Lists the connections, one per line. SCOPE overrides `--client-scope`.',
       complexity: 'O(N)',
-      syntax: '[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id:integer ...]',
-      run(call): void {
-        const { args, server, reply } = call;
-        let chosen = server.clients();
-        if (args.count === 4 && call.isWord(2, 'type')) {
-          const type = parseClientType(call, 3);
-          if (type === undefined) return reply.error(`ERR Unknown client type '${call.text(3)}'`);
-          chosen = chosen.filter(({ session }) => clientTypeOf(session) === type);
-        } else if (args.count > 3 && call.isWord(2, 'id')) {
-          const ids = new Set<Int64>();
-          for (let at = 3; at < args.count; at += 1) {
-            const id = call.int64(at);
-            if (id === undefined) return reply.error('ERR Invalid client ID');
-            ids.add(id);
-          }
-          chosen = chosen.filter((client) => ids.has(client.session.id));
-        } else if (args.count !== 2) return reply.error(SYNTAX_ERROR);
-        reply.verbatim(chosen.map((facts) => `${clientListLine(facts)}\n`).join(''));
-      },
+      syntax: '[SCOPE <NODE | RING | REACHABLE>] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id:integer ...]',
+      ...scopedClientHandlers(parseList),
     },
     'no-evict': connectionSwitch(
       'noEvict',
@@ -156,19 +139,7 @@ export const client: AdminContainerCommand = {
       summary: 'Ends the wait of a blocked client, as if it had timed out or with an error.',
       complexity: 'O(log N)',
       syntax: 'client-id:integer [TIMEOUT | ERROR]',
-      run(call): void {
-        const { args, reply } = call;
-        if (args.count > 4) return reply.error(subcommandSyntaxError(call.args, 'CLIENT'));
-        if (args.count === 4 && !call.isWord(3, 'timeout') && !call.isWord(3, 'error')) {
-          return reply.error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
-        }
-        const id = call.int64(2);
-        if (id === undefined) return reply.error(NOT_AN_INTEGER);
-        const blocked = call.server.client(Number(id))?.session.blocked;
-        if (blocked?.hasWaited !== true) return reply.integer(0);
-        blocked.end(args.count === 4 && call.isWord(3, 'error') ? UNBLOCKED : undefined);
-        reply.integer(1);
-      },
+      ...scopedClientHandlers(parseUnblock),
     },
     unpause: {
       flags: ['admin', 'noscript', 'loading', 'stale'],
@@ -182,6 +153,41 @@ export const client: AdminContainerCommand = {
     },
   },
 };
+
+function parseList(call: AdminCall): ClientRequest | string {
+  const { count } = call.args;
+  const hasScope = count > 3 && call.isWord(2, 'scope');
+  const scope = hasScope ? parseClientScope(call, 3) : undefined;
+  if (hasScope && scope === undefined) return SYNTAX_ERROR;
+  const first = hasScope ? 4 : 2;
+  const filters: ClientFilter[] = [];
+  if (count === first + 2 && call.isWord(first, 'type')) {
+    const value = parseClientType(call, first + 1);
+    if (value === undefined) return `ERR Unknown client type '${call.text(first + 1)}'`;
+    filters.push({ by: 'type', value });
+  } else if (count > first + 1 && call.isWord(first, 'id')) {
+    const ids = Array.from({ length: count - first - 1 }, (_, at) => call.int64(first + 1 + at));
+    if (ids.includes(undefined)) return 'ERR Invalid client ID';
+    filters.push({ by: 'id', ids: ids.map(Number) });
+  } else if (count !== first) return SYNTAX_ERROR;
+  return { action: 'list', filters, scope, reply: (into, { lines }) => into.verbatim(lines) };
+}
+
+function parseUnblock(call: AdminCall): ClientRequest | string {
+  const { args } = call;
+  if (args.count > 4) return subcommandSyntaxError(args, 'CLIENT');
+  const hasError = args.count === 4 && call.isWord(3, 'error');
+  if (args.count === 4 && !hasError && !call.isWord(3, 'timeout')) {
+    return 'ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR';
+  }
+  const id = call.int64(2);
+  if (id === undefined) return NOT_AN_INTEGER;
+  return {
+    action: hasError ? 'unblock-with-error' : 'unblock',
+    filters: [{ by: 'id', ids: [Number(id)] }],
+    reply: (into, { count }) => into.integer(count),
+  };
+}
 
 function connectionSwitch(field: 'noEvict' | 'noTouch', since: string, summary: string): AdminSubcommand {
   const run = (call: AdminCall): void => {
