@@ -58,6 +58,11 @@ export class MemtableFreezer {
     log.onRoll(() => ports.clock.onTurnEnd(() => void runInBackground(ports.clock, parts.flusher.wake())));
   }
 
+  /** The size of the log since the active memtable was begun. */
+  get activeLogBytes(): number {
+    return this.#log.writtenBytes - this.#frozenAtBytes;
+  }
+
   /**
    * Starts a freeze if the memtable or the log has reached its size limit. Called whenever a log batch becomes durable.
    */
@@ -71,7 +76,7 @@ export class MemtableFreezer {
   #isDue(): boolean {
     const { memtableBytes, logBytes } = this.#options;
     if (this.#parts.memtables.active.memtable.usedBytes >= memtableBytes) return true;
-    return this.#log.writtenBytes - this.#frozenAtBytes >= logBytes || this.#segmentCount > MAX_SEGMENTS;
+    return this.activeLogBytes >= logBytes || this.#segmentCount > MAX_SEGMENTS;
   }
 
   async #freezeSoon(): Promise<void> {
