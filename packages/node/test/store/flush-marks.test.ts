@@ -6,7 +6,7 @@ import { DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import { slotGroupOf } from '@torc/base/position';
+import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
 import { encodeFlushMark, flushMarkKeyAt, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
 import { keyText } from '@torc/storage/inspect/key-text';
 import { EngineKey, flushMarkBucketOf } from '@torc/storage/key';
@@ -92,6 +92,19 @@ test('a key that is written after the collector has listed it is not freed', asy
   world.write('a', 'new');
   engine.flushMarks.free(engineKeyOf('a'), 55, true);
   assert.deepEqual([world.value('a'), engine.valueCount(0), engine.keyCount(0)], ['new', 1, 1]);
+});
+
+test('while a flush is finished in parts, the key count includes a large hash tag once', async () => {
+  for (const tag of ['a', 'b']) {
+    const world = await opened('a', 'b', 'c', 'd');
+    const { engine } = world.node;
+    await flush(world);
+    for (let number = 0; number < 20; number += 1) world.write(`{${tag}}${number}`, 'new');
+    // The first half has the slot of "b", and the second that of "a".
+    engine.flushMarks.finish({ db: 0, first: 0, last: SLOT_GROUP_COUNT / 2 - 1 });
+    world.write('{b}later', 'new');
+    assert.equal(engine.keyCount(0), 21);
+  }
 });
 
 test('a write with an old context does not keep flushed siblings', async () => {

@@ -12,12 +12,19 @@ export class FlushedDatabase {
   /** The sum of `keyCounts`. */
   keyCount = 0;
   pendingGroups = 0;
-  /** The highest value that `pendingGroups` has had. */
-  flushedGroups = 0;
+  /** Continues `keyCounts` for the slot groups whose marks have finished. It is not stored, and ignores rollbacks. */
+  readonly finishedKeyCounts: Float64Array = new Float64Array(SLOT_GROUP_COUNT);
+  /** The sum of `finishedKeyCounts`. */
+  finishedKeyCount = 0;
   /** The log batch that last changed a stamp, or 0 if no stamp has changed since the start. */
   batch = 0;
   /** Whether a snapshot uses `stamps`, which must then be copied before a change. */
   isShared = false;
+
+  addFinishedKeys(group: number, count: number): void {
+    this.finishedKeyCounts[group] = (this.finishedKeyCounts[group] as number) + count;
+    this.finishedKeyCount += count;
+  }
 }
 
 export class PendingMarks {
@@ -27,6 +34,8 @@ export class PendingMarks {
     let database = this.databases.get(db);
     if (database === undefined && stamp === 0) return;
     if (database === undefined) this.databases.set(db, (database = new FlushedDatabase()));
+    if (stamp !== 0) database.addFinishedKeys(group, -(database.finishedKeyCounts[group] as number));
+    else if (batch !== 0) database.addFinishedKeys(group, database.keyCounts[group] as number);
     database.keyCount += keyCount - (database.keyCounts[group] as number);
     database.keyCounts[group] = keyCount;
     const before = database.stamps[group] as number;
@@ -36,7 +45,6 @@ export class PendingMarks {
     database.stamps[group] = stamp;
     database.batch = Math.max(database.batch, batch);
     database.pendingGroups += Number(stamp !== 0) - Number(before !== 0);
-    database.flushedGroups = Math.max(database.flushedGroups, database.pendingGroups);
     if (database.pendingGroups === 0) this.databases.delete(db);
   }
 

@@ -112,10 +112,8 @@ export class FlushMarks {
     const storedCount = this.#engine.valueCount(db);
     const database = this.#pending.databases.get(db);
     if (database === undefined) return storedCount;
-    const keyCount = database.keyCount + (this.#unsaved.get(db)?.keyCount ?? 0);
-    // A finished mark has no count, so its slot group is assumed to have as many keys as the average pending one.
-    const estimate = Math.round((keyCount * database.flushedGroups) / database.pendingGroups);
-    return Math.max(0, Math.min(storedCount, estimate));
+    const keyCount = database.keyCount + database.finishedKeyCount + (this.#unsaved.get(db)?.keyCount ?? 0);
+    return Math.max(0, Math.min(storedCount, keyCount));
   }
 
   /** False while only a part of the database's slot groups has pending marks. */
@@ -271,10 +269,12 @@ export class FlushMarks {
 
   #count(bucket: number, group: number, change: number): void {
     const stamp = this.#pendingStampAt(bucket, group);
-    if (stamp === 0 || stamp === UNREADABLE_MARK || !this.isOwnWrite()) return;
+    const added = change === KEY_COUNT_INCREMENT ? 1 : -1;
+    if (stamp === 0) return this.#pending.databases.get(bucket)?.addFinishedKeys(group, added);
+    if (stamp === UNREADABLE_MARK || !this.isOwnWrite()) return;
     let unsaved = this.#unsaved.get(bucket);
     if (unsaved === undefined) this.#unsaved.set(bucket, (unsaved = { group, keyCount: 0 }));
-    unsaved.keyCount += change === KEY_COUNT_INCREMENT ? 1 : -1;
+    unsaved.keyCount += added;
   }
 
   #onMarkWrite(db: number, group: number, bytes: Uint8Array, start: number): void {
