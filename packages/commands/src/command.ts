@@ -448,8 +448,8 @@ export interface Command
    */
   readonly isQuick: boolean;
   /**
-   * Whether `begin` and `onRing` do the command's work, as in KEYS, so that they count as execution time. Otherwise they
-   * only wait, as in WAIT. Default: true in the category `keyspace`.
+   * Whether `begin` and `onRing` do the command's work, as in KEYS, so that they count as execution time. Otherwise
+   * they only wait, as in WAIT. Default: true in the category `keyspace`.
    */
   readonly timesAsyncWork: boolean;
 }

@@ -289,7 +289,11 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
     { levels: options.levels, limits, workMemory, ...(treeSizes && { treeSizes }) },
     { keyScope, multiOverSlots, sentinelMinority, clientScope: options.clientScope },
   ];
-  const membership = { repairsVoters: options.voters === undefined, withoutMajority, hasReports: options.hasReports === true };
+  const membership = {
+    repairsVoters: options.voters === undefined,
+    withoutMajority,
+    hasReports: options.hasReports === true,
+  };
   if (options.isStressed === true) return { node, membership, server, wrapTransport };
   return {
     node: { ...node, engine: IN_MEMORY_ENGINE },

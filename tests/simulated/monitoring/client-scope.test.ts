@@ -22,7 +22,10 @@ async function startRing(options: SimRingOptions = {}): Promise<[SimRing, Record
 async function workers(send: Pipeline, command = 'CLIENT LIST'): Promise<{ id: string; node: string }[]> {
   const text = String((await send(command))[0]);
   assert.match(text, /^id=/);
-  return [...text.matchAll(/^id=(\d+) .* name=worker .* node=(\w+)$/gm)].map(([, id = '', node = '']) => ({ id, node }));
+  return [...text.matchAll(/^id=(\d+) .* name=worker .* node=(\w+)$/gm)].map(([, id = '', node = '']) => ({
+    id,
+    node,
+  }));
 }
 
 test('SCOPE RING lists all clients, with ids that name their nodes', async () => {

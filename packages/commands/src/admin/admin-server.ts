@@ -10,9 +10,8 @@ import type { ContainerCommandRow, CommandTableRow, Subcommand } from '../table/
 import type { Tracker } from '../tracking/tracker.ts';
 import type { AdminRingAccess } from './admin-ring.ts';
 import type { ClientAuthenticator } from './clients/client-authenticator.ts';
-import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
+import type { ClientInfo, ClientRegistry, ClientScope } from './clients/client-info.ts';
 import type { ClientPause } from './clients/client-pause.ts';
-import type { ClientScope } from './clients/client-scope.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { InfoSampler } from './info/info-sampler.ts';
 import type { Monitors } from './monitor/monitors.ts';

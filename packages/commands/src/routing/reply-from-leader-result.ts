@@ -36,7 +36,10 @@ export function messagesPublishedOnLeader(outcome: RequestOutcome): PublishedMes
 }
 
 export function longestLeaderTimeUsOf(outcomes: readonly RequestOutcome[]): number {
-  return outcomes.reduce((max, one) => (one.outcome === 'answered' ? Math.max(max, leaderExecutionTimeUsOf(one.reply)) : max), 0);
+  return outcomes.reduce(
+    (max, one) => (one.outcome === 'answered' ? Math.max(max, leaderExecutionTimeUsOf(one.reply)) : max),
+    0,
+  );
 }
 
 export function encodeErrorReply(text: string): Uint8Array {

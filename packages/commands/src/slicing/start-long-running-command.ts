@@ -58,7 +58,12 @@ function lockAndRun(call: Call, command: Command, arrival: number | undefined): 
   // Other runs that are woken in this turn must already find the keys locked.
   if (!isExclusive) for (const key of commandKeysUpToLimit(command, call)) lock.include(key);
   const until = node.whileOpen(run.complete()).catch(stepAfterRestart);
-  return { reason: 'long-run', until, workBeganMs: call.server.clock.monotonicMs(), release: () => lock.close('released') };
+  return {
+    reason: 'long-run',
+    until,
+    workBeganMs: call.server.clock.monotonicMs(),
+    release: () => lock.close('released'),
+  };
 }
 
 function stepAfterRestart(error: unknown): CommandStep {

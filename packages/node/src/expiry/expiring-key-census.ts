@@ -151,7 +151,10 @@ export class ExpiringKeyCensus {
 /** Adds up the windows. The keys that were not read are assumed to resemble the start of their parts. */
 function extrapolate(windows: readonly Window[], keyCount: number): Counts {
   const partial = windows.filter(({ isWhole, keys }) => !isWhole && keys > 0);
-  const unreadCount = Math.max(0, windows.reduce((rest, { keys }) => rest - keys, keyCount));
+  const unreadCount = Math.max(
+    0,
+    windows.reduce((rest, { keys }) => rest - keys, keyCount),
+  );
   const liveShares = partial.reduce((sum, { keys, records }) => sum + keys / records, 0);
   const total = (field: keyof Counts): number =>
     windows.reduce((sum, window) => sum + window[field], 0) +

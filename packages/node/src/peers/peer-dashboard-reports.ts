@@ -1,4 +1,6 @@
-/** Exchanges the members' reports for the live page, and queries about their clients. The server defines their content. */
+/**
+ * Exchanges the members' reports for the live page, and queries about their clients. The server defines their content.
+ */
 import { FEATURE_DASHBOARD_REPORTS } from '@torc/base/ports/transport';
 import type { Clock } from '@torc/base/ports/clock';
 import { refusalReply, type ReplyBody, type RequestBody } from './peer-request.ts';
@@ -49,5 +51,7 @@ export class PeerDashboardReports {
 }
 
 function replyWith(document: Uint8Array | undefined): ReplyBody {
-  return document === undefined ? refusalReply('stopped', 'this node does not serve clients yet') : { kind: 'report', document };
+  return document === undefined
+    ? refusalReply('stopped', 'this node does not serve clients yet')
+    : { kind: 'report', document };
 }

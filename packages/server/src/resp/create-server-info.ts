@@ -82,7 +82,6 @@ export function createServerInfo(
     shutdown: () => options.shutdown(),
     refusedBatches: 0,
     connections: () => connections.size,
-    suspendedClients: () => [...connections.values()].filter(({ isSuspended }) => isSuspended).length,
     waitingCommands: () => countWaitingCommands(node, connections.values()),
     ...initialServerCounters(),
     inputMemory: inputMemoryOf(server.node.workMemory),
@@ -90,14 +89,24 @@ export function createServerInfo(
     inboxes: server.inboxes,
     newSubscriber: (id) => connections.get(id)?.output.newSubscriber(),
     traffic: { inputBytes: 0, outputBytes: 0, socketWrites: 0 },
-    clients: () => [...connections.values()].map((connection) => clientInfoOf(connection, info)),
-    client(id) {
-      const connection = connections.get(id);
-      return connection && clientInfoOf(connection, info);
-    },
-    kill: (id) => void connections.get(id)?.socket.destroy(),
+    ...clientRegistryOf(connections, () => info),
   };
   return info;
+}
+
+function clientRegistryOf(
+  connections: ReadonlyMap<number, Connection>,
+  info: () => ServerInfo,
+): Pick<ServerInfo, 'clients' | 'client' | 'kill' | 'suspendedClients'> {
+  return {
+    clients: () => [...connections.values()].map((connection) => clientInfoOf(connection, info())),
+    client(id) {
+      const connection = connections.get(id);
+      return connection && clientInfoOf(connection, info());
+    },
+    kill: (id) => void connections.get(id)?.socket.destroy(),
+    suspendedClients: () => [...connections.values()].filter(({ isSuspended }) => isSuspended).length,
+  };
 }
 
 function backupsOf(node: ServerInfo['node'], clock: ServerInfo['clock']): ServerInfo['backups'] {

@@ -1,5 +1,5 @@
 /** The settings and dependencies of the RESP server. */
-import type { ClientScope } from '@torc/commands/admin/clients/client-scope';
+import type { ClientScope } from '@torc/commands/admin/clients/client-info';
 import type { SentinelMinorityPolicy, SentinelReplicaRole } from '@torc/commands/admin/sentinel/ring-snapshot';
 import type { AdvertisedAddress } from '@torc/base/address';
 import type { Libraries } from '@torc/commands/scripting/libraries';

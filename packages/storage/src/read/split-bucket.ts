@@ -30,7 +30,10 @@ export function splitBucket(
   const bucket = readBucketFromKeyPrefix(range.from, 0);
   const points = [
     ...[memtables.active, ...memtables.frozen].flatMap(({ memtable }) => memtablePoints(memtable, bucket)),
-    ...tablePoints(versionSet.current.runs.flatMap(({ tables }) => tables), range),
+    ...tablePoints(
+      versionSet.current.runs.flatMap(({ tables }) => tables),
+      range,
+    ),
   ].sort((a, b) => compareKeys(a.key, b.key));
   const total = points.reduce((sum, { weight }) => sum + weight, 0);
   const step = total / Math.max(1, Math.min(maxCount, Math.floor(total / minEntries)));
@@ -46,7 +49,9 @@ export function splitBucket(
 }
 
 function memtablePoints(memtable: Memtable, bucket: number): Point[] {
-  const parts = Array.from({ length: INDEX_KEY_RANGES_PER_BUCKET }, (_, part) => memtable.orderedKeys.get(bucket, part)).filter((keys) => keys !== undefined);
+  const parts = Array.from({ length: INDEX_KEY_RANGES_PER_BUCKET }, (_, part) =>
+    memtable.orderedKeys.get(bucket, part),
+  ).filter((keys) => keys !== undefined);
   const weight = Math.ceil(parts.reduce((sum, { count }) => sum + count, 0) / SAMPLES);
   const points: Point[] = [];
   let at = 0;
@@ -64,7 +69,9 @@ function memtablePoints(memtable: Memtable, bucket: number): Point[] {
 /** Takes the ends of index partitions, and assumes that those of one table have equally many entries. */
 function tablePoints(all: readonly LiveTable[], { from, to }: KeyRange): Point[] {
   const isBelowEnd = (key: Uint8Array): boolean => to === undefined || compareKeys(key, to) < 0;
-  const tables = all.filter(({ placed: { meta } }) => isBelowEnd(meta.firstKey) && compareKeys(meta.lastKey, from) >= 0);
+  const tables = all.filter(
+    ({ placed: { meta } }) => isBelowEnd(meta.firstKey) && compareKeys(meta.lastKey, from) >= 0,
+  );
   const stride = Math.ceil(tables.reduce((sum, { table }) => sum + table.partitions, 0) / SAMPLES);
   const points: Point[] = [];
   let skipped = 0;

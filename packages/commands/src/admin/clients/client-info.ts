@@ -4,6 +4,10 @@ import { DEFAULT_USER } from '../../acl/user.ts';
 import type { Call } from '../../call.ts';
 import type { Session } from '../../session.ts';
 
+/** The nodes whose connections a command covers (`client-scope.ts`). */
+export const CLIENT_SCOPES = ['node', 'ring', 'reachable'] as const;
+export type ClientScope = (typeof CLIENT_SCOPES)[number];
+
 export interface ClientInfo {
   readonly session: Session;
   readonly isMonitor: boolean;

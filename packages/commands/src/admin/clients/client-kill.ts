@@ -1,9 +1,9 @@
 /** CLIENT KILL, with an address or with filters that must all match. */
 import { argText, SYNTAX_ERROR } from '../../args.ts';
 import type { AdminCall, AdminSubcommand } from '../admin-server.ts';
-import { parseClientType } from './client-info.ts';
+import { type ClientScope, parseClientType } from './client-info.ts';
 import type { ClientFilter } from './client-query.ts';
-import { type ClientRequest, type ClientScope, parseClientScope, scopedClientHandlers } from './client-scope.ts';
+import { type ClientRequest, parseClientScope, scopedClientHandlers } from './client-scope.ts';
 
 export const clientKill: AdminSubcommand = {
   arity: -3,

@@ -83,7 +83,10 @@ function candidatesOf(server: AdminCommandServices, [first]: readonly ClientFilt
   return only === undefined ? server.clients() : [only];
 }
 
-function testOf({ access: { users }, ringHost }: AdminCommandServices, filter: ClientFilter): (client: ClientInfo) => boolean {
+function testOf(
+  { access: { users }, ringHost }: AdminCommandServices,
+  filter: ClientFilter,
+): (client: ClientInfo) => boolean {
   switch (filter.by) {
     case 'id': {
       const [ids, actor] = [new Set(filter.ids), ringHost?.ring.actor];

@@ -1,7 +1,8 @@
 /**
  * Runs CLIENT LIST, KILL and UNBLOCK on the nodes of their scope (`docs/using/cluster-clients.md`).
  *
- * 1. With the scope `ring`, the reply covers every member, or is an error. `reachable` omits only members that are down.
+ * 1. With the scope `ring`, the reply covers every member, or is an error. `reachable` omits only members that are
+ *    down.
  * 2. All members are checked first, so a command that gets UNAVAILABLE has closed no connection.
  * 3. A ring id reaches its node in any scope. Any other id means a connection of the node that got the command.
  */
@@ -11,6 +12,7 @@ import type { RingApi } from '@torc/node/ring-api';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { AdminCall, AdminSubcommand } from '../admin-server.ts';
 import { actorOfClientId } from './client-ids.ts';
+import { CLIENT_SCOPES, type ClientScope } from './client-info.ts';
 import {
   type ClientFilter,
   type ClientQuery,
@@ -20,9 +22,6 @@ import {
   runClientQuery,
 } from './client-query.ts';
 import { isMonitoringTool } from './known-tools.ts';
-
-const CLIENT_SCOPES = ['node', 'ring', 'reachable'] as const;
-export type ClientScope = (typeof CLIENT_SCOPES)[number];
 
 /** The limit of the other members' lines together. Published in `docs/reference/limits.md`. */
 const MAX_LIST_BYTES: number = 32 * 1024 * 1024;
@@ -114,12 +113,15 @@ async function askMembers(
     for (const [at, result] of results.entries()) {
       if (typeof result === 'string') {
         const problem = `node ${ring.nameOf(batch[at] as number)} ${result}`;
-        return request.action === 'list' ? `UNAVAILABLE ${problem}` : `UNKNOWN ${problem}, so the command may have reached only some clients`;
+        return request.action === 'list'
+          ? `UNAVAILABLE ${problem}`
+          : `UNKNOWN ${problem}, so the command may have reached only some clients`;
       }
       total.count += result.count;
       total.lines += result.lines;
     }
-    if (total.lines.length > MAX_LIST_BYTES) return 'ERR the ring has too many clients to list: use SCOPE NODE on each node';
+    if (total.lines.length > MAX_LIST_BYTES)
+      return 'ERR the ring has too many clients to list: use SCOPE NODE on each node';
   }
   return total;
 }
@@ -132,7 +134,11 @@ async function obstacleAt({ reports }: RingApi, actor: number): Promise<MissingD
   return servesClientQueries === true ? undefined : 'unsupported';
 }
 
-async function askMember({ reports }: RingApi, actor: number, { action, filters }: ClientQuery): Promise<MemberClientResult> {
+async function askMember(
+  { reports }: RingApi,
+  actor: number,
+  { action, filters }: ClientQuery,
+): Promise<MemberClientResult> {
   const narrow = (filter: ClientFilter): ClientFilter =>
     filter.by === 'id' ? { by: 'id', ids: filter.ids.filter((id) => actorOfClientId(id) === actor) } : filter;
   const reply = await reports.queryClients(actor, encodeClientDocument({ action, filters: filters.map(narrow) }));

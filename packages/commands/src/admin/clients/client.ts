@@ -50,7 +50,8 @@ export const client: AdminContainerCommand = {
       tips: ['nondeterministic_output'],
       summary: 'Lists the connections, one per line. SCOPE overrides `--client-scope`.',
       complexity: 'O(N)',
-      syntax: '[SCOPE <NODE | RING | REACHABLE>] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id:integer ...]',
+      syntax:
+        '[SCOPE <NODE | RING | REACHABLE>] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id:integer ...]',
       ...scopedClientHandlers(parseList),
     },
     'no-evict': connectionSwitch(

@@ -157,7 +157,9 @@ export function clusterInfoFields(host: AdminRingAccess, db: number): ClusterInf
   const slots = ring.slots(db);
   const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
   const assigned = slotCountOf(slots);
-  const failed = slotCountOf(slots.filter(({ replicas }) => 2 * replicas.filter((actor) => !ring.isDown(actor)).length <= replicas.length));
+  const failed = slotCountOf(
+    slots.filter(({ replicas }) => 2 * replicas.filter((actor) => !ring.isDown(actor)).length <= replicas.length),
+  );
   const served = servedSlots(host, db);
   // The ioredis client does not connect while `cluster_state` is `fail`. Report `ok` as long as GET and SET work on all
   // slots, even if some slots are served without a majority of their replicas.

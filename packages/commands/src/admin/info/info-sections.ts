@@ -102,8 +102,8 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
 }
 
 /**
- * `connected_slaves` is a count that WAIT can reach for any key, because Redisson waits for that many replicas with each
- * lock. There are no `slave0` lines, since Lettuce and Predis would connect to those nodes as read-only replicas.
+ * `connected_slaves` is a count that WAIT can reach for any key, because Redisson waits for that many replicas with
+ * each lock. There are no `slave0` lines, since Lettuce and Predis would connect to those nodes as read-only replicas.
  */
 function replicationFields(host: AdminRingAccess | undefined): InfoSection['fields'] {
   const replicaCount = host?.ring.replicaCounter.minReachableReplicaCount ?? 1;

@@ -30,13 +30,13 @@ export const latency: AdminContainerCommand = {
         const asked = new Set<string>();
         for (let at = 2; at < args.count; at += 1) asked.add(call.text(at).toLowerCase());
         const rows = [...server.stats.counts].filter(
-          ([{ name }, { calls }]) =>
-            calls > 0 && (asked.size === 0 || asked.has(name) || asked.has(name.split('|', 1)[0] ?? '')),
+          ([{ name }, { timedCalls }]) =>
+            timedCalls > 0 && (asked.size === 0 || asked.has(name) || asked.has(name.split('|', 1)[0] ?? '')),
         );
         reply.map(rows.length);
-        for (const [{ name }, { calls, histogram }] of rows) {
+        for (const [{ name }, { timedCalls, histogram }] of rows) {
           reply.text(name);
-          reply.value({ calls, histogram_usec: buckets(histogram) });
+          reply.value({ calls: timedCalls, histogram_usec: buckets(histogram) });
         }
       },
     },

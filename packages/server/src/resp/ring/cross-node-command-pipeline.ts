@@ -15,7 +15,12 @@ import {
   renderException,
 } from '@torc/commands/render';
 import { mustRunOnPartitionLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
-import { copyCallArgsWithSession, targetHashRangeIdOf, forward, type ClientRedirectReplyCallback } from '@torc/commands/routing/forward';
+import {
+  copyCallArgsWithSession,
+  targetHashRangeIdOf,
+  forward,
+  type ClientRedirectReplyCallback,
+} from '@torc/commands/routing/forward';
 import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
@@ -290,7 +295,11 @@ export class CrossNodeCommandPipeline {
    * Completes a pending command with `render`, the function that writes its reply. `count` is called after the reply
    * has been written, to update the statistics. `renderUs` matters for commands such as LCS, which run in `render`.
    */
-  #settleRender(slot: ReplySlot, render: ReplyRenderer, count: (reply: ReplyBuffer, begin: number, renderUs: number) => void): void {
+  #settleRender(
+    slot: ReplySlot,
+    render: ReplyRenderer,
+    count: (reply: ReplyBuffer, begin: number, renderUs: number) => void,
+  ): void {
     const { clock } = this.#call.server;
     const write: ReplyRenderer = (reply) => {
       const [begin, beganMs] = [reply.end, clock.monotonicMs()];
