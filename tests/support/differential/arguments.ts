@@ -72,13 +72,16 @@ const PAYLOAD = Buffer.from('000568656c6c6f0a006372df766534200a', 'hex').toStrin
 /** Matches SET's comparisons in its syntax. Redis 7.0 lacks them, so `conditions.extended.test.ts` compares them. */
 const COMPARISONS = / \| IFD?(EQ|NE) [a-z-]+/g;
 
+/** Matches the option of CLIENT LIST that only Torc has. */
+const SCOPE = '[SCOPE <NODE | RING | REACHABLE>] ';
+
 /** Generates a random command, including its name, for this entry of the command table. */
 export function randomCommand(row: Command, random: SeededRandom): Buffer[] {
   const suite = suiteOf(row.name);
   if (suite !== undefined) return randomSuiteCommand(row, suite, random).map((arg) => Buffer.from(arg, 'latin1'));
   const words = row.name.split('|');
   const args = words.map((word) => inSomeCase(word, random));
-  for (const argument of parseSyntax(row.syntax.replaceAll(COMPARISONS, '')))
+  for (const argument of parseSyntax(row.syntax.replaceAll(COMPARISONS, '').replace(SCOPE, '')))
     args.push(...valuesOf(argument, row, random));
   // Remove an argument or add one, never both. Doing both could shift a value into a time argument, and make a key
   // expire during the run.

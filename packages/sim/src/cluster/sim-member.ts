@@ -42,7 +42,10 @@ const DRAIN_MS = 50;
 /** Replaces settings that the simulator otherwise chooses to provoke rare cases. */
 export interface MemberOverrides {
   readonly node?: Partial<NodeOptions>;
-  readonly membership?: Pick<JoinRingOptions, 'drainMs' | 'partitionsPerMember' | 'repairsVoters' | 'withoutMajority'>;
+  readonly membership?: Pick<
+    JoinRingOptions,
+    'drainMs' | 'hasReports' | 'partitionsPerMember' | 'repairsVoters' | 'withoutMajority'
+  >;
   readonly server?: SimServerSettings;
   readonly diskFaults?: Partial<FaultRates>;
   /** Without costs, code takes no time. */
