@@ -68,7 +68,7 @@ function nodeSections(
         aof_rewrite_scheduled: 0,
         aof_last_bgrewrite_status: 'ok',
         aof_last_write_status: figures.engine.diskFull ? 'err' : 'ok',
-        aof_current_size: node.engine.activeLogBytes,
+        aof_current_size: node.engine.freezer.activeLogBytes,
         rdb_changes_since_last_save: info.saves.changesSinceLast,
         rdb_bgsave_in_progress: info.saves.isRunning ? 1 : 0,
         rdb_last_save_time: Math.floor(info.saves.lastMs / 1000),
