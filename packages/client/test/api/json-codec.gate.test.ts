@@ -10,12 +10,11 @@ import type { StandardSchema } from '../../src/api/views/codec/standard-schema.t
 
 const plain = new JsonCodec<unknown, unknown>({});
 
-/** Writes a value and reads it back, and asserts that the write has predicted the result of the read. */
+/** Writes a value, and returns the stored text and the result of reading it. */
 async function roundTrip<T, Input>(schema: StandardSchema<Input, T>, input: Input): Promise<[string, T]> {
   const codec = new JsonCodec({ schema });
-  const { bytes, value } = await codec.encode(input, 'k');
-  assert.deepEqual(await codec.decode(bytes, 'k'), value);
-  return [Buffer.from(bytes).toString(), value];
+  const bytes = await codec.encode(input, 'k');
+  return [Buffer.from(bytes).toString(), await codec.decode(bytes, 'k')];
 }
 
 it('a value that JSON would damage is refused, with the path of the damage', () => {
@@ -44,7 +43,7 @@ it('a value that JSON would damage is refused, with the path of the damage', () 
 it('undefined properties, -0, shared parts and plain objects of any realm are accepted', async () => {
   const shared = Object.assign(Object.create(null) as object, { n: -0 });
   const value = { gone: undefined, twice: [shared, shared], other: runInNewContext('({ list: [{}] })') as unknown };
-  const { bytes } = await plain.encode(value, 'k');
+  const bytes = await plain.encode(value, 'k');
   assert.equal(Buffer.from(bytes).toString(), '{"twice":[{"n":0},{"n":0}],"other":{"list":[{}]}}');
 });
 
@@ -59,7 +58,7 @@ it('any value is either refused or read back equal', async () => {
   };
   const property = fc.asyncProperty(values, async (value) => {
     try {
-      assert.deepEqual(await plain.decode((await plain.encode(value, 'k')).bytes, 'k'), normalized(value));
+      assert.deepEqual(await plain.decode(await plain.encode(value, 'k'), 'k'), normalized(value));
     } catch (error) {
       if (!(error instanceof InvalidValue) || error.text !== undefined) throw error;
     }

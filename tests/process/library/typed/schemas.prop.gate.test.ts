@@ -103,7 +103,7 @@ it('a write is refused or all reads agree, and an update changes only the parts 
     await store.put('k', text);
     let seen: Value | undefined;
     try {
-      if (isForeign) await view.update('k', (old) => (seen = structuredClone(old)));
+      if (isForeign) await view.update('k', (old) => ((seen = structuredClone(old)), old));
       else await view.put('k', JSON.parse(text) as never);
     } catch (error) {
       if (!(error instanceof InvalidValue && kind.mayRefuse === true)) throw error;
@@ -121,7 +121,7 @@ it('a write is refused or all reads agree, and an update changes only the parts 
     // Each change is made through the view, and directly to the models of the read and of the stored JSON.
     let [read, json] = [value, JSON.parse(written) as Value];
     const changes: ((old: Value) => Value)[] = [
-      (old) => ({ ...structuredClone(old), n: 1 }),
+      (old) => ({ n: 1, items: old.items.map((item) => ({ ...(item as object) })) }),
       (old) => ({ n: 2, items: old.items.slice(1).reverse() }),
       (old) => ({ n: 3, items: [...old.items, ...old.items] }),
     ];
@@ -130,6 +130,7 @@ it('a write is refused or all reads agree, and an update changes only the parts 
       assert.deepEqual([await view.update('k', (old) => old && change(old)), await view.get('k')], [read, read]);
       assertKept(JSON.parse(await storedText()), json);
     }
+    assert.deepEqual(await view.update('k', (old) => structuredClone(old)), read);
   });
   const rounds = Number(process.env['TORC_ROUNDS'] ?? 1);
   await fc.assert(property, { seed: SEED, numRuns: 300 * rounds });

@@ -40,15 +40,7 @@ it('a value whose reads would disagree is refused with the cure, in every kind o
     z.object({ id, at: z.date().default(() => new Date()) }),
     z.object({ at: z.date().default(() => new Date(new Date().toDateString())) }),
     z.object({ at: id.transform((text) => `user-${text}`) }),
-    z.object({}).transform(() => ({ at: Date.now() })),
-    z.object({}).transform(() => ({ at: Date.now() - 1_000_000_000_000 })),
-    z.object({
-      at: z
-        .number()
-        .default(Date.now)
-        .transform((ms) => new Box(ms)),
-    }),
-    z.object({}).transform(async () => ({ at: new Set([Math.random()]) })),
+    z.strictObject({ at: z.date().default(() => new Date()) }),
   ];
   for (const schema of schemas) {
     const expected = { name: 'InvalidValue', message: / at (f\.)?at: .*z\.coerce\.date/ };
@@ -61,6 +53,73 @@ it('a value whose reads would disagree is refused with the cure, in every kind o
     await assert.rejects(store.list('refused', { schema }).push({}), expected);
   }
   assert.equal(await store.json().has('refused'), false);
+});
+
+it('a field that the schema computes at each read is accepted', async () => {
+  let ticks = 0;
+  const fields = { id: z.uuid().default(randomUUID), at: z.number(), n: z.number() };
+  for (const now of [Date.now, () => (ticks += 1), () => (ticks += 1) >> 2]) {
+    for (const object of [z.object(fields), z.strictObject(fields), z.looseObject(fields)]) {
+      const aged = object.transform((value) => ({ ...value, ageMs: now() - value.at }));
+      await store.hash('aged', { schema: aged }).put('f', { at: 5, n: 0 });
+      await store.list('ages', { schema: z.array(aged) }).push([{ at: 5, n: 0 }]);
+      const view = store.json('', { schema: aged });
+      await view.put('k', { at: 5, n: 0 });
+      const id = (await view.get('k'))?.id;
+      for (let n = 1; n < 9; n += 1) await view.update('k', (old) => old && { ...old, n });
+      const { ageMs, ...rest } = (await view.get('k')) ?? {};
+      assert.deepEqual([typeof ageMs, rest], ['number', { id, at: 5, n: 8 }]);
+    }
+  }
+});
+
+it('put never stores what the schema strips, however it restructures the rest', async () => {
+  class User {
+    readonly name: string;
+
+    constructor({ name }: { name: string }) {
+      this.name = name;
+    }
+  }
+  const user = z.object({ name: z.string(), price: cents.optional() });
+  const users = z.array(user);
+  const [ann, bob] = [{ name: 'ann', price: 5 }, { name: 'bob' }];
+  const elements: z.ZodType[] = [
+    user.transform(({ name, price }) => ({ login: name, cost: price })),
+    user.transform((one) => ({ ...one, luck: Math.random() })),
+    user.transform((one) => new User(one)),
+    user.transform(async ({ name }) => name),
+  ];
+  const schemas: z.ZodType[] = [
+    ...elements.map((element) => z.array(element)),
+    users.transform((all) => all.toReversed()),
+    users.transform((all) => all.slice(0, 1)),
+    users.transform((all) => new Map(all.map((one) => [one.name, one]))),
+  ];
+  for (const schema of schemas) {
+    await store.json('', { schema }).put('k', [
+      { ...ann, secret: { a: 1 } },
+      { ...bob, secret: 'x', other: 1 },
+    ]);
+    assert.deepEqual(await stored(), [ann, bob]);
+  }
+  await store.json('', { schema: z.looseObject({}).transform((all) => new Box(all)) }).put('k', ann);
+  assert.deepEqual(await stored(), ann);
+});
+
+it('a replaced object does not inherit hidden properties', async () => {
+  const schema = z.object({ owner: z.object({ id: z.string() }) });
+  const text = '{"owner":{"id":"ann","admin":true},"x":1}';
+  assert.equal(await updated(schema, text, () => ({ owner: { id: 'bob' } })), '{"owner":{"id":"bob"},"x":1}');
+  assert.equal(await updated(schema, text, () => ({ owner: { id: 'ann' } })), text);
+});
+
+it('with stripOnUpdate, an update deletes the properties that the schema strips', async () => {
+  const items = z.array(z.object({ id: z.number(), price: cents }));
+  const schema = z.object({ n_a: z.number(), items }).transform(({ n_a, ...rest }) => ({ nA: n_a, ...rest }));
+  await store.put('k', '{"n_a":1,"items":[{"id":12345678901234567891,"price":5,"x":1}],"x":2}');
+  await store.json('', { schema, stripOnUpdate: true }).update('k', (old) => old as never);
+  assert.equal(String(await store.get('k')), '{"n_a":1,"items":[{"id":12345678901234567891,"price":5}]}');
 });
 
 it('beside a transformation, defaults are stored and unknown properties are not', async () => {

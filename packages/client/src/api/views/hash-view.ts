@@ -42,7 +42,7 @@ export class HashView<T, Input = T> extends CollectionView {
 
   async put(field: string, value: Input, options: CallOptions = {}): Promise<void> {
     warnOfIgnoredOptions('put', options, CALL_OPTIONS);
-    await this.write('HSET', () => [nameBytes('field', field), this.#codec.wordOf(value, this.key, field)], options);
+    await this.write('HSET', () => [nameBytes('field', field), this.#codec.encode(value, this.key, field)], options);
   }
 
   /** Deletes a field, and returns whether it existed. */

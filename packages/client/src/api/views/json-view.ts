@@ -108,7 +108,8 @@ export class JsonView<T, Input = T> {
   /**
    * Changes a value atomically, and returns the new one. `change` is called again if another client has written the key
    * meanwhile, so it must have no side effects. If it throws or returns `undefined`, the key stays as it is.
-   * The parts that it does not change keep their stored form, and so do properties that the schema hides.
+   * The parts that it does not change keep their stored form. A property that the schema strips stays at the top level,
+   * and in an object that `change` returns, copies with a spread, or replaces by one with the same `id`.
    */
   update(id: string, change: (value: T | undefined) => Input | Promise<Input>, options?: UpdateOptions): Promise<T>;
   update(
@@ -123,10 +124,11 @@ export class JsonView<T, Input = T> {
   ): Promise<T | undefined> {
     warnOfIgnoredOptions('update', options, WRITE_OPTIONS);
     const apply: Change<T | undefined>['apply'] = async (old) => {
-      const next = await this.#codec.update(old, this.prefix + id, change);
-      if (next !== undefined) return { bytes: next.bytes, result: next.value };
-      // Decode again, because `change` may have modified its argument.
-      return { result: old && (await this.#codec.decode(old, this.prefix + id)) };
+      const bytes = await this.#codec.update(old, this.prefix + id, change);
+      // Decode again, because `change` may have modified its argument, and may keep its result.
+      const current = bytes ?? old;
+      const result = current && (await this.#codec.decode(current, this.prefix + id));
+      return bytes === undefined ? { result } : { bytes, result };
     };
     const prepare = (): Change<T | undefined> => ({
       key: this.#key(id),
@@ -172,7 +174,7 @@ export class JsonView<T, Input = T> {
   }
 
   #setCommand(id: string, value: Input, options: readonly string[]): PendingCommand {
-    return ['SET', this.#key(id), this.#codec.wordOf(value, this.prefix + id), ...options];
+    return ['SET', this.#key(id), this.#codec.encode(value, this.prefix + id), ...options];
   }
 
   #key(id: string): Uint8Array {

@@ -36,13 +36,13 @@ export class ListView<T, Input = T> extends CollectionView {
   /** Adds an element at the end. */
   async push(value: Input, options: CallOptions = {}): Promise<void> {
     warnOfIgnoredOptions('push', options, CALL_OPTIONS);
-    await this.write('RPUSH', () => [this.#codec.wordOf(value, this.key)], options);
+    await this.write('RPUSH', () => [this.#codec.encode(value, this.key)], options);
   }
 
   /** Adds an element at the start. */
   async unshift(value: Input, options: CallOptions = {}): Promise<void> {
     warnOfIgnoredOptions('unshift', options, CALL_OPTIONS);
-    await this.write('LPUSH', () => [this.#codec.wordOf(value, this.key)], options);
+    await this.write('LPUSH', () => [this.#codec.encode(value, this.key)], options);
   }
 
   /** Removes and returns the last element, or returns `undefined` if the list is still empty after `waitMs`. */

@@ -3,8 +3,9 @@
  *
  * 1. A value is refused unless a read would return an equal one. The exceptions are harmless: a property that is
  *    `undefined` is omitted, and -0 becomes 0.
- * 2. With a schema, every read returns the output that the schema gave when the value was written (`stored-form.ts`).
- * 3. An update rewrites only the parts that its function has changed (`value-update.ts`).
+ * 2. With a schema, every read returns the output that the schema gave when the value was written, except for fields
+ *    that it computes at each read (`stored-form.ts`).
+ * 3. An update rewrites only the parts that its function has changed (`update-merge.ts`).
  * 4. `decode` and `encode` are synchronous, unless the schema or the option `encode` is not.
  */
 import { types } from 'node:util';
@@ -15,24 +16,17 @@ import { warnOnce } from '../../warnings.ts';
 import { invalidAt, type Place } from './invalid-value.ts';
 import { exactTextOf, findDamage, type FoundDate, parseExactly } from './json-text.ts';
 import { complete, pathOf, runEncode, type SchemaRuns, validate, validateText, whenReady } from './schema-runs.ts';
-import type { SchemaIssue, SchemaResult, StandardSchema } from './standard-schema.ts';
+import type { SchemaIssue, StandardSchema } from './standard-schema.ts';
 import { storedFormOf } from './stored-form.ts';
 import { UpdateMerge } from './update-merge.ts';
-import {
-  areSameAt,
-  copyTree,
-  type Difference,
-  differencesOf,
-  isAddition,
-  isSameTree,
-  type Path,
-} from './value-tree.ts';
-import { serializeUpdate, type ValueUpdate } from './value-update.ts';
+import { areSameAt, copyTree, type Difference, differencesOf, isAddition, leavesOf, type Path } from './value-tree.ts';
 
 /** The options of `Store.json`, `Store.hash` and `Store.list`. */
 export interface ViewOptions<T, Input = T> {
   /** Validates each value that is written or read, and determines its type. */
   readonly schema?: StandardSchema<Input, T>;
+  /** Makes `update` delete the stored properties that the schema strips, as `put` does. Default: `false`. */
+  readonly stripOnUpdate?: boolean;
 }
 
 /** The options of a view whose schema converts the stored JSON. Its reads and its writes both have the type `T`. */
@@ -41,7 +35,11 @@ export interface EncodedViewOptions<T, Stored = unknown> extends ViewOptions<T, 
   readonly encode: (value: T) => Stored | Promise<Stored>;
 }
 
-const VIEW_OPTIONS: KnownOptions<EncodedViewOptions<unknown>> = { schema: 'other', encode: 'other' };
+const VIEW_OPTIONS: KnownOptions<EncodedViewOptions<unknown>> = {
+  schema: 'other',
+  encode: 'other',
+  stripOnUpdate: 'boolean',
+};
 
 /** Limit on the warnings about one schema, whose paths may contain the keys of a record. */
 const MAX_WARNINGS_PER_SCHEMA = 4;
@@ -52,35 +50,17 @@ const ADVICE = {
   unstable:
     'the schema would give another result at each read. Compute this part before the write, or use a default that ' +
     'the schema accepts back from JSON, such as z.coerce.date().default(…)',
+  twice: 'the schema would transform this part a second time: give the view the option encode',
   unstableEncode: 'encode gives another result each time, so an update would change this part',
 };
 
 const warnedPaths = new WeakMap<StandardSchema, Set<string>>();
 
-/** A value that is ready to be stored, and the result of reading it back. */
-export interface Encoded<T> {
-  readonly bytes: Uint8Array;
-  readonly value: T;
-}
-
-interface Serialized<T> extends Encoded<T> {
-  /** The fields that are stored untransformed, although reads return them transformed. */
-  readonly hidden?: readonly Difference[];
-}
-
-/** A value that the application has passed, and the schema's input that was made from it. */
-interface Written {
-  readonly given: unknown;
-  /** The result of the option `encode`, or else `given`. */
-  readonly encoded: unknown;
-  /** In an update, the merge of `encoded` with the stored value. Otherwise `encoded`. */
-  readonly input: unknown;
-}
-
 export class JsonCodec<T, Input> {
   readonly #name: string;
   readonly #schema: StandardSchema | undefined;
   readonly #encode: ((value: never) => unknown) | undefined;
+  readonly #stripsOnUpdate: boolean;
 
   /** `name` describes the view in warnings. */
   constructor(options: ViewOptions<T, unknown> & Partial<EncodedViewOptions<T>>, name = 'a view') {
@@ -96,6 +76,7 @@ export class JsonCodec<T, Input> {
     this.#name = name;
     this.#schema = schema;
     this.#encode = encode;
+    this.#stripsOnUpdate = options.stripOnUpdate === true;
   }
 
   /** Parses and validates a stored value. `key`, and the `field` of a hash, are used for errors. */
@@ -117,116 +98,90 @@ export class JsonCodec<T, Input> {
     });
   }
 
-  /** Validates and serializes a value. Later changes of `given` have no effect. */
-  encode(given: Input, key: string, field?: string): Encoded<T> | Promise<Encoded<T>> {
-    return complete(this.#put(given, { key, field }));
-  }
-
-  /** Like `encode`, for the argument of a command. */
-  wordOf(given: Input, key: string, field?: string): Uint8Array | Promise<Uint8Array> {
-    const word = whenReady(this.encode(given, key, field), ({ bytes }) => bytes);
+  /** Validates and serializes a value. Later changes of `value` have no effect. */
+  encode(value: Input, key: string, field?: string): Uint8Array | Promise<Uint8Array> {
+    const given = this.#encode === undefined ? value : copyTree(value);
+    const bytes = complete(this.#write(given, { key, field }));
     // The call may fail for another reason before it awaits this.
-    if (word instanceof Promise) word.catch(() => {});
-    return word;
+    if (bytes instanceof Promise) bytes.catch(() => {});
+    return bytes;
   }
 
   /** Passes a stored value to `change`, and serializes the result. Returns `undefined` if `change` does. */
   async update(
     old: Uint8Array | undefined,
     key: string,
-    change: (value: T | undefined) => Input | undefined | Promise<Input | undefined>,
-  ): Promise<Encoded<T> | undefined> {
-    const value = old && (await this.decode(old, key));
-    const text = old && bufferOf(old).toString();
-    if (text === undefined || (this.#encode === undefined && isStoredAs(value, text))) {
-      const given = await change(value);
-      return given === undefined ? undefined : this.encode(given, key);
-    }
-    const seen = copyTree(value);
-    const merge = new UpdateMerge(await complete(this.#encodeTwice(value, { key })), this.#encode !== undefined, {
-      key,
-    });
-    const given = await change(value);
-    return given === undefined ? undefined : complete(this.#merge({ text, seen, merge }, given, { key }));
+    change: (value?: T) => unknown,
+  ): Promise<Uint8Array | undefined> {
+    const [seen, text] = [old && (await this.decode(old, key)), old && bufferOf(old).toString()];
+    const isPlain = text === undefined || (this.#encode === undefined && isStoredAs(seen, text));
+    const merge = isPlain ? undefined : await complete(this.#beginMerge(text, seen, { key }));
+    const given = await (merge === undefined ? change(seen) : merge.track(seen, change));
+    return given === undefined ? undefined : complete(this.#write(given, { key }, merge));
   }
 
-  *#put(value: unknown, place: Place): SchemaRuns<Encoded<T>> {
-    const given = this.#encode === undefined ? value : copyTree(value);
-    const encoded = yield* this.#encodeOnce(given, place);
-    return this.#warnOfStoredInput(yield* this.#serialize({ given, encoded, input: encoded }, place));
+  *#beginMerge(text: string, seen: unknown, place: Place): SchemaRuns<UpdateMerge> {
+    const [copy, before] = [copyTree(seen), copyTree(yield* this.#encoded(seen, place))];
+    // An update finds its changes by comparing results of `encode`, so those must be repeatable.
+    const [difference] = this.#encode ? differencesOf(before, copyTree(yield* this.#encoded(seen, place))) : [];
+    if (difference !== undefined) throw invalidAt(place, [{ message: ADVICE.unstableEncode, path: difference.path }]);
+    // Another program's value may lack generated defaults. Keep those that the function sees.
+    const form = this.#schema && (yield* storedFormOf(this.#schema, text, copy, isAddition));
+    return new UpdateMerge({ stored: parseExactly(form?.text ?? text), seen: copy, before, place });
   }
 
-  *#merge(
-    { text, seen, merge }: Pick<ValueUpdate, 'text' | 'seen' | 'merge'>,
-    given: unknown,
-    place: Place,
-  ): SchemaRuns<Encoded<T>> {
-    const schema = this.#schema;
-    const encoded = yield* this.#encodeOnce(given, place);
-    datesOfValid(encoded, place);
-    if (isSameTree(merge.before, encoded)) {
-      const form = schema && (yield* storedFormOf(schema, { input: parseExactly(text), output: seen }, () => false));
-      if (form?.unstable === undefined) return { bytes: Buffer.from(text), value: seen as T };
-    }
-    const serialize = (input: unknown): SchemaRuns<Serialized<T>> => this.#serialize({ given, encoded, input }, place);
-    if (schema === undefined) return yield* serialize(merge.apply(parseExactly(text), encoded));
-    return this.#warnOfStoredInput(
-      yield* serializeUpdate(schema, { place, text, seen, given, encoded, merge }, serialize),
-    );
-  }
-
-  *#encodeOnce(value: unknown, place: Place): SchemaRuns<unknown> {
+  *#encoded(value: unknown, place: Place): SchemaRuns<unknown> {
     if (this.#encode === undefined) return value;
     const result = yield runEncode(this.#encode, value);
     if (result.issues !== undefined) throw invalidAt(place, result.issues);
     return result.value;
   }
 
-  /** An update finds its changes by comparing results of `encode`, so those must be repeatable. */
-  *#encodeTwice(value: unknown, place: Place): SchemaRuns<unknown> {
-    if (this.#encode === undefined) return value;
-    const first = copyTree(yield* this.#encodeOnce(value, place));
-    const second = yield* this.#encodeOnce(value, place);
-    const [difference] = differencesOf(first, copyTree(second));
-    if (difference !== undefined) throw invalidAt(place, [{ message: ADVICE.unstableEncode, path: difference.path }]);
-    return second;
-  }
-
-  *#serialize({ given, encoded, input }: Written, place: Place): SchemaRuns<Serialized<T>> {
-    const schema = this.#schema;
-    const dates = datesOfValid(input, place);
+  *#write(given: unknown, place: Place, merge?: UpdateMerge): SchemaRuns<Uint8Array> {
+    const [schema, encoded] = [this.#schema, yield* this.#encoded(given, place)];
+    const dates = datesOfValid(encoded, place);
+    const input = merge === undefined ? encoded : yield* merge.inputFor(schema, given, encoded);
     const text = exactTextOf(input);
-    const result: SchemaResult<unknown> = schema
-      ? yield validateText(schema, text)
-      : { value: input === given ? given : JSON.parse(text) };
+    const result = schema ? yield validateText(schema, text) : { value: undefined };
     if (result.issues !== undefined) throw invalidAt(place, Array.from(result.issues, withDateAdvice(dates)));
-    const value = result.value as T;
-    const lost = lostDate(dates, schema && value);
+    const lost = lostDate(input === encoded ? dates : datesOfValid(input, place), result.value);
     if (lost !== undefined) throw invalidAt(place, [{ message: ADVICE.date, path: lost }]);
-    if (schema === undefined || isStoredAs(value, text)) return { bytes: Buffer.from(text), value };
+    if (schema === undefined || isStoredAs(result.value, text)) return Buffer.from(text);
 
-    const isAllowed = (change: Difference): boolean =>
-      input === encoded || isAddition(change) || areSameAt(change.path, input, encoded);
-    const form = yield* storedFormOf(schema, { input: parseExactly(text), output: copyTree(value) }, isAllowed);
+    const isAllowed = ({ path, from, to }: Difference): boolean => {
+      if (input === encoded || from === undefined || (to === undefined && this.#stripsOnUpdate)) return true;
+      // The schema may have sorted an array, so do not overwrite an element that has parts from the store.
+      const elementAt = to === undefined ? -1 : path.findIndex((name) => typeof name === 'number');
+      return areSameAt(elementAt < 0 ? path : path.slice(0, elementAt + 1), input, encoded);
+    };
+    const form = yield* storedFormOf(schema, text, copyTree(result.value), isAllowed);
     if (form.unstable !== undefined) throw invalidAt(place, [{ message: ADVICE.unstable, path: form.unstable }]);
     // Do not warn of fields that `encode` has converted, or of conversions to a Date, which conceal no secret.
-    const hidden = form.unstored.filter(
-      ({ path, from, to }) =>
-        from !== undefined && !types.isDate(to) && (encoded === given || areSameAt(path, encoded, given)),
+    const changes = form.unstored.filter(({ from, to }) => from !== undefined && !types.isDate(to));
+    if (merge !== undefined && encoded === given && changes.length > 0) {
+      const { seen, stored } = merge.update;
+      const results = new Set(differencesOf(stored, seen).flatMap((one) => (isAddition(one) ? [] : leavesOf(one.to))));
+      const copied = changes.find(
+        ({ path, from, to }) => to !== undefined && results.has(from) && !areSameAt(path, input, stored),
+      );
+      if (copied !== undefined) throw invalidAt(place, [{ message: ADVICE.twice, path: copied.path }]);
+    }
+    this.#warnOfStoredInput(
+      schema,
+      changes.filter(({ path }) => areSameAt(path, encoded, given)),
     );
-    return { bytes: Buffer.from(form.text), value, hidden };
+    return Buffer.from(form.text);
   }
 
-  #warnOfStoredInput(result: Serialized<T>): Encoded<T> {
-    const [schema, changes] = [this.#schema, result.hidden];
-    if (schema === undefined || changes === undefined || changes.length === 0) return result;
+  #warnOfStoredInput(schema: StandardSchema, changes: readonly Difference[]): void {
+    if (changes.length === 0) return;
     const nameOf = (path: Path): string =>
       path.length === 0
         ? 'the value'
         : JSON.stringify(path.map((name) => (typeof name === 'number' ? '*' : name)).join('.'));
     const paths = [...new Set(changes.map(({ path }) => nameOf(path)))].slice(0, MAX_PATHS_SHOWN).join(', ');
     const warned = warnedPaths.get(schema) ?? new Set();
-    if (warned.has(paths) || warned.size >= MAX_WARNINGS_PER_SCHEMA) return result;
+    if (warned.has(paths) || warned.size >= MAX_WARNINGS_PER_SCHEMA) return;
     warnedPaths.set(schema, warned.add(paths));
     warnOnce(
       'TORC_INPUT_STORED',
@@ -234,7 +189,6 @@ export class JsonCodec<T, Input> {
         'Hash or encrypt a secret before the write. For a conversion, pass its inverse as the option encode, ' +
         'or a value that you compute from a read and write back is converted twice',
     );
-    return result;
   }
 }
 

@@ -1,168 +1,187 @@
 /**
- * Chooses the JSON to store for a value that its schema has changed. Every read runs the schema again, so the stored
- * text must give the same output each time.
+ * Chooses the JSON to store for a value that its schema has changed. Every read runs the schema again, so each edit of
+ * the input is kept only if a trial run still gives the original output.
  *
- * 1. A change that survives a second run is stored: a generated default, a trimmed string, a removed property.
- * 2. For any other change the input is stored, so that a transformation is never applied twice.
- * 3. The chosen text has been run through the schema, and has given the original output. Without such a text, the value
- *    cannot be stored.
+ * 1. A default and a normalization, such as a trimmed string, are stored. A stripped property is removed.
+ * 2. Any other transformation keeps its input, so that it is never applied twice.
+ * 3. A field that the schema computes, such as an age, may differ between reads. A default or an input may not.
  */
 import { types } from 'node:util';
-import { exactTextOf, findDamage } from './json-text.ts';
+import { groupBy } from '@torc/base/group-by';
+import { exactTextOf, findDamage, parseExactly } from './json-text.ts';
 import { pathOf, type SchemaRuns, validate } from './schema-runs.ts';
 import type { StandardSchema } from './standard-schema.ts';
 import {
+  childOf,
   copyTree,
   type Difference,
   differencesOf,
   isAddition,
+  isContainer,
   leavesOf,
+  namesOf,
   type Path,
   partAt,
   withChanges,
 } from './value-tree.ts';
 
+/** Published in `docs/reference/limits.md`. */
+const MAX_TRIALS = 256;
 const DAY_MS = 86_400_000;
-/** Limit on the pauses for one schema. Published in `docs/reference/limits.md`. */
-const MAX_CLOCK_CHECKS = 16;
+/** No type accepts this value, so it has an effect wherever the schema reads it. */
+const INVALID = Symbol('invalid');
+const REJECTED: Path = [];
 
-/** For each schema, the names of the properties that were found not to follow the clock. */
-const clockChecked = new WeakMap<StandardSchema, Set<unknown>>();
-
-export type StoredForm =
-  /** `unstored` has the allowed changes that each read must make again. */
-  | { readonly text: string; readonly unstored: readonly Difference[]; readonly unstable?: undefined }
-  /** Reads would disagree about this part. */
-  | { readonly unstable: Path };
-
-export interface Validated {
-  /** The schema's input, which may have the numbers of `parseExactly`. */
-  readonly input: unknown;
-  /** A copy of the schema's output, by `copyTree`. */
-  readonly output: unknown;
+/** `unstored` has the allowed changes that each read makes again. Reads would disagree about the part `unstable`. */
+interface StoredForm {
+  readonly text: string;
+  readonly unstored: readonly Difference[];
+  readonly unstable?: Path | undefined;
 }
 
-/** `isAllowed` limits the changes that may be stored. */
+/** `output` is a copy of the schema's output for `text`. `isAllowed` limits the changes to store. */
 export function* storedFormOf(
   schema: StandardSchema,
-  value: Validated,
+  text: string,
+  output: unknown,
   isAllowed: (change: Difference) => boolean,
 ): SchemaRuns<StoredForm> {
-  const inputText = exactTextOf(value.input);
-  const all = differencesOf(JSON.parse(inputText), value.output).filter(
+  const all = differencesOf(JSON.parse(text), output).filter(
     ({ from, to }) => !(types.isDate(to) && to.toJSON() === from),
   );
-  if (all.length === 0) return { text: inputText, unstored: [] };
-  const checked = clockChecked.get(schema) ?? new Set();
-  const names = all.filter(mayFollowClock).map(({ path }) => path.findLast((name) => typeof name === 'string'));
-  const checksClock = checked.size < MAX_CLOCK_CHECKS && names.some((name) => !checked.has(name));
-  // Two runs within one millisecond would agree even if the schema reads the clock.
-  if (checksClock) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.1);
-  const form = yield* search(schema, value, all, all.filter(isAllowed));
-  if (checksClock && form.unstable === undefined) {
-    clockChecked.set(schema, new Set([...checked, ...new Set(names)].slice(0, MAX_CLOCK_CHECKS)));
-  }
-  return form;
-}
-
-/** Searches for JSON that reproduces the output, by applying smaller and smaller subsets of the schema's changes. */
-function* search(
-  schema: StandardSchema,
-  value: Validated,
-  all: readonly Difference[],
-  allowed: readonly Difference[],
-): SchemaRuns<StoredForm> {
+  const allowed = all.filter(isAllowed);
+  if (allowed.length === 0 && all.every(({ to }) => to === undefined)) return { text, unstored: [] };
   const storable = allowed.filter(({ path, to }) =>
     to === undefined ? typeof path.at(-1) === 'string' : findDamage(to) === undefined,
   );
-  let trial = storable.length === all.length ? yield* tryChanges(schema, value, storable) : undefined;
-  if (trial?.wrong.length === 0) return { text: trial.text, unstored: [] };
+  const trials = new SchemaTrials(schema, parseExactly(text), output);
+  const whole = storable.length === all.length ? withChanges(trials.input, all) : undefined;
+  if (whole !== undefined && (yield* trials.wrongPartsOf(whole)).length === 0)
+    return { text: exactTextOf(whole), unstored: [] };
 
-  // An added property is a default only if the schema reads it. Otherwise it is computed from others. Likewise, a
-  // removed property that the schema reads is not unknown, but the source of others.
-  const read = yield* propertiesRead(schema, value.input, all);
-  const isDefault = (change: Difference): boolean => isAddition(change) && read.has(change);
-  let changes = storable.filter((change) => isDefault(change) || (!isAddition(change) && !read.has(change)));
-  let unstable: Path = [];
-  // A failed validation has no output to compare, so finding all unstorable changes can take two trials.
-  for (const fallback of [undefined, undefined, undefined, changes.filter(isDefault), []]) {
-    changes = fallback ?? withoutOverlap(changes, trial?.wrong ?? []);
-    trial = yield* tryChanges(schema, value, changes, trial);
-    const stored = new Set(changes);
-    // A default from a coarse clock, such as today's date, gives the same result twice.
-    const lostTime = all.find((change) => isDefault(change) && !stored.has(change) && hasTimeWithin(DAY_MS, change));
-    const wrong = trial.wrong[0] ?? lostTime?.path;
-    if (wrong === undefined) return { text: trial.text, unstored: allowed.filter((change) => !stored.has(change)) };
-    if (fallback === undefined) unstable = wrong;
+  const added = yield* trials.apply(storable.filter(isAddition));
+  const replaced = yield* trials.apply(storable.filter(({ from, to }) => from !== undefined && to !== undefined));
+  const stored = new Set([...added, ...replaced].map(({ path }) => keyOf(path)));
+  // An added property that the schema ignores is computed from others, and is no default.
+  const removals = [...added, ...missingProperties(trials.input, output).filter(isAllowed)];
+  for (const [, level] of [...groupBy(removals, ({ path }) => path.length)].sort(([a], [b]) => a - b)) {
+    const ignored = yield* trials.ignored(level.filter(({ path }) => partAt(trials.input, path) !== undefined));
+    const removed = yield* trials.apply(ignored.map((change) => ({ ...change, to: undefined })));
+    for (const { path } of removed) stored.add(keyOf(path));
   }
-  return { unstable };
+  const unstored = all.filter(({ path }) => !stored.has(keyOf(path)));
+  const unstable = yield* trials.findUnstable(unstored);
+  return { text: exactTextOf(trials.input), unstored: unstored.filter(isAllowed), unstable };
 }
 
-interface Trial {
-  readonly text: string;
-  /** The paths at which `text` fails validation, or gives an output other than the expected one. */
-  readonly wrong: readonly Path[];
-}
+/** Runs a schema on edited forms of an input, and compares the results with its original output. */
+export class SchemaTrials {
+  input: unknown;
+  readonly #schema: StandardSchema;
+  readonly #output: unknown;
+  #trialCount = 0;
 
-function* tryChanges(
-  schema: StandardSchema,
-  { input, output }: Validated,
-  changes: readonly Difference[],
-  previous?: Trial,
-): SchemaRuns<Trial> {
-  const text = exactTextOf(withChanges(input, changes));
-  if (text === previous?.text) return previous;
-  const result = yield validate(schema, JSON.parse(text));
-  if (result.issues !== undefined)
-    return { text, wrong: result.issues.length === 0 ? [[]] : Array.from(result.issues, pathOf) };
-  return { text, wrong: differencesOf(output, copyTree(result.value)).map(({ path }) => path) };
-}
-
-/** Returns those of the added and removed properties that the schema reads from its input. */
-export function* propertiesRead(
-  schema: StandardSchema,
-  input: unknown,
-  changes: readonly Difference[],
-): SchemaRuns<ReadonlySet<Difference>> {
-  const read = new Set<Difference>();
-  const probed = changes.filter(({ path, from, to }) => path.length > 0 && (from === undefined || to === undefined));
-  if (probed.length === 0) return read;
-  const probe: unknown = JSON.parse(exactTextOf(input));
-  for (const change of probed) {
-    let value = copyTree(change.from);
-    Object.defineProperty(partAt(probe, change.path.slice(0, -1)), change.path.at(-1) as string, {
-      enumerable: value !== undefined,
-      configurable: true,
-      get: () => (read.add(change), value),
-      set(next: unknown): void {
-        value = next;
-      },
-    });
+  constructor(schema: StandardSchema, input: unknown, output: unknown) {
+    this.input = input;
+    this.#schema = schema;
+    this.#output = output;
   }
-  yield validate(schema, probe);
-  return read;
+
+  /** Runs the schema on `input` with `edits`, and lists the parts that differ. An invalid value differs as a whole. */
+  *wrongPartsOf(input: unknown, edits: readonly Omit<Difference, 'from'>[] = []): SchemaRuns<Path[]> {
+    const result = yield validate(this.#schema, withChanges(JSON.parse(exactTextOf(input)), edits));
+    if (result.issues !== undefined) return [REJECTED, ...Array.from(result.issues, pathOf)];
+    return differencesOf(this.#output, copyTree(result.value)).map(({ path }) => path);
+  }
+
+  /** Makes those of the changes that leave the output as it is, and returns them. */
+  *apply(changes: readonly Difference[]): SchemaRuns<readonly Difference[]> {
+    const harmless = yield* this.#select(changes, false, []);
+    if (harmless.length > 0) this.input = withChanges(this.input, harmless);
+    return harmless;
+  }
+
+  /** Returns those of the properties whose values have no effect on the output. Their parents must be in the input. */
+  ignored(properties: readonly Difference[]): SchemaRuns<readonly Difference[]> {
+    return this.#select(properties, true, []);
+  }
+
+  /** Returns a default or an input that each read would turn into another value. */
+  *findUnstable(unstored: readonly Difference[]): SchemaRuns<Path | undefined> {
+    const suspects = unstored.flatMap(({ path, from, to }) => (from === undefined && hasCurrentTime(to) ? [path] : []));
+    if (unstored.length > 0 && (yield* this.wrongPartsOf(this.input)).length > 0) {
+      // The clock may have ticked since the first run, which must not fail a write at random. Compare two more runs.
+      const result = yield validate(this.#schema, JSON.parse(exactTextOf(this.input)));
+      const again = new SchemaTrials(this.#schema, this.input, result.issues ?? copyTree(result.value));
+      for (const path of yield* again.wrongPartsOf(this.input)) suspects.push(path);
+    }
+    for (const [first = []] of groupBy(suspects, nameOf).values()) {
+      const path = prefixesOf(first).find((prefix) => !isContainer(partAt(this.input, prefix)));
+      if (path === undefined || (yield* this.wrongPartsOf(this.input, [{ path, to: INVALID }]))[0] !== REJECTED)
+        continue;
+      if (partAt(this.input, path) !== undefined) return path;
+      // A strict object also rejects a computed field, but unlike a default, even one that is `undefined`.
+      if ((yield* this.wrongPartsOf(this.input, [{ path, to: undefined }]))[0] !== REJECTED) return path;
+    }
+    return undefined;
+  }
+
+  /** Adds the harmless changes to `kept`. After a failure, it drops the changes at fault, or else splits them. */
+  *#select(changes: readonly Difference[], isProbe: boolean, kept: Difference[]): SchemaRuns<Difference[]> {
+    if (changes.length === 0 || (this.#trialCount += 1) > MAX_TRIALS) return kept;
+    const tried = [...kept, ...changes];
+    const probes = isProbe ? tried.map(({ path }) => ({ path, to: INVALID })) : [];
+    let wrong = yield* this.wrongPartsOf(isProbe ? this.input : withChanges(this.input, tried), probes);
+    const written = new Set(tried.flatMap(({ path, to }) => (isProbe || to === undefined ? [] : keyOf(path))));
+    const isWritten = (path: Path): boolean => prefixesOf(path).some((prefix) => written.has(keyOf(prefix)));
+    if (wrong[0] !== REJECTED && !wrong.every(isWritten)) {
+      const varying = new Set((yield* this.wrongPartsOf(this.input)).map(keyOf));
+      wrong = wrong.filter((path) => isWritten(path) || !varying.has(keyOf(path)));
+    }
+    if (wrong.length === 0) return tried;
+    const faulty = new Set(wrong.flatMap(prefixesOf).map(keyOf));
+    const others = changes.filter(({ path }) => !faulty.has(keyOf(path)));
+    if (others.length < changes.length) return yield* this.#select(others, isProbe, kept);
+    const groups = [...groupBy(changes, ({ path }) => nameOf(path)).values()];
+    if (groups.length === 1) return kept;
+    const firstHalf = yield* this.#select(groups.splice(0, groups.length >> 1).flat(), isProbe, kept);
+    return yield* this.#select(groups.flat(), isProbe, firstHalf);
+  }
 }
 
-/** Drops the changes that contain one of the parts, or lie within one. */
-function withoutOverlap(changes: readonly Difference[], parts: readonly Path[]): Difference[] {
-  const prefixesOf = (path: Path): string[] => ['', ...path.map((_, at) => path.slice(0, at + 1).join('.'))];
-  const [exact, above] = [new Set(parts.map((path) => path.join('.'))), new Set(parts.flatMap(prefixesOf))];
-  return changes.filter(({ path }) => !above.has(path.join('.')) && !prefixesOf(path).some((one) => exact.has(one)));
-}
-
-/** Whether the part is an added number, such as an age, or has an instance or a time within about a year. */
-function mayFollowClock(change: Difference): boolean {
-  const isSuspect = (leaf: unknown): boolean =>
-    Object(leaf) === leaf || (isAddition(change) && typeof leaf === 'number');
-  return leavesOf(change.to).some(isSuspect) || hasTimeWithin(400 * DAY_MS, change);
-}
-
-/** Whether the new part has a `Date`, an ISO date or a Unix time within this distance from the present. */
-function hasTimeWithin(distanceMs: number, { to }: Difference): boolean {
-  const isNear = (timeMs: number): boolean => Math.abs(timeMs - Date.now()) <= distanceMs;
-  return leavesOf(to).some((leaf) => {
-    if (typeof leaf === 'number') return isNear(leaf) || isNear(leaf * 1000);
-    if (typeof leaf === 'string') return /^\d{4}-\d\d-\d\d/.test(leaf) && isNear(Date.parse(leaf));
-    return types.isDate(leaf) && isNear(leaf.getTime());
+/** Lists the properties of the input, at any depth, that the output lacks. */
+function missingProperties(input: unknown, output: unknown, path: Path = []): Difference[] {
+  if (!isContainer(input) || hasPrivateState(output)) return [];
+  return [...namesOf(input)].flatMap((name) => {
+    const [from, to] = [input[name], childOf(output, name)];
+    const inner = missingProperties(from, to, isContainer(from) ? [...path, name] : path);
+    return to === undefined && typeof name === 'string' ? [{ path: [...path, name], from, to }, ...inner] : inner;
   });
+}
+
+/** A trial cannot show what such an instance has taken from its input, so all of that is stored. */
+function hasPrivateState(value: unknown): boolean {
+  if (Object(value) !== value || isContainer(value) || Symbol.iterator in (value as object)) return false;
+  return Object.keys(value as object).length === 0 || String((value as object).constructor).includes('#');
+}
+
+/** Two runs agree on a default from the clock, but later reads would not. */
+function hasCurrentTime(value: unknown): boolean {
+  const isNow = (timeMs: number): boolean => Math.abs(timeMs - Date.now()) <= DAY_MS;
+  return leavesOf(value).some((leaf) => {
+    if (typeof leaf === 'number') return isNow(leaf) || isNow(leaf * 1000);
+    return (typeof leaf === 'string' || types.isDate(leaf)) && isNow(new Date(leaf).getTime());
+  });
+}
+
+function prefixesOf(path: Path): Path[] {
+  return [[], ...path.map((_, at) => path.slice(0, at + 1))];
+}
+
+function keyOf(path: Path): string {
+  return JSON.stringify(path.map(String));
+}
+
+function nameOf(path: Path): unknown {
+  return path.findLast((name) => typeof name === 'string');
 }

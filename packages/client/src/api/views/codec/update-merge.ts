@@ -1,120 +1,247 @@
 /**
- * Applies the changes that an update's function has made to the stored JSON, by a three-way merge of:
+ * Applies the changes of an update's function to the stored JSON. It is a three-way merge of that JSON, of the value
+ * that the function received, and of the value that it returned.
  *
- * - `stored`: the JSON in the store;
- * - `before`: the value that the function received. The schema may have transformed, added and removed parts;
- * - `after`: the value that the function returned.
- *
- * A part that is equal in `before` and `after` keeps its stored form, even if it has moved. A stored property that the
- * function never saw stays too.
+ * 1. A part that the function has not changed keeps its stored form, such as a long number or untransformed input.
+ * 2. A *hidden* property, which the function never saw, stays only with its own object: the top level, an object that
+ *    the function has returned or spread, or one with the same `id` in the same place. Any other object is new, and so
+ *    is one whose `id` has changed.
  */
+import { types } from 'node:util';
 import { groupBy } from '@torc/base/group-by';
 import { invalidAt, type Place } from './invalid-value.ts';
-import { roundedNumberOf } from './json-text.ts';
+import { exactTextOf, findDamage, roundedNumberOf } from './json-text.ts';
+import { type SchemaRuns, validateText } from './schema-runs.ts';
+import type { StandardSchema } from './standard-schema.ts';
+import { SchemaTrials } from './stored-form.ts';
 import {
+  areSameAt,
+  areSameKind,
   childOf,
-  type Container,
   copyTree,
+  type Difference,
+  differencesOf,
   isContainer,
-  isReordered,
   isSameTree,
   leavesOf,
-  matchElements,
   namesOf,
+  partAt,
+  TOO_DEEP,
+  withChanges,
 } from './value-tree.ts';
 
-export class UpdateMerge {
-  /** A copy, because the function may modify its argument. */
+/** An enumerable property, so that a spread copies it. It exists only while the function runs. */
+const ORIGIN = Symbol('stored object');
+const ID = ['id'];
+
+const ADVICE = {
+  computed: 'the schema computes this part, so its change would be lost: give the view the option encode',
+  restructured: 'the schema restructures this part, so an update cannot preserve it: write the whole value with put',
+  rounded: 'JavaScript cannot tell two of its long numbers apart: change their objects in place, without copying',
+};
+
+interface Update {
+  readonly place: Place;
+  /** The stored JSON, from `parseExactly`. */
+  readonly stored: unknown;
+  /** A copy of the schema's output, and one of the result of `encode` for it, if the view has that option. */
+  readonly seen: unknown;
   readonly before: unknown;
-  readonly #isEncoded: boolean;
-  readonly #place: Place;
+}
+
+/** A part of the output of a schema or of `encode`, and the part of the input that it was made from, if known. */
+interface Pair {
+  readonly from: unknown;
+  readonly to: unknown;
+  /** False if only the position suggests the source, although the conversion may have moved the part. */
+  readonly isCertain: boolean;
+  readonly children: ReadonlyMap<string | number, Pair>;
+}
+
+/** A returned part is the `same` as a pair, has only its `place`, or is unrelated and only borrows stored `forms`. */
+type Relation = 'same' | 'place' | 'forms';
+
+export class UpdateMerge {
+  readonly update: Update;
+  readonly #root: Pair;
+  /** The origins of the containers that the function has received or copied, and of the values of `ORIGIN`. */
+  readonly #origins = new Map<unknown, Pair | undefined>();
   /** The stored numbers that JavaScript cannot represent, by their rounded values. */
-  #exactNumbers: ReadonlyMap<number | undefined, readonly unknown[]> = new Map();
-  /** Maps each container that the function received to its copy. */
-  readonly #copies = new Map<unknown, unknown>();
-  /** Maps each container of `before` to its stored form, with the elements of an array in the order of `before`. */
-  readonly #storedForms = new Map<unknown, { readonly whole: unknown; readonly children: unknown }>();
+  readonly #longNumbers: ReadonlyMap<number | undefined, readonly unknown[]>;
+  #isEncoded = false;
+  #keepsForms = true;
 
-  /** `isEncoded` says that both values have passed through the view's `encode`, so that any part can be stored. */
-  constructor(before: unknown, isEncoded: boolean, place: Place) {
-    this.#place = place;
-    this.before = copyTree(before, (original, copy) => this.#copies.set(original, copy));
-    this.#isEncoded = isEncoded;
-  }
-
-  /** Returns the schema's new input. */
-  apply(stored: unknown, after: unknown): unknown {
+  constructor(update: Update) {
     const isLong = (leaf: unknown): boolean => Math.abs(roundedNumberOf(leaf) ?? 0) > Number.MAX_SAFE_INTEGER;
-    this.#exactNumbers = groupBy([...new Set(leavesOf(stored).filter(isLong))], roundedNumberOf);
-    this.#pair(stored, this.before);
-    return this.#merge(stored, this.before, after);
+    this.#longNumbers = groupBy([...new Set(leavesOf(update.stored).filter(isLong))], roundedNumberOf);
+    this.#root = pairOf(update.stored, update.before);
+    this.update = update;
   }
 
-  #pair(stored: unknown, before: unknown): void {
-    if (stored === undefined || !isContainer(before)) return;
-    let children = stored;
-    if (Array.isArray(stored) && Array.isArray(before)) {
-      // The schema may have sorted or filtered the array.
-      const isAligned = stored.length === before.length && !isReordered(stored, before);
-      if (!isAligned) children = matchElements(stored, before).map((at): unknown => stored[at ?? -1]);
+  /** Runs the function, and records the origins of the objects that it returns. */
+  async track<T>(seen: T, change: (value: T) => unknown): Promise<unknown> {
+    // The schema's output may have frozen or shared objects.
+    const value = leavesOf(this.update.seen).includes(TOO_DEEP) ? seen : (copyTree(seen) as T);
+    const pairs = new Map(containersOf(this.#root).map((pair) => [pair.to, pair]));
+    const elements = new Set([...pairs.keys()].filter((one) => Array.isArray(one)).flat());
+    for (const { from, to, isCertain } of containersOf(pairOf(value, this.#root.to))) {
+      const [pair, mark] = [pairs.get(to) as Pair, Symbol()];
+      if (!isContainer(from)) continue;
+      const origin = isCertain ? pair : { ...pair, isCertain };
+      this.#origins.set(from, origin).set(mark, origin);
+      const needsMark = elements.has(to) ? !isSameTree(pair.from, to) : hiddenNamesOf(pair).length > 0;
+      if (needsMark && pair !== this.#root && !Array.isArray(from)) Reflect.set(from, ORIGIN, mark);
     }
-    this.#storedForms.set(before, { whole: stored, children });
-    for (const name of namesOf(before)) this.#pair(childOf(children, name), before[name]);
+    let given: unknown;
+    try {
+      return (given = await change(value));
+    } finally {
+      copyTree(given, (object) => {
+        const origin = object === given ? undefined : this.#origins.get(Reflect.get(object, ORIGIN));
+        if (origin !== undefined && !this.#origins.has(object)) this.#origins.set(object, origin);
+      });
+      for (const one of this.#origins.keys()) if (isContainer(one)) Reflect.deleteProperty(one, ORIGIN);
+    }
   }
 
-  #merge(stored: unknown, before: unknown, after: unknown): unknown {
-    const origin = this.#copies.get(after);
-    const moved = origin === before ? undefined : this.#storedForms.get(origin);
-    if (moved !== undefined) return this.#merge(moved.whole, origin, after);
-    // Encoded values are merged further, because they may have defaults that are not stored yet.
-    const isWhole = !(this.#isEncoded && isObject(stored) && isObject(after));
-    if (stored !== undefined && isWhole && (isSameTree(before, after) || isSameTree(stored, after))) return stored;
-    if (!isContainer(after)) return typeof after === 'number' ? this.#unrounded(after) : after;
-    if (Array.isArray(after))
-      return this.#mergeArray(Array.isArray(stored) && Array.isArray(before) ? before : [], after);
-    return isObject(stored) && isObject(before)
-      ? this.#mergeObject(stored, before, after)
-      : this.#mergeObject({}, {}, after);
-  }
+  /** Returns the schema's new input. `after` is the function's result `given`, or its encoded form. */
+  *inputFor(schema: StandardSchema | undefined, given: unknown, after: unknown): SchemaRuns<unknown> {
+    this.#isEncoded = given !== after;
+    for (const { from, to, isCertain } of this.#isEncoded ? containersOf(pairOf(given, after)) : []) {
+      const origin = this.#origins.get(from);
+      if (!this.#origins.has(to) && (isCertain || isSameTree(origin?.to, to))) this.#origins.set(to, origin);
+    }
+    const root = this.#origins.get(after) ?? this.#root;
+    const { place, seen, stored } = this.update;
+    let merged = this.#merge(after, root, 'same');
+    if (isSameTree(merged, stored)) merged = stored;
+    if (schema === undefined) return merged;
+    const read = yield validateText(schema, exactTextOf(merged));
+    const differences = read.issues ? [] : differencesOf(copyTree(given), read.value);
+    if (read.issues === undefined && differences.length === 0) return merged;
 
-  /** Restores a long number that the function has copied to another place. */
-  #unrounded(value: number): unknown {
-    const [exact = value, other] = this.#exactNumbers.get(value) ?? [];
-    if (other === undefined) return exact;
-    const message =
-      'JavaScript cannot tell two of its long numbers apart: change their objects in place, without copying';
-    throw invalidAt(this.#place, [{ message }]);
-  }
+    // The merge is at fault if a part would read differently without it, unless that part changes with each read.
+    const plain = yield validateText(schema, JSON.stringify(after));
+    const again = yield validateText(schema, exactTextOf(merged));
+    const fault = differences.find(({ path, from, to }) => {
+      if (again.issues === undefined && !isSameTree(to, partAt(again.value, path))) return false;
+      const isFromStore = partAt(merged, path) !== undefined && !areSameAt(path, merged, after);
+      if (plain.issues === undefined && !isSameTree(to, partAt(plain.value, path)))
+        return isFromStore || areSameAt(path, given, plain.value);
+      const isUndone = !this.#isEncoded && from !== undefined && to !== undefined && isSameTree(to, partAt(seen, path));
+      if (isUndone && partAt(stored, path) === undefined) throw invalidAt(place, [{ message: ADVICE.computed, path }]);
+      return plain.issues !== undefined && isFromStore;
+    });
+    if (fault === undefined && (read.issues === undefined || plain.issues !== undefined)) return merged;
+    const isLost = ({ path, to }: Difference): boolean => to === undefined && areSameAt(path, given, seen);
+    if (plain.issues !== undefined || differencesOf(given, plain.value).some(isLost))
+      throw invalidAt(place, [{ message: ADVICE.restructured, path: fault?.path }]);
 
-  #mergeArray(before: readonly unknown[], after: readonly unknown[]): unknown[] {
-    const stored = this.#storedForms.get(before)?.children;
-    const indexes = new Map(before.map((element, at) => [element, at]));
-    const known = after.map((element) =>
-      this.#copies.has(element) ? indexes.get(this.#copies.get(element)) : undefined,
+    // The schema migrates or renames. Store the function's result, with the hidden properties that the schema ignores.
+    this.#keepsForms = false;
+    const input = this.#merge(after, root, 'same');
+    const hidden = differencesOf(input, after).filter(({ to }) => to === undefined);
+    const ignored = new Set(yield* new SchemaTrials(schema, after, copyTree(plain.value)).ignored(hidden));
+    return withChanges(
+      input,
+      hidden.filter((one) => !ignored.has(one)),
     );
-    return matchElements(before, after, known).map((source = -1, at) =>
-      this.#merge(childOf(stored, source), before[source], after[at]),
-    );
   }
 
-  #mergeObject(stored: Container, before: Container, after: Container): Container {
-    const has = (object: Container, name: string): boolean => childOf(object, name) !== undefined;
-    // With a schema that renames properties, the function has to build a new input, in which omissions are deliberate.
-    const isRebuilt =
-      Object.keys(after).some((name) => has(stored, name) && !has(before, name)) &&
-      Object.keys(before).some((name) => !has(stored, name) && has(before, name) && !has(after, name));
-    const mergeProperty = (name: string): unknown => {
-      const [kept, seen, next] = [childOf(stored, name), childOf(before, name), childOf(after, name)];
-      if (next === undefined) return seen !== undefined || isRebuilt ? undefined : kept;
+  #merge(after: unknown, found: Pair | undefined, relation: Relation): unknown {
+    const isParallel = found !== undefined && areSameKind(found.from, found.to) && areSameKind(found.to, after);
+    // If the schema has made this part from an object, that object may have hidden properties.
+    const isForm = !isParallel && found?.from !== undefined && (relation === 'same' || !isContainer(found.from));
+    if (isForm && this.#keepsForms && isSameTree(found.to, after)) return found.from;
+    if (!isContainer(after)) {
+      const [exact = after, other] = (typeof after === 'number' && this.#longNumbers.get(after)) || [];
+      if (other !== undefined) throw invalidAt(this.update.place, [{ message: ADVICE.rounded }]);
+      return exact;
+    }
+    const pair = isParallel ? found : pairOf(undefined, undefined);
+    if (Array.isArray(after)) return this.#mergeArray(after, pair, relation);
+    const entries = Object.entries(after).flatMap(([name, next]) => {
+      const child = pair.children.get(name);
       // The schema has added this part, and will add it again.
-      if (kept === undefined && !this.#isEncoded && isSameTree(seen, next)) return undefined;
-      return this.#merge(kept, seen, next);
-    };
-    const names = [...new Set([...Object.keys(after), ...Object.keys(stored)])];
-    return Object.fromEntries(names.map((name) => [name, mergeProperty(name)]));
+      const isAdded = this.#keepsForms && !this.#isEncoded && child?.from === undefined && isSameTree(child?.to, next);
+      return next === undefined || isAdded ? [] : [[name, this.#mergeChild(next, child, relation)] as const];
+    });
+    const isOwner = relation === 'same' && (pair.isCertain || isSameTree(pair.to, after));
+    const hidden = isOwner ? hiddenNamesOf(pair).filter((name) => childOf(after, name) === undefined) : [];
+    return Object.fromEntries([...entries, ...hidden.map((name) => [name, childOf(pair.from, name)] as const)]);
+  }
+
+  /** `pair` is the part that was in this place, and `relation` is that of their parents. */
+  #mergeChild(after: unknown, pair: Pair | undefined, relation: Relation): unknown {
+    if (!isContainer(after)) return this.#merge(after, pair, relation);
+    const origin = this.#origins.get(after);
+    if (origin !== undefined && areSameAt(ID, origin.to, after)) return this.#merge(after, origin, 'same');
+    if (relation === 'forms' || !areSameAt(ID, pair?.to, after)) return this.#merge(after, origin ?? pair, 'forms');
+    return this.#merge(after, pair, Array.isArray(after) ? relation : idOf(after) === undefined ? 'place' : 'same');
+  }
+
+  #mergeArray(after: readonly unknown[], pair: Pair, relation: Relation): unknown {
+    const isInPlace = ({ from, to }: Pair): boolean => Array.isArray(to) || this.#origins.get(from)?.to === to;
+    // The stored array may have another order, and elements that the schema filters out.
+    const isUntouched = relation === 'same' && this.#keepsForms && isSameTree(pair.to, after);
+    if (isUntouched && containersOf(pairOf(after, pair.to)).every(isInPlace)) return pair.from;
+    const elements = [...pair.children.values()];
+    const byId = groupBy(elements, ({ to }) => idOf(to));
+    const byValue = groupBy(elements.toReversed(), ({ to }) => textOf(to));
+    return after.map((element, at) => {
+      const sameId = idOf(element) === undefined ? undefined : byId.get(idOf(element));
+      if (sameId?.length === 1) return this.#mergeChild(element, sameId[0], relation);
+      const equal = byValue.get(textOf(element)) ?? [];
+      return this.#mergeChild(element, (equal.length > 1 ? equal.pop() : equal[0]) ?? elements[at], 'forms');
+    });
   }
 }
 
-function isObject(value: unknown): value is Container {
-  return isContainer(value) && !Array.isArray(value);
+function pairOf(from: unknown, to: unknown, isCertain = true): Pair {
+  let [sources, areCertain] = [areSameKind(from, to) ? from : undefined, isCertain];
+  if (Array.isArray(sources) && Array.isArray(to) && !(sources.length === to.length && isUnchanged(sources, to))) {
+    // The conversion may have sorted or filtered the array.
+    const [all, keyed] = [new Set<unknown>(sources), sourcesByKey(sources, to)];
+    const mayBeInOrder = sources.length === to.length && !to.every((element) => all.has(element));
+    areCertain &&= keyed !== undefined || to.length === 1;
+    sources = keyed ?? (mayBeInOrder ? sources : undefined);
+  }
+  const names = isContainer(to) ? [...namesOf(to)] : [];
+  const children = names.map((name) => [name, pairOf(childOf(sources, name), childOf(to, name), areCertain)] as const);
+  return { from, to, isCertain, children: new Map(children) };
+}
+
+/** Whether the conversion has only added and removed properties, and restored dates. */
+function isUnchanged(from: unknown, to: unknown): boolean {
+  if (isContainer(to) && areSameKind(from, to))
+    return [...namesOf(to)].every((name) => isUnchanged(childOf(from, name), to[name]));
+  const leaf = types.isDate(to) && typeof from !== 'object' ? new Date(from as string) : from;
+  return from === undefined || isSameTree(roundedNumberOf(leaf) ?? leaf, to);
+}
+
+/** Finds the elements' sources by the properties that are unique and have kept their values, if all of those agree. */
+function sourcesByKey(from: readonly unknown[], to: readonly unknown[]): unknown[] | undefined {
+  const [first, ...others] = Object.keys(isContainer(to[0]) ? to[0] : {}).flatMap((name) => {
+    const byValue = new Map(from.map((one) => [roundedNumberOf(childOf(one, name)) ?? childOf(one, name), one]));
+    const sources = to.map((element) => byValue.get(childOf(element, name)));
+    const isKey = byValue.size === from.length && !byValue.has(undefined) && !sources.includes(undefined);
+    return isKey && new Set(sources).size === to.length ? [sources] : [];
+  });
+  return others.every((sources) => sources.every((source, at) => source === first?.[at])) ? first : undefined;
+}
+
+function containersOf(pair: Pair): Pair[] {
+  return isContainer(pair.to) ? [pair, ...[...pair.children.values()].flatMap(containersOf)] : [];
+}
+
+function hiddenNamesOf({ from, to }: Pair): string[] {
+  return areSameKind(from, to) ? Object.keys(from as object).filter((name) => childOf(to, name) === undefined) : [];
+}
+
+function idOf(value: unknown): string | undefined {
+  return textOf(partAt(value, ID) ?? undefined);
+}
+
+function textOf(value: unknown): string | undefined {
+  return findDamage(value) === undefined ? JSON.stringify(value) : undefined;
 }
