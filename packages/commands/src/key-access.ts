@@ -48,10 +48,13 @@ export function countHitOrMiss(call: Call, arg: number, isHit: boolean): void {
   countLookup(call, arg, isHit);
 }
 
-/** Records a read for eviction. Does nothing for values that were fetched from their leaders. */
-export function touchKey({ args, db, node, origin, reads }: Call, arg: number): void {
-  if (reads === undefined && origin.crossSlot?.isTrial !== true)
-    node.evictor.noteRead(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+/** Records a read for eviction. Values that were fetched from their leaders, as across slots, were recorded there. */
+export function touchKey({ args, db, keyspace, node, origin, reads, ringHost }: Call, arg: number): void {
+  if (reads !== undefined || origin.crossSlot !== undefined) return;
+  const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
+  node.evictor.noteRead(db, args.bytes, start, end);
+  const isFromReplica = origin.isForwarded ? keyspace.mayBeStale : ringHost?.leaders.local.readsLocalReplica;
+  if (isFromReplica === true) node.evictor.noteReplicaRead(db, args.bytes, start, end);
 }
 
 /** Records a write for eviction, even if it changes nothing. A hint is recorded when the leader merges it. */
@@ -61,13 +64,13 @@ export function countWrite({ args, keyspace, node, origin, session }: Call, arg:
 }
 
 function countLookup(call: Call, arg: number, isHit: boolean): void {
-  if (call.session.isLivePage || call.origin.crossSlot?.isTrial === true) return;
+  // If the values were gathered from other nodes, those nodes have counted the lookups.
+  if (call.session.isLivePage || call.origin.crossSlot?.isTrial === true || call.reads !== undefined) return;
   const { stats } = call.server;
   if (isHit) stats.keyspaceHits += 1;
   else {
     stats.keyspaceMisses += 1;
-    // If the values were gathered from other nodes, those nodes have reported the misses.
-    if (call.reads === undefined) notifyKeyspaceEvent(call, 'keymiss', arg);
+    notifyKeyspaceEvent(call, 'keymiss', arg);
   }
 }
 

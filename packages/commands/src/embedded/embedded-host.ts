@@ -4,7 +4,7 @@ import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
 import { commandCatalogOf } from '../acl/command-catalog-of.ts';
-import type { ServicesForCommands } from '../call.ts';
+import type { CommandStatsObserver, ServicesForCommands } from '../call.ts';
 import { DATA_COMMANDS } from '../data-commands.ts';
 import { ScanCursors } from '../keys/scan-cursors.ts';
 import { ForwardedCommandRunner } from '../routing/forwarded-command-runner.ts';
@@ -40,4 +40,12 @@ export function startEmbeddedHost(node: TorcNode, { clock, random }: NodePorts, 
   };
   member?.begin(new ForwardedCommandRunner(host, table));
   return host;
+}
+
+/** Makes the host count its hits and misses in the statistics of a server, whose INFO then reports both. */
+export function shareLookupCounts({ stats }: EmbeddedHost, shared: CommandStatsObserver): void {
+  for (const name of ['keyspaceHits', 'keyspaceMisses'] as const) {
+    shared[name] += stats[name];
+    Object.defineProperty(stats, name, { get: () => shared[name], set: (count: number) => (shared[name] = count) });
+  }
 }

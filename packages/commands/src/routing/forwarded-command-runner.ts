@@ -35,8 +35,10 @@ import {
   encodeLeaderResultWithPubSub,
   REQUEST_KIND_TRANSACTION,
   REQUEST_KIND_BLOCKING_RETRY,
+  REQUEST_KIND_REPLICA_READS,
 } from './wire-format.ts';
 import { appendBlockingRetryArgs } from './empty-attempt.ts';
+import { recordReplicaReads, ReplicaReads } from './replica-reads.ts';
 import { ScriptResendNeededError } from './script-context.ts';
 import { unroutableError } from './shared-hash-range.ts';
 
@@ -63,6 +65,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     this.#skipsLayoutCheck = server.node.probe.planted('leader-ignores-database-layout');
     this.#dropsLongReplies = server.node.probe.planted('long-reply-not-kept');
     this.#call = this.#newCall();
+    server.node.evictor.reportRead = new ReplicaReads(server).add;
   }
 
   preload(body: Uint8Array): void {
@@ -138,6 +141,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     call.failure = undefined;
     call.origin.partition = partition;
     const command = this.#decode(body);
+    if (this.#kind === REQUEST_KIND_REPLICA_READS && reply.end === 0) recordReplicaReads(call);
     const isAdmitted = command !== undefined && this.#admits(partition, command);
     if (typeof isAdmitted !== 'boolean') return this.#waitForPause(isAdmitted, waiting);
     if (waiting?.step?.kind === 'return') return waiting.step.result;
@@ -186,7 +190,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     return waiting.wait({ reason: 'pause', next: step, until: pause.then(() => step) });
   }
 
-  /** Decodes and dispatches a forwarded command. Returns `undefined` if an error reply was written instead. */
+  /** Decodes and dispatches a forwarded command. Returns `undefined` after an error reply, or for replica reads. */
   #decode(body: Uint8Array): Command | undefined {
     const call = this.#call;
     call.reply.end = 0;
@@ -202,7 +206,7 @@ export class ForwardedCommandRunner implements CommandRunner {
       call.origin.isWoken = reader.kind === REQUEST_KIND_BLOCKING_RETRY;
       this.#kind = reader.kind;
       if (reader.kind === REQUEST_KIND_TRANSACTION) return this.#decodeTransaction(reader);
-      if (reader.kind > REQUEST_KIND_BLOCKING_RETRY) throw new CodecError('unknown kind of command');
+      if (reader.kind > REQUEST_KIND_REPLICA_READS) throw new CodecError('unknown kind of command');
       call.db = reader.varint();
       reader.args(this.#args);
     } catch (error) {
@@ -210,7 +214,7 @@ export class ForwardedCommandRunner implements CommandRunner {
       call.reply.error(`ERR malformed forwarded command: ${error.message}`);
       return undefined;
     }
-    return this.#dispatch();
+    return this.#kind === REQUEST_KIND_REPLICA_READS ? undefined : this.#dispatch();
   }
 
   #dispatch(): Command | undefined {

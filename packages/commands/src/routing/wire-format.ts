@@ -4,6 +4,7 @@
  *
  *     command      version u8 | kind u8, plus 0x80 for RESP3 | database | argument count | their lengths | their bytes
  *     attempt      like `command`: one attempt of a blocking command, before or after its client has waited
+ *     replica reads  like `command`, with the keys that a follower has served as the arguments
  *     transaction  version u8 | kind u8 | count of watched keys | each: database, timestamp, 1 if it had a value,
  *                  length, bytes | count of commands | each: the fields of `command` from `database` onwards
  *     with scripts  version u8 (3, 5, 6) | kind u8 | the context of `script-context.ts` | the rest of one of the above
@@ -67,6 +68,8 @@ export const REQUEST_KIND_COMMAND = 0;
 export const REQUEST_KIND_TRANSACTION = 1;
 export const REQUEST_KIND_BLOCKING_FIRST_TRY = 2;
 export const REQUEST_KIND_BLOCKING_RETRY = 3;
+/** Release 0.5 and earlier ones answer this kind with an error reply. */
+export const REQUEST_KIND_REPLICA_READS = 4;
 
 const RESP3 = 0x80;
 
@@ -115,6 +118,12 @@ export function encodeBlockingCommandAttempt(
 ): Uint8Array {
   const body = encodeForwardedCommand(args, db, protocol);
   body[1] = kindByte(isWoken ? REQUEST_KIND_BLOCKING_RETRY : REQUEST_KIND_BLOCKING_FIRST_TRY, protocol);
+  return body;
+}
+
+export function encodeReplicaReads(keys: CommandArgs, db: number): Uint8Array {
+  const body = encodeForwardedCommand(keys, db, 2);
+  body[1] = REQUEST_KIND_REPLICA_READS;
   return body;
 }
 

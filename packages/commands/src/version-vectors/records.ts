@@ -5,7 +5,7 @@ import { PAGED_STRING } from '@torc/base/record/value-type';
 import type { TorcNode } from '@torc/node/node';
 import type { Call } from '../call.ts';
 import { TorcLimitError, VERSIONS_ACROSS_SLOTS } from '../errors.ts';
-import { readKey, readString } from '../key-access.ts';
+import { countHitOrMiss, readKey, readString } from '../key-access.ts';
 
 /** Returns this node's record, with all versions, of the key in argument 1. */
 export function localVersionsOfKey(call: Call): TorcRecord | undefined {
@@ -15,10 +15,12 @@ export function localVersionsOfKey(call: Call): TorcRecord | undefined {
   return keyspace.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);
 }
 
-/** Like `localVersionsOfKey`, with a whole string in place of the head of a paged one. */
-export function versionsWithWholeString(call: Call): TorcRecord | undefined {
+/** Like `localVersionsOfKey`, with a whole string in place of the head of a paged one. Counts a hit or a miss. */
+export function lookUpVersions(call: Call): TorcRecord | undefined {
   const record = localVersionsOfKey(call);
-  if (record?.siblings[0]?.type !== PAGED_STRING || !readString(call, 1)) return record;
+  const isPaged = record?.siblings[0]?.type === PAGED_STRING && readString(call, 1);
+  countHitOrMiss(call, 1, call.view.live);
+  if (!isPaged || record.siblings[0] === undefined) return record;
   const { type: _, ...version } = record.siblings[0];
   return { ...record, siblings: [{ ...version, value: call.view.bytes }, ...record.siblings.slice(1)] };
 }

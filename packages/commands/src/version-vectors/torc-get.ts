@@ -8,7 +8,7 @@ import { encodeVector } from '@torc/base/record/vector-codec';
 import { parseConsistencyOption, achievedConsistency } from '../routing/levels.ts';
 import { requireStringType } from '../key-access.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { versionDotText, nodeIdsToMemberNames, localVersionsOfKey, versionsWithWholeString } from './records.ts';
+import { versionDotText, nodeIdsToMemberNames, localVersionsOfKey, lookUpVersions } from './records.ts';
 
 const torcGet: CommandTableRow = {
   name: 'torc.get',
@@ -25,7 +25,7 @@ const torcGet: CommandTableRow = {
     const met = achievedConsistency(call, 2);
     const level = parseConsistencyOption(call, 2, call.args.count - (met === undefined ? 0 : 1));
     if (typeof level === 'object') return reply.error(level.problem);
-    const record = versionsWithWholeString(call);
+    const record = lookUpVersions(call);
     requireStringType(call.view);
     const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
@@ -49,7 +49,7 @@ const torcSiblings: CommandTableRow = {
     const { node, reply } = call;
     const level = parseConsistencyOption(call, 2);
     if (typeof level === 'object') return reply.error(level.problem);
-    const siblings = versionsWithWholeString(call)?.siblings ?? [];
+    const siblings = lookUpVersions(call)?.siblings ?? [];
     reply.array(siblings.length);
     for (const { dot, value, tombstone, type, expiresAtMs = 0, id } of siblings) {
       reply.value([

@@ -71,6 +71,8 @@ export class Evictor {
   readonly horizons: EvictionHorizons;
   /** Whether any database has a budget or a policy. Commands check this before `requireRoom` and `noteRead`. */
   isActive = false;
+  /** On a ring, passes a read to the key's leader, which chooses the keys to evict. */
+  reportRead: ((db: number, bytes: Uint8Array, start: number, end: number) => void) | undefined;
   readonly #deps: EvictionParts;
   readonly #ledger = new SizeLedger();
   readonly #census: SizeCensus;
@@ -216,6 +218,11 @@ export class Evictor {
     if (halfLifeMs !== undefined) this.#sketch?.add(db, bytes, start, end, this.#deps.clock.wallMs(), halfLifeMs);
   }
 
+  /** Call after `noteRead` if this node may have served the read as a follower. */
+  noteReplicaRead(db: number, bytes: Uint8Array, start: number, end: number): void {
+    if (this.#halfLivesMs[db] !== undefined) this.reportRead?.(db, bytes, start, end);
+  }
+
   /** Records a client's write of a key. Only LFU needs this: LRU takes the time of the last write from the record. */
   noteWrite(db: number, bytes: Uint8Array, start: number, end: number): void {
     if (this.#ledger.of(db)?.pool.countsWrites === true) this.noteRead(db, bytes, start, end);
@@ -274,6 +281,7 @@ export class Evictor {
   /** Stops counting and evicting. Resolves when neither is reading a table any more. */
   async close(): Promise<void> {
     this.#state = 'closed';
+    this.reportRead = undefined;
     this.#timer?.cancel();
     this.#deps.engine.extraDelayMs = 0;
     await Promise.all([this.#counting, this.#evicting]);
