@@ -61,10 +61,7 @@ export interface CommandStatsObserver {
 class CallOrigin {
   /** Whether another node forwarded the command to this one, the leader of its keys. */
   isForwarded = false;
-  /**
-   * Whether the application that embeds this node has called the command. It then does not wait for memory, because no
-   * connection would keep later calls from overtaking it.
-   */
+  /** Whether the application that embeds this node has called the command. It then does not wait for memory. */
   isEmbedded = false;
   /** The partition to which a forwarded command, or a script on the fast path, was routed. */
   partition = 0;

@@ -17,13 +17,10 @@ export function failureStep(reply: string): CommandStep {
   return { kind: 'failed', error: new CommandAborted(reply) };
 }
 
-/** Calls of the embedded library continue at once, because later calls would overtake them. */
-export function waitForTurn({ node, origin }: Call, next: CommandStep): CommandWait {
-  return origin.isEmbedded ? continueWith(next) : waitIn(node.scheduler.nextTurn, next);
+export function waitForTurn({ node }: Call, next: CommandStep): CommandWait {
+  return waitIn(node.scheduler.nextTurn, next);
 }
 
-/** As in `waitForTurn`, a call of the embedded library does not wait for the scheduler once the lock has ended. */
-export function waitForLock({ origin }: Call, lock: AwaitedLock, next: CommandStep, opensLock: boolean): CommandWait {
-  const wait = waitIn(opensLock ? lock.successors : lock.waiters, next);
-  return origin.isEmbedded ? { ...wait, until: lock.waited.then(() => next) } : wait;
+export function waitForLock(lock: AwaitedLock, next: CommandStep, opensLock: boolean): CommandWait {
+  return waitIn(opensLock ? lock.successors : lock.waiters, next);
 }

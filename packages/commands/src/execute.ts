@@ -140,7 +140,7 @@ function resume(
     case 'apply': {
       // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
       const barrier = call.node.keyLocks.barrierIn(call.origin.partition);
-      return barrier === undefined ? applyLongRun(call, command, step.apply) : waitForLock(call, barrier, step, false);
+      return barrier === undefined ? applyLongRun(call, command, step.apply) : waitForLock(barrier, step, false);
     }
     case 'failed':
       if (step.error instanceof Restart) throw step.error;
@@ -164,7 +164,7 @@ function waitAfter(restart: Restart, call: Call, command: Command, waiting: Wait
         until: node.runSize.reserve().then((reservation) => ({ kind: 'run', reservation, pageLoads: 0 })),
       };
     case 'key-lock':
-      return waitForLock(call, need.lock, START, false);
+      return waitForLock(need.lock, START, false);
     case 'format-upgrade':
       return { reason: 'format-upgrade', until: need.until.then(() => ({ kind: 'requeue' })) };
     case 'cross-slot':
@@ -208,7 +208,7 @@ function waitForDisk(
 function waitForKeyLocks(call: Call, command: Command, next: CommandStep): CommandWait | undefined {
   const lock = call.node.keyLocks.any ? conflictingKeyLock(call, command) : undefined;
   if (lock?.isBusy === true) return continueWith(failureStep(SCRIPT_BUSY_ERROR));
-  return lock && waitForLock(call, lock, next, next.kind === 'long-run' || mayOpenBarrier(command));
+  return lock && waitForLock(lock, next, next.kind === 'long-run' || mayOpenBarrier(command));
 }
 
 /** Whether the command may lock a whole database in its `begin` step, as FLUSHDB does. */
@@ -227,8 +227,7 @@ function waitForCollections({ node, session }: Call, command: Command): CommandW
 
 /** Calls the command's `begin`, unless that must wait. Returns `undefined` if there is nothing to prepare. */
 function prepare(call: Call, command: Command, arrival: number | undefined): CommandWait | undefined {
-  const mayQueue = mayOpenBarrier(command) && !call.origin.isEmbedded;
-  const queue = mayQueue ? call.node.keyLocks.queueFor('barrier', arrival) : undefined;
+  const queue = mayOpenBarrier(command) ? call.node.keyLocks.queueFor('barrier', arrival) : undefined;
   if (queue !== undefined) return waitIn(queue, START);
   const workBeganMs = command.timesAsyncWork ? call.server.clock.monotonicMs() : undefined;
   const until = command.begin?.(call)?.then((result): CommandStep => ({ kind: 'run', result }), preparationFailed);

@@ -116,3 +116,17 @@ test('a read from memory starts no timeout timer, and concurrent disk reads each
   const { store } = await world.open(1);
   assert.deepEqual(await world.outcomes(store.get('a'), store.get('long')), ['1', '2']);
 });
+
+test('calls do not overtake one that waits for the disk, also past an aborted one', async () => {
+  const world = new World();
+  const first = await world.open();
+  await world.outcomes(first.store.put('k', '1'));
+  await world.outcomes(first.embedded.node.flush().then(() => first.embedded.close()));
+  const { store } = await world.open(1);
+  const abort = new AbortController();
+  const calls: Promise<unknown>[] = [store.get('k'), store.increment('k'), store.delete('k', { signal: abort.signal })];
+  abort.abort();
+  calls.push(store.get('k'), store.put('k', '7'), store.get('k'), store.command(['FLUSHDB']), store.put('k', '8'));
+  assert.deepEqual(await world.outcomes(...calls), ['1', 'done', 'aborted', '2', 'done', '7', 'done', 'done']);
+  assert.deepEqual(await world.outcomes(store.get('k')), ['8']);
+});

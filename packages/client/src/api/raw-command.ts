@@ -24,6 +24,9 @@ const STATEFUL = new Set(
 
 const BLOCKING = /^(b[lr]pop|blmove|blmpop|brpoplpush|bzpopmin|bzpopmax|bzmpop)$/;
 
+const KEY_IS_SECOND = /^(bitop|[lz]mpop|memory|msetex|object|[sz]intercard|xgroup|xinfo|zdiff|zinter|zunion)$/;
+const KEY_IS_THIRD = /^(eval|fcall|b[lz]mpop)/;
+
 export function rawCommandOf(given: readonly (Bytes | number)[]): RawCommand {
   const words = given.map((word) => bytesOf('argument', typeof word === 'number' ? String(word) : word));
   if (words[0] === undefined) throw new TorcError('invalid', 'a command needs at least its name');
@@ -33,8 +36,20 @@ export function rawCommandOf(given: readonly (Bytes | number)[]): RawCommand {
     throw new TorcError('invalid', `${name.toUpperCase()} depends on the state of a connection: ${advice}`);
   }
   const mayBlock = BLOCKING.test(name) || (name.startsWith('xread') && words.some((word) => wordOf(word) === 'block'));
-  // The first argument is usually the key. If it is not, the node forwards the command.
-  return { words, key: words[1], access: 'write', mayBlock, runsScript: /^(eval|fcall)/.test(name) };
+  return {
+    words,
+    key: words[keyIndexOf(name, words)],
+    access: 'write',
+    mayBlock,
+    runsScript: /^(eval|fcall)/.test(name),
+  };
+}
+
+/** All calls on a key must go to one node to keep their order. A command without a key goes to any node. */
+function keyIndexOf(name: string, words: readonly Uint8Array[]): number {
+  if (name.startsWith('xread')) return words.findIndex((word) => wordOf(word) === 'streams') + 1;
+  if (KEY_IS_THIRD.test(name)) return 3;
+  return KEY_IS_SECOND.test(name) ? 2 : 1;
 }
 
 function wordOf(bytes: Uint8Array): string {

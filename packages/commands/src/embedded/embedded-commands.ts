@@ -5,6 +5,7 @@
 import { assert } from '@torc/base/assert';
 import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
+import { isUnsharded, type RoutedRequest } from '@torc/node/request';
 import { RingApi } from '@torc/node/ring-api';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
@@ -17,10 +18,12 @@ import { dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { forward } from '../routing/forward.ts';
+import { forward, targetHashRangeIdOf } from '../routing/forward.ts';
 import { mustRunOnPartitionLeaders } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
 import { BlockedCall } from '../blocked-clients/blocked-call.ts';
+import { keyHashes } from '../table/keys.ts';
+import { CallOrder, type CallPlace } from './call-order.ts';
 import type { DecodingReplyBuffer } from './decoding-reply-buffer.ts';
 import type { EmbeddedHost } from './embedded-host.ts';
 import type { JsValueReplyBuffer } from './js-value-reply-buffer.ts';
@@ -44,6 +47,18 @@ export interface EmbeddedCaller {
   whenInterrupted(listener: () => void): void;
 }
 
+/** A call of `ask`. */
+interface Asked {
+  readonly call: Call;
+  readonly command: Command;
+  readonly caller: EmbeddedCaller;
+  readonly order: CallOrder;
+  /** Absent unless this call or an earlier one has had to wait. */
+  place: CallPlace | undefined;
+  /** Reruns the command, if the writes that it has read are rolled back. */
+  readonly again: () => Reply | Promise<Reply>;
+}
+
 export class EmbeddedCommands {
   readonly #server: EmbeddedHost;
   /**
@@ -64,15 +79,21 @@ export class EmbeddedCommands {
 
   /**
    * Runs a command, and returns its reply, which may be an error reply. A `Refusal`
-   * or disk error on this node is thrown instead.
+   * or disk error on this node is thrown instead. Calls with the same `order` take effect in order on each key.
    *
    * The result is a promise only if the command has to wait. If the node is killed meanwhile, that promise never
    * settles.
    */
-  ask(words: CommandArgValues, db: number, level: Level | undefined, caller: EmbeddedCaller): Reply | Promise<Reply> {
+  ask(
+    words: CommandArgValues,
+    db: number,
+    level: Level | undefined,
+    caller: EmbeddedCaller,
+    order: CallOrder = new CallOrder(),
+  ): Reply | Promise<Reply> {
     const args = argsFromValues(words, this.#reusableCall?.args);
     const call = (this.#reusableCall ??= new Call(this.#server, new Session(this.#reply), args));
-    const { ringHost, session } = call;
+    const { session } = call;
     session.db = db;
     session.readLevel = level;
     session.writeLevel = level;
@@ -81,44 +102,72 @@ export class EmbeddedCommands {
     call.begin();
     const command = dispatch(call, this.#server.table);
     if (command === undefined) return this.#reply.take();
-    if (isBlockingCommand(command)) {
-      const timeoutMs = blockingTimeoutMsOf(command, args);
-      if (timeoutMs !== undefined) return this.#block(call, command, timeoutMs, caller);
+    const again = (): Reply | Promise<Reply> => this.ask(words, db, level, caller, order);
+    const asked: Asked = { call, command, caller, order, place: undefined, again };
+    return order.isEmpty ? this.#start(asked) : this.#startInOrder(asked);
+  }
+
+  #startInOrder(asked: Asked): Reply | Promise<Reply> {
+    const { call, caller, command, order } = asked;
+    const place = placeOf(asked);
+    const mayFollow = (previous: RoutedRequest): boolean => mayFollowRequest(call, command, previous);
+    if (place.mayStart({ mayFollow })) return this.#start(asked);
+    this.#reusableCall = undefined;
+    return new Promise((resolve) => {
+      const settle = (run: () => Reply | Promise<Reply>): void => resolve(new Promise((inner) => inner(run())));
+      const start = (): Reply | Promise<Reply> => {
+        caller.check();
+        call.begin();
+        return this.#start(asked);
+      };
+      place.deferred = { mayFollow, start: () => settle(start) };
+      caller.whenInterrupted(() => {
+        if (place.deferred === undefined) return;
+        order.end(place);
+        // `check` throws now.
+        settle(start);
+      });
+    });
+  }
+
+  #start(asked: Asked): Reply | Promise<Reply> {
+    const { call, caller, command } = asked;
+    const timeoutMs = isBlockingCommand(command) ? blockingTimeoutMsOf(command, call.args) : undefined;
+    if (isBlockingCommand(command) && timeoutMs !== undefined) {
+      // It may be waiting for a later call.
+      leave(asked);
+      return this.#block(call, command, timeoutMs, caller);
     }
     const isRouted =
       command.publishes !== true && (command.onRing !== undefined || mustRunOnPartitionLeaders(call, command));
-    if (ringHost !== undefined && isRouted) return this.#runOnRing(call, command, ringHost, caller);
-    return this.#run(call, command, caller, () => this.ask(words, db, level, caller));
+    if (call.ringHost === undefined || !isRouted) return this.#run(asked);
+    return this.#runOnRing(asked, call.ringHost).finally(() => leave(asked));
   }
 
-  /**
-   * Runs a command on this node. On a standalone node, the reply is returned once the writes that it depends on are
-   * durable. `again` reruns the command if those writes are rolled back.
-   */
-  #run(
-    call: Call,
-    command: Command,
-    caller: EmbeddedCaller,
-    again: () => Reply | Promise<Reply>,
-  ): Reply | Promise<Reply> {
-    const waiting = attempt(call, command);
-    if (waiting === undefined) return this.#takeReply(call, command, caller, again);
+  /** Runs a command on this node. On a standalone node, the reply waits until the writes that it needs are durable. */
+  #run(asked: Asked): Reply | Promise<Reply> {
+    const { call, caller, command } = asked;
+    let waiting: WaitingCall | undefined;
+    try {
+      waiting = attempt(call, command);
+    } finally {
+      if (waiting === undefined) leave(asked);
+    }
+    if (waiting === undefined) return this.#takeReply(asked);
     this.#reusableCall = undefined;
+    placeOf(asked);
     const reply = waiting.repeat(() => {
       caller.check();
-      return attempt(call, command, waiting) === undefined ? this.#takeReply(call, command, caller, again) : undefined;
+      if (attempt(call, command, waiting) !== undefined) return undefined;
+      leave(asked);
+      return this.#takeReply(asked);
     });
     // `check` then throws, which cancels the command.
     caller.whenInterrupted(() => waiting.isCancellable && waiting.resume());
-    return reply;
+    return reply.finally(() => leave(asked));
   }
 
-  #takeReply(
-    call: Call,
-    command: Command,
-    caller: EmbeddedCaller,
-    again: () => Reply | Promise<Reply>,
-  ): Reply | Promise<Reply> {
+  #takeReply({ again, call, caller, command }: Asked): Reply | Promise<Reply> {
     const reply = this.#reply.take();
     const messages = takeMessages(call);
     const { failure } = call;
@@ -154,7 +203,9 @@ export class EmbeddedCommands {
     throw new Refusal('disk-full', 'the disk is full: nothing was written');
   }
 
-  async #runOnRing(call: Call, command: Command, ringHost: RingAccess, caller: EmbeddedCaller): Promise<Reply> {
+  async #runOnRing(asked: Asked, ringHost: RingAccess): Promise<Reply> {
+    const { call, caller, command } = asked;
+    const place = placeOf(asked);
     this.#reusableCall = undefined;
     const { clock, node } = this.#server;
     assert(node.member !== undefined, 'a node of a ring is a member');
@@ -170,7 +221,10 @@ export class EmbeddedCommands {
     try {
       const render = await (command.onRing?.(call, ring, ringHost) ??
         new Promise<ReplyRenderer>((resolve) => {
-          forward(call, ringHost, command, { settle: (reply) => resolve(toReplyRenderer(reply)) });
+          forward(call, ringHost, command, {
+            order: (request) => addToChain(request, place, command),
+            settle: (reply) => resolve(toReplyRenderer(reply)),
+          });
         }));
       render(this.#reply);
     } catch (error) {
@@ -186,6 +240,37 @@ export class EmbeddedCommands {
     for (const message of messages) this.#server.node.broker.publish(message);
     return reply;
   }
+}
+
+/** A read of all keys, such as SCAN, has no key, so it neither waits for other calls nor delays them. */
+function placeOf(asked: Asked): CallPlace {
+  const { args, db } = asked.call;
+  const { command } = asked;
+  const mayUseAnyKey = (command.writes || command.script !== undefined) && command.comesAfterAll?.(args) === true;
+  return (asked.place ??= asked.order.join(mayUseAnyKey ? undefined : keyHashes(command, args, db)));
+}
+
+function leave({ order, place }: Asked): void {
+  if (place !== undefined) order.end(place);
+}
+
+function mayFollowRequest(call: Call, command: Command, previous: RoutedRequest): boolean {
+  const { db, ringHost } = call;
+  if (ringHost === undefined || previous.role !== 'command' || !ringHost.leaders.mayFollow(previous)) return false;
+  if (command.blocking !== undefined || ringHost.leaders.pauseOf(db) !== undefined) return false;
+  // In a sharded database, a script without declared keys may be sent on to another leader.
+  const isGuess = previous.keys === undefined || command.comesAfterAll?.(call.args) === true;
+  if ((isGuess && !isUnsharded(previous.rangeId)) || !mustRunOnPartitionLeaders(call, command)) return false;
+  return targetHashRangeIdOf(call, ringHost, command) === previous.rangeId;
+}
+
+/** A second request of the command, such as a script with its source, takes the place of the first. */
+function addToChain(request: RoutedRequest, place: CallPlace, { script }: Command): void {
+  const previous = place.request ?? place.previous;
+  if (previous !== undefined && (!previous.isFinished || previous.next !== undefined)) request.follow(previous, 0);
+  // In an unsharded database, a script may use keys that it does not declare.
+  if (script === undefined || !isUnsharded(request.rangeId)) request.keys = place.keys;
+  place.request = request;
 }
 
 function attempt(call: Call, command: Command, resumed?: WaitingCall): WaitingCall | undefined {

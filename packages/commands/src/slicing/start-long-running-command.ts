@@ -39,18 +39,16 @@ function waitForMemory({ node }: Call, command: Command, step: CommandStep | und
 }
 
 function lockAndRun(call: Call, command: Command, arrival: number | undefined): CommandWait {
-  const { node, origin } = call;
+  const { node } = call;
   const retry: CommandStep = { kind: 'long-run', hasMemory: false };
   const work = longWorkOf(call, command);
   const isExclusive = work.scope !== undefined;
   if (isExclusive && node.keyLocks.areAllBusy) return continueWith(failureStep(TOO_MANY));
-  // A new embedded call yields just after a lock, because a loop of such calls would starve a server's clients.
-  const isWaitCostly = origin.isEmbedded && (arrival !== undefined || !node.scheduler.isResumingLockWaiters);
-  const queue = node.keyLocks.queueFor(isExclusive ? 'exclusive' : 'shared', arrival, isWaitCostly);
+  const queue = node.keyLocks.queueFor(isExclusive ? 'exclusive' : 'shared', arrival);
   if (queue !== undefined) return waitIn(queue, retry);
   // A lock that writes would outdate this run, and a write that waits must not be overtaken.
   const earlier = sharedLocksOnCommandKeys(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited);
-  if (earlier !== undefined) return waitForLock(call, earlier, retry, true);
+  if (earlier !== undefined) return waitForLock(earlier, retry, true);
   const conflict = work.scope !== undefined && node.slotLocks.any ? claimSlots(call, work.scope) : undefined;
   if (conflict !== undefined) return continueWith({ kind: 'failed', error: conflict });
   const run = new LongRunningCommand(call, work);

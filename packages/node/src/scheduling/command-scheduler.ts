@@ -55,11 +55,6 @@ export class CommandScheduler {
     return this.#counts;
   }
 
-  /** Whether a lock has just ended, and some of its waiters have yet to resume. */
-  get isResumingLockWaiters(): boolean {
-    return this.#openQueues().some(({ reason }) => reason !== 'turn');
-  }
-
   /** Gives a command its arrival number. Call it before the command's first wait. */
   newCommand<Step>(): WaitingCommand<Step> {
     this.#lastArrival += 1;

@@ -29,7 +29,6 @@ export interface AwaitedLock {
   readonly waiters: CommandQueue;
   /** The waiters that will open a lock of their own. */
   readonly successors: CommandQueue;
-  readonly waited: Promise<void>;
 }
 
 export class Restart extends Error {

@@ -57,8 +57,8 @@ export class KeyLocks {
 
   /**
    * Returns the queue in which a command must wait before it opens a lock, if any. `arrival` is absent if the command
-   * has never waited. With `isWaitCostly`, it need not let the waiters of earlier locks go first: an embedded call
-   * would be overtaken by later ones, and a command across slots would abort.
+   * has never waited. With `isWaitCostly`, it need not let the waiters of earlier locks go first: a command across
+   * slots would abort.
    */
   queueFor(kind: KeyLockKind, arrival: number = Infinity, isWaitCostly = false): CommandQueue | undefined {
     const queue = this.#queues[kind];

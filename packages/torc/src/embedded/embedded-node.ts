@@ -4,8 +4,9 @@ import type { KeyTracking, MessageSink, SubscriptionTopics } from '@torc/client/
 import { TorcError } from '@torc/client/api/errors';
 import { errorOfReply, toUnknownOutcomeError } from '@torc/client/driver/reply-parsers';
 import type { CommandChannel, Request } from '@torc/client/driver/channel';
+import { CallOrder } from '@torc/commands/embedded/call-order';
 import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
-import { type EmbeddedHost, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
+import { type EmbeddedHost, shareLookupCounts, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
 import { JsValueReplyBuffer } from '@torc/commands/embedded/js-value-reply-buffer';
 import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { subscribeEmbedded } from '@torc/commands/embedded/embedded-subscriptions';
@@ -50,11 +51,16 @@ export class EmbeddedNode implements CommitLogBatchListener {
     this.#tracking = new EmbeddedTracking(node.keyChanges, ports.clock);
   }
 
-  ask({ args, connectionLevel, wantsMet, isRaw }: Request, db: number, call: PendingCall): Reply | Promise<Reply> {
+  ask(
+    { args, connectionLevel, wantsMet, isRaw }: Request,
+    db: number,
+    call: PendingCall,
+    order: CallOrder,
+  ): Reply | Promise<Reply> {
     if (this.#stopReason !== undefined) throw this.#stopReason;
     try {
       const commands = isRaw === true ? this.#rawCommands : this.#commands;
-      const reply = commands.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call);
+      const reply = commands.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call, order);
       if (reply instanceof Promise) return this.#wait(reply, call);
       const error = refusalOf(reply, call);
       if (error !== undefined) throw error;
@@ -104,6 +110,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
     const { clock, scripts } = this.#host;
     const shutdown = (): void => this.#server?.stopped();
     this.#server = embeddedServer(this.node, clock, { ...options, scripts, shutdown, version: packageVersion() });
+    shareLookupCounts(this.#host, this.#server.info.stats);
     return this.#server.listen();
   }
 
@@ -227,9 +234,16 @@ export function createEmbeddedCommandChannel(
   now: () => EmbeddedNode,
   close = (): Promise<void> => Promise.resolve(),
 ): CommandChannel {
+  // The calls that were pending on a killed node never leave their order, so a restarted node needs a new one.
+  const orders = new WeakMap<EmbeddedNode, CallOrder>();
   return {
     isRedisOnly: false,
-    ask: (request, call) => now().ask(request, db, call),
+    ask(request, call) {
+      const node = now();
+      let order = orders.get(node);
+      if (order === undefined) orders.set(node, (order = new CallOrder()));
+      return node.ask(request, db, call, order);
+    },
     subscribe: (topics, sink) => now().subscribe(topics, sink),
     track: (key, onChange) => now().track(key, onChange),
     close,

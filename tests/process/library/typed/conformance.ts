@@ -456,6 +456,27 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     assert.deepEqual([await hash.size(), await list.range()], [0, [10, 1]]);
   });
 
+  it('calls on a key keep their order behind a call that runs long', async () => {
+    const source = "for i = 1, tonumber(ARGV[2]) do end return redis.call('RPUSH', KEYS[1], ARGV[1])";
+    const push = (n: number, steps = 0) => store.eval(source, { keys: ['k'], args: [n, steps] });
+    const rawPush = (n: number, steps = 0) => store.command(['EVAL', source, 1, 'k', n, steps]);
+    const keylessPush = (n: number, steps = 0) => store.eval(source.replace('KEYS[1]', "'k'"), { args: [n, steps] });
+    const list = store.list('k');
+    for (const first of [push, rawPush]) {
+      const calls = [first(0), first(1, 300_000), push(2), list.push(3), first(4, 300_000), list.range(), list.clear()];
+      assert.deepEqual(await Promise.all(calls), [1, 2, 3, undefined, 5, [0, 1, 2, 3, 4], undefined]);
+    }
+    assert.deepEqual(await Promise.all([keylessPush(0), keylessPush(1, 300_000), keylessPush(2)]), [1, 2, 3]);
+    const members = Array.from({ length: 20_000 }, (_, at) => at);
+    const sliced = [store.command(['SADD', 's', ...members]), store.set('s').size(), store.delete('s')];
+    assert.deepEqual(await Promise.all(sliced), [members.length, members.length, true]);
+    // Many scripts use up the time of a turn, so that some of them wait for the next one.
+    const counted = await times(500, (at) =>
+      Promise.all([store.increment(`n${at % 5}`, 1, { expiresInMs: 60_000 }), store.delete(`n${at % 5}`)]),
+    );
+    assert.deepEqual(new Set(counted.map(String)), new Set(['1,true']));
+  });
+
   it('the timeout and the signal of a call cover its asynchronous schema', async () => {
     const { promise: resume, resolve } = withResolver();
     const schema = z.number().refine(() => resume.then(() => true));
