@@ -3,7 +3,8 @@
  * they share a key, or if either may use any key.
  *
  * 1. A call starts when the earlier calls that conflict with it have run. It does not wait for their log sync.
- * 2. On a ring it may start sooner, as the next request of its only predecessor's chain (`docs/internals/pipelines.md`).
+ * 2. On a ring it may start sooner, as the next request of its only predecessor's chain
+ *    (`docs/internals/pipelines.md`).
  * 3. A call that ends early, as at its timeout, keeps its place until its predecessors have ended.
  */
 import type { KeyHashes } from '@torc/node/key-hashes';

@@ -46,6 +46,11 @@ export function startEmbeddedHost(node: TorcNode, { clock, random }: NodePorts, 
 export function shareLookupCounts({ stats }: EmbeddedHost, shared: CommandStatsObserver): void {
   for (const name of ['keyspaceHits', 'keyspaceMisses'] as const) {
     shared[name] += stats[name];
-    Object.defineProperty(stats, name, { get: () => shared[name], set: (count: number) => (shared[name] = count) });
+    Object.defineProperty(stats, name, {
+      get: () => shared[name],
+      set(count: number) {
+        shared[name] = count;
+      },
+    });
   }
 }

@@ -191,6 +191,8 @@ it('schemas that normalize, rename or compute properties still work without enco
   await view.put('k', { n: 1 });
   await view.update('k', (old) => ({ ...old, n: 2 }));
   assert.deepEqual(await stored(), { n: 2, twice: 4 });
+  const ranked = z.array(z.object({ n: z.number() })).transform((all) => all.map(({ n }, rank) => ({ n, rank })));
+  assert.match(await updated(ranked, '[{"n":1,"x":1},{"n":2}]', (old) => old.reverse()), /^\[{"n":2.*{"n":1,"x":1/);
 });
 
 it('a transformation whose input is stored warns once, without showing the value', async () => {

@@ -89,7 +89,7 @@ export class UpdateMerge {
       if (!isContainer(from)) continue;
       const origin = isCertain ? pair : { ...pair, isCertain };
       this.#origins.set(from, origin).set(mark, origin);
-      const needsMark = elements.has(to) ? !isSameTree(pair.from, to) : hiddenNamesOf(pair).length > 0;
+      const needsMark = hiddenNamesOf(pair).length > 0 || (elements.has(to) && hasOtherForm(pair));
       if (needsMark && pair !== this.#root && !Array.isArray(from)) Reflect.set(from, ORIGIN, mark);
     }
     let given: unknown;
@@ -123,13 +123,14 @@ export class UpdateMerge {
     // The merge is at fault if a part would read differently without it, unless that part changes with each read.
     const plain = yield validateText(schema, JSON.stringify(after));
     const again = yield validateText(schema, exactTextOf(merged));
-    const fault = differences.find(({ path, from, to }) => {
+    const fault = differences.find(({ path, to }) => {
       if (again.issues === undefined && !isSameTree(to, partAt(again.value, path))) return false;
       const isFromStore = partAt(merged, path) !== undefined && !areSameAt(path, merged, after);
       if (plain.issues === undefined && !isSameTree(to, partAt(plain.value, path)))
         return isFromStore || areSameAt(path, given, plain.value);
-      const isUndone = !this.#isEncoded && from !== undefined && to !== undefined && isSameTree(to, partAt(seen, path));
-      if (isUndone && partAt(stored, path) === undefined) throw invalidAt(place, [{ message: ADVICE.computed, path }]);
+      const isAdded = !this.#isEncoded && partAt(merged, path) !== undefined && partAt(stored, path) === undefined;
+      if (isAdded && to !== undefined && isSameTree(to, partAt(seen, path)))
+        throw invalidAt(place, [{ message: ADVICE.computed, path }]);
       return plain.issues !== undefined && isFromStore;
     });
     if (fault === undefined && (read.issues === undefined || plain.issues !== undefined)) return merged;
@@ -141,11 +142,9 @@ export class UpdateMerge {
     this.#keepsForms = false;
     const input = this.#merge(after, root, 'same');
     const hidden = differencesOf(input, after).filter(({ to }) => to === undefined);
-    const ignored = new Set(yield* new SchemaTrials(schema, after, copyTree(plain.value)).ignored(hidden));
-    return withChanges(
-      input,
-      hidden.filter((one) => !ignored.has(one)),
-    );
+    const ignored = yield* new SchemaTrials(schema, after, copyTree(plain.value)).ignored(hidden);
+    const restored = ignored.map(({ path, from }) => ({ path, to: from }));
+    return withChanges(input, [...hidden, ...restored]);
   }
 
   #merge(after: unknown, found: Pair | undefined, relation: Relation): unknown {
@@ -236,6 +235,11 @@ function containersOf(pair: Pair): Pair[] {
 
 function hiddenNamesOf({ from, to }: Pair): string[] {
   return areSameKind(from, to) ? Object.keys(from as object).filter((name) => childOf(to, name) === undefined) : [];
+}
+
+/** A date does not count, because it can be stored as it is. */
+function hasOtherForm({ from, to }: Pair): boolean {
+  return differencesOf(from, to).some((difference) => !types.isDate(difference.to));
 }
 
 function idOf(value: unknown): string | undefined {
