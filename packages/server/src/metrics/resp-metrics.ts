@@ -11,7 +11,6 @@ import { type Labels, type Metric, defineMetrics, fillMissingCountsWithZero } fr
 export const ERROR_CODES: readonly string[] = [
   ...new Set(Object.values(ERROR_PREFIX_BY_REJECTION_CODE)),
   'IOERR',
-  'OVERLOADED',
   'EXECABORT',
   'NOAUTH',
   'WRONGPASS',
