@@ -43,11 +43,14 @@ export type ClientDeparture = 'left' | 'closed' | 'reset';
 /** Published in `docs/reference/limits.md`. It covers redirects and ordinary contention, but not a failover. */
 export const CLOSED_CLIENT_WAIT_MS = 500;
 
-export const CLIENT_DEPARTED = 'the client closed the connection while the command was waiting; it was not run';
+export const CLIENT_DEPARTED = 'the client closed the connection while the command was waiting; nothing was written';
 
 export interface RequestCaller {
-  /** After setting it to `left`, call `RouterApi.onClientLeft`. */
-  readonly departure: ClientDeparture | undefined;
+  /**
+   * After setting it to `left`, call `RouterApi.onClientLeft`. The router sets that value itself when it drops a
+   * request of a departed client, so that no later command of the pipeline runs without it.
+   */
+  departure: ClientDeparture | undefined;
 }
 
 /** Limits the time for which a request may be queued at its leader. */

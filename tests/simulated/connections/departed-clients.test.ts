@@ -38,13 +38,24 @@ async function incrementDuringPause(pauseMs: number, closeAfterMs: number, ...se
 }
 
 test('no command starts after its client has given up, and each gets an error', async () => {
-  const { replies, count } = await incrementDuringPause(400, 300);
+  const { replies, count } = await incrementDuringPause(400, 110);
   assert.deepEqual([replies.map((reply) => DEPARTED.test(reply)), count], [[true, true], '0']);
 });
 
 test('the commands of a client that closes at once survive a short wait, but not a long one', async () => {
   assert.deepEqual(await incrementDuringPause(400, 1), { replies: ['1', '2'], count: '2' });
   assert.equal((await incrementDuringPause(1000, 1)).count, '0');
+});
+
+test('the close is found behind a long pipeline', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  await ask(world, 'CLIENT PAUSE 1000 WRITE');
+  const client = new PlainClient(world);
+  for (let count = 0; count < 10; count += 1) client.send(`SET k ${'x'.repeat(40_000)}`);
+  for (let ms = 0; ms < 500; ms += 25) await pass(world, 25);
+  client.socket.push(null);
+  await pass(world, 1000);
+  assert.deepEqual([client.replies.length, await ask(world, 'EXISTS k')], [10, '0']);
 });
 
 test('a client that has turned its replies off does not count as giving up', async () => {
@@ -66,12 +77,13 @@ test('a stall of the node between a command and the close does not count as wait
 
 test('a connection that waited long for admission runs its commands only if it is still open', async (t) => {
   const world = await RespWorld.open({ hasLedger: false });
+  await ask(world, 'CONFIG SET requirepass secret');
   t.mock.getter(world.server.admission.ports, 'maxWaitMs', () => 1000);
   const [gone, present] = [new PlainClient(world), new PlainClient(world)];
-  gone.send('INCRBY n 10');
+  gone.send('AUTH secret', 'INCRBY n 10');
   gone.socket.push(null);
-  present.send('INCR n');
+  present.send('AUTH secret', 'INCR n');
   await pass(world, 200);
-  assert.deepEqual(present.replies, ['1']);
+  assert.deepEqual(present.replies, ['OK', '1']);
   assert.match(gone.replies[0] ?? '', DEPARTED);
 });

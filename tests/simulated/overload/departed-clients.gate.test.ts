@@ -1,9 +1,14 @@
 /** Tests that a command does not start after its client has left, in each place on a ring where it can wait. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { DATA_COMMANDS } from '@torc/commands/data-commands';
+import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
+import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
+import { CommandTable } from '@torc/commands/table/command-table';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
 import { replyText } from '@torc/sim/workloads/list-client';
 import { type CommandLine, MOMENT_MS, TransactionRing } from '@torc/sim/workloads/transaction-ring';
+import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 
 const TIMEOUT_MS = 200;
@@ -74,15 +79,15 @@ it('a client that closes directly after its commands gets a short wait, but not 
   const { y } = ring.keys;
   const replyAfter = async (lockedMs: number): Promise<string> => {
     await lockY(ring);
-    const client = connect(ring.bystander, `INCRBY ${y} 10`);
+    const client = connect(ring.bystander, `INCRBY ${y} 10`, 'MULTI', `INCRBY ${y} 100`, 'EXEC');
     client.end();
     await ring.world.pass(lockedMs);
     await ring.release();
     return lastReplyOf(client);
   };
-  assert.equal(await replyAfter(300), '11');
+  assert.equal(await replyAfter(300), '111');
   assert.match(await replyAfter(700), DEPARTED);
-  assert.equal(await ring.read(y), '12');
+  assert.equal(await ring.read(y), '112');
 });
 
 it('a blocking pop whose attempt waits for a lock takes nothing, and ends without a reply', async () => {
@@ -96,6 +101,43 @@ it('a blocking pop whose attempt waits for a lock takes nothing, and ends withou
   await ring.world.pass(MOMENT_MS);
   await ring.release();
   assert.deepEqual([client.received, client.isOpen, await ring.ask(ring.bystander, `LLEN ${y}`)], [[], false, '1']);
+});
+
+it('a flush that has begun outlasts its client, and does not claim that nothing was deleted', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x, y } = ring.keys;
+  const flushWithLockFor = async (lockedMs: number): Promise<string> => {
+    await ring.ask(ring.bystander, `MSET ${x} 1 ${y} 1`);
+    await lockY(ring);
+    const client = connect(ring.bystander, 'FLUSHDB');
+    await ring.world.pass(TIMEOUT_MS);
+    client.end();
+    await ring.world.pass(lockedMs - TIMEOUT_MS);
+    await ring.release();
+    await ring.world.pass(200);
+    return `${lastReplyOf(client)}: ${await ring.ask(ring.bystander, `EXISTS ${x} ${y}`)}`;
+  };
+  assert.equal(await flushWithLockFor(300), 'OK: 0');
+  assert.match(await flushWithLockFor(700), /was waiting; some keys may not have been deleted: flush again: 1$/);
+});
+
+it('a call of the library is withdrawn from its leader when it is aborted', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { y } = ring.keys;
+  const server = ring.bystander.server?.resp.info ?? assert.fail();
+  const parts = { table: new CommandTable(DATA_COMMANDS), batches: new BatchDurabilityWaiters() };
+  const commands = new EmbeddedCommands(Object.assign(Object.create(server), parts), new DecodingReplyBuffer());
+  const listeners: (() => void)[] = [];
+  const whenInterrupted = (listener: () => void): void => void listeners.push(listener);
+  await lockY(ring);
+  const caller = { leftMs: 5000, mayHaveTakenEffect: false, check() {}, whenInterrupted };
+  const reply = Promise.resolve(commands.ask(['INCRBY', y, '10'], 0, 'quorum', caller));
+  await ring.world.pass(MOMENT_MS);
+  for (const listener of listeners) listener();
+  await ring.world.pass(MOMENT_MS);
+  await ring.release();
+  assert.match(replyText(await ring.world.settle(reply)), DEPARTED);
+  assert.equal(await ring.read(y), '1');
 });
 
 it('a command that has committed is still answered, and is not reported as withdrawn', async () => {

@@ -194,6 +194,7 @@ export class EmbeddedCommands {
         },
       });
       blocked.start();
+      withdrawIfInterrupted(call, caller);
       caller.whenInterrupted(() => blocked.end());
     });
   }
@@ -218,6 +219,7 @@ export class EmbeddedCommands {
     const ring = new RingApi(node.member, clock, { deadlineMs: leftMs });
     call.origin.deadlineMs = clock.monotonicMs() + leftMs;
     caller.mayHaveTakenEffect = true;
+    withdrawIfInterrupted(call, caller);
     try {
       const render = await (command.onRing?.(call, ring, ringHost) ??
         new Promise<ReplyRenderer>((resolve) => {
@@ -248,6 +250,14 @@ function placeOf(asked: Asked): CallPlace {
   const { command } = asked;
   const mayUseAnyKey = (command.writes || command.script !== undefined) && command.comesAfterAll?.(args) === true;
   return (asked.place ??= asked.order.join(mayUseAnyKey ? undefined : keyHashes(command, args, db)));
+}
+
+/** The call must have its session to itself. */
+function withdrawIfInterrupted({ ringHost, session }: Call, caller: EmbeddedCaller): void {
+  caller.whenInterrupted(() => {
+    session.departure = 'left';
+    ringHost?.leaders.onClientLeft();
+  });
 }
 
 function leave({ order, place }: Asked): void {

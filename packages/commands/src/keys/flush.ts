@@ -3,7 +3,7 @@
  * flushes it alone. For a sharded database, the client's node sends one request to each partition.
  */
 import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
-import type { RequestOutcome } from '@torc/node/request';
+import { CLIENT_DEPARTED, type RequestOutcome } from '@torc/node/request';
 import type { RejectedOutcome } from '@torc/node/ring-api';
 import { SMALL_FLUSH } from '@torc/node/store/database-flush';
 import { KeyConflict } from '@torc/node/store/slot-locks';
@@ -17,7 +17,7 @@ import type { RingAccess } from '../ring-access.ts';
 import { scanConsistencyLevelOf, writeLevelIn } from '../routing/levels.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
-import { sendCallToLeaders } from '../routing/send.ts';
+import { sendFlushToLeaders } from '../routing/send.ts';
 import { unroutableError } from '../routing/shared-hash-range.ts';
 import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -179,10 +179,16 @@ async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Prom
   if (!engine.flushMarks.has(db) || engine.valueCount(db) <= limits.flushKeys) {
     const failed = await scanKeysToDelete(call, ringHost, { db, take });
     if (failed !== undefined) return textOfRejection(failed);
-    if (!isLarge()) return deleteViaLeaders(call, ringHost, db, keys);
+    if (!isLarge()) return departureErrorOf(call) ?? deleteViaLeaders(call, ringHost, db, keys);
   }
   await formatGate.opening();
+  const departed = departureErrorOf(call);
+  if (departed !== undefined) return departed;
   return call.node.allowsFlushMarks ? markPartitions(call, ringHost, db) : flushKeyByKey(call, ringHost, db);
+}
+
+function departureErrorOf({ session }: Call): string | undefined {
+  return session.departure === 'left' ? `UNAVAILABLE ${CLIENT_DEPARTED}` : undefined;
 }
 
 async function markPartitions(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
@@ -194,9 +200,7 @@ async function markPartitions(call: Call, ringHost: RingAccess, db: number): Pro
     if (all.length === 0) return unroutableError(ringHost.leaders, db);
     // A leader remembers the state of a waiting command by its body, so each request needs its own.
     const requests = all.filter((rangeId) => !flushed.has(rangeId)).map((rangeId) => ({ rangeId, body: body.slice() }));
-    const outcomes = await new Promise<readonly RequestOutcome[]>((resolve) => {
-      sendCallToLeaders(call, ringHost, requests, { writes: true, databases: () => [db] }, resolve);
-    });
+    const outcomes = await sendFlushToLeaders(call, ringHost, db, requests);
     const errors = outcomes.map(errorOf);
     for (const [at, { rangeId }] of requests.entries()) if (errors[at] === undefined) flushed.add(rangeId);
     const error = errors.find((one) => one !== undefined);

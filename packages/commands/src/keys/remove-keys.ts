@@ -7,7 +7,7 @@ import type { RingAccess } from '../ring-access.ts';
 import { encodeForwardedCommand } from '../routing/wire-format.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
-import { sendCallToLeaders } from '../routing/send.ts';
+import { sendFlushToLeaders } from '../routing/send.ts';
 import { unroutableError } from '../routing/shared-hash-range.ts';
 import { OK_REPLY } from '../table/row.ts';
 
@@ -40,18 +40,13 @@ export async function deleteViaLeaders(
   let problem: string | undefined;
   for (let tries = 0; tries < MAX_TRIES && left.length > 0; tries += 1) {
     const requests = left;
-    const replies = await new Promise<readonly Uint8Array[]>((resolve) => {
-      sendCallToLeaders(call, ringHost, requests, { writes: true, databases: () => [db] }, (outcomes) =>
-        resolve(
-          outcomes.map((outcome) =>
-            outcome.outcome === 'done' ? asciiBytes(OK_REPLY) : replyFromLeaderResult(outcome),
-          ),
-        ),
-      );
-    });
+    const outcomes = await sendFlushToLeaders(call, ringHost, db, requests);
+    const replies = outcomes.map((outcome) =>
+      outcome.outcome === 'done' ? asciiBytes(OK_REPLY) : replyFromLeaderResult(outcome),
+    );
     const failed = replies.find(isError);
     problem = failed === undefined ? undefined : firstLineOf(failed);
-    left = requests.filter((_, i) => isError(replies[i] as Uint8Array));
+    left = call.session.departure === 'left' ? [] : requests.filter((_, i) => isError(replies[i] as Uint8Array));
   }
   return problem;
 }

@@ -1,6 +1,7 @@
 /** Sends forwarded commands to leaders. */
 import {
   RoutedRequestWithCallback,
+  type RequestCaller,
   type RouterApi,
   type RoutedRequestInit,
   type RequestOutcome,
@@ -27,13 +28,37 @@ export function sendCallToLeaders(
   sendRequestsToLeaders(ringHost.leaders, requestSettingsOf(call, ringHost, asked), requests, ended);
 }
 
+/**
+ * Like `sendCallToLeaders`, for the deletes of a flush that has begun. They outlast their client's departure unless
+ * they are stuck, so that a short client timeout does not leave half of a database.
+ */
+export function sendFlushToLeaders(
+  call: Call,
+  ringHost: RingAccess,
+  db: number,
+  requests: readonly HashRangeRequest[],
+): Promise<readonly RequestOutcome[]> {
+  const { session } = call;
+  const caller: RequestCaller = {
+    get departure() {
+      return session.departure && 'closed';
+    },
+    set departure(departure) {
+      session.departure = departure;
+    },
+  };
+  const settings = { ...requestSettingsOf(call, ringHost, { writes: true, databases: () => [db] }), caller };
+  return new Promise((resolve) => sendRequestsToLeaders(ringHost.leaders, settings, requests, resolve));
+}
+
 export function requestSettingsOf(call: Call, { ring }: RingAccess, asked: LevelTraits): ForwardedRequestSettings {
   const deadlineMs = call.origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
   return { session: call.session, writes: asked.writes, level: consistencyLevelOf(call, asked), deadlineMs };
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */
-export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'writes' | 'level' | 'role' | 'budget'> {
+export interface ForwardedRequestSettings
+  extends Pick<RoutedRequestInit, 'writes' | 'level' | 'role' | 'budget' | 'caller'> {
   readonly session: Session;
   readonly deadlineMs: number;
 }
@@ -44,7 +69,7 @@ export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'write
  */
 export function sendRequestsToLeaders(
   leaders: RouterApi,
-  { session, writes, level, deadlineMs, role = 'command', budget }: ForwardedRequestSettings,
+  { session, writes, level, deadlineMs, role = 'command', budget, caller = session }: ForwardedRequestSettings,
   requests: readonly HashRangeRequest[],
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
@@ -59,7 +84,7 @@ export function sendRequestsToLeaders(
       missing -= 1;
       if (missing === 0) ended(outcomes);
     };
-    const head = { rangeId, body, writes, level, client: session.id, role, caller: session, budget };
+    const head = { rangeId, body, writes, level, client: session.id, role, caller, budget };
     leaders.run(new RoutedRequestWithCallback(head, deadlineMs, onEnd));
   });
 }

@@ -481,7 +481,7 @@ export class CommandCoordinator {
     if (request.previous !== undefined || reason === undefined) return this.#hold(request);
     markAsUnsent(request);
     if (reason === 'over-budget' && request.budget !== undefined) return this.#end(request, request.budget.reject());
-    if (reason !== 'deferred') return this.#end(request, abandonedOutcomeOf(request));
+    if (reason !== 'deferred') return this.#endAbandoned(request);
     request.wasDeferred = true;
     this.#setStalled(request, true);
     this.#deferred.add(request);
@@ -500,9 +500,19 @@ export class CommandCoordinator {
   /** Ends a request that no leader has, if its client's departure forbids it to start. Returns whether it did. */
   #endIfAbandoned(request: RoutedRequest): boolean {
     if (request.caller?.departure === undefined) return false;
-    if (departureReasonOf(request, this.#deps.clock.monotonicMs()) === undefined) return false;
-    this.#end(request, abandonedOutcomeOf(request));
+    // The time for which an earlier attempt was running does not count as waiting.
+    if (departureReasonOf(request, this.#leaderTimeout.awakeMs - request.progressMs) === undefined) return false;
+    this.#endAbandoned(request);
     return true;
+  }
+
+  #endAbandoned(request: RoutedRequest): void {
+    const { caller, writes } = request;
+    if (caller?.departure === 'closed' || (caller?.departure === 'reset' && writes)) {
+      caller.departure = 'left';
+      this.onClientLeft();
+    }
+    this.#end(request, abandonedOutcomeOf(request));
   }
 
   /** If a whole backlog became hints in one turn, this node and the other holders would look dead, and cause more. */

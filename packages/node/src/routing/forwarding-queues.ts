@@ -110,7 +110,7 @@ export class ForwardingQueues {
     assert(command.gap <= run.counts.length, 'a command is in the same message as the one that it follows');
     run.writer.borrowRoom(command.body.length);
     writeCommand(run.writer, command);
-    // If a withdrawal cannot be sent, its request must not be reported as unsent. That may have run.
+    // If a withdrawal cannot be sent, its request may still have run, and must not be reported as unsent.
     run.counts.push(withdrawalScopeOf(command) === undefined ? command.count : 0);
     lane.sentCount += 1;
     return lane.sentCount - 1;

@@ -14,12 +14,11 @@ import type { WithdrawalScope } from './command-codec.ts';
 import { ABANDONED } from './request-failures.ts';
 
 /** Returns the reason why a request must not start because of its client's departure, if there is one. */
-export function departureReasonOf(request: RoutedRequest, nowMs: number): 'left' | 'closed' | undefined {
+export function departureReasonOf(request: RoutedRequest, waitedMs: number): 'left' | 'closed' | undefined {
   const departure = request.caller?.departure;
   if (departure === undefined) return undefined;
   if (departure === 'left' || (departure === 'reset' && !request.writes)) return 'left';
-  const hasWaited = request.previous === undefined && nowMs - request.waitingSinceMs >= CLOSED_CLIENT_WAIT_MS;
-  return hasWaited ? 'closed' : undefined;
+  return request.previous === undefined && waitedMs >= CLOSED_CLIENT_WAIT_MS ? 'closed' : undefined;
 }
 
 /** Returns the reason to withdraw a request that is at a leader, if there is one. */
@@ -29,11 +28,12 @@ export function withdrawalReasonOf(
   nowMs: number,
 ): WithdrawalReason | undefined {
   if (request.caller === undefined) return undefined;
-  const departure = departureReasonOf(request, nowMs);
+  const waitedMs = nowMs - request.waitingSinceMs;
+  const departure = departureReasonOf(request, waitedMs);
   // A retry may have run already, and then only fetches its reply.
   if (departure !== undefined || request.previous !== undefined || request.isRetry) return departure;
-  const waitedMs = nowMs - request.waitingSinceMs;
-  if (request.budget !== undefined && waitedMs > request.budget.ms) return 'over-budget';
+  const sentMs = request.beginByMs - request.withinMs;
+  if (request.budget !== undefined && nowMs - sentMs > request.budget.ms) return 'over-budget';
   return !request.wasDeferred && patience.isRunningOut(waitedMs, nowMs) ? 'deferred' : undefined;
 }
 

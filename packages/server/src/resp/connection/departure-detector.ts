@@ -3,20 +3,20 @@
  * TCP does not tell a client that has gone from one that has only finished sending, but their timing does:
  *
  * 1. A client that closes the connection after waiting for a reply has `left`. None of its commands starts any more.
- * 2. A client that closes it directly after its commands has `closed` it, and wants them to run. They do, except for
- *    one that other clients or a failover delay by `CLOSED_CLIENT_WAIT_MS`.
- * 3. The wait counts only while the socket is read, so a connection that stays paused is read ahead.
+ * 2. A client that closes it directly after its commands has `closed` it, and wants them to run. They do, until other
+ *    clients or a failover delay one by `CLOSED_CLIENT_WAIT_MS`.
+ * 3. The close can be timed only if the socket is being read, so a connection that stays paused is read ahead.
  * 4. A connection that has waited as long to be admitted runs nothing until it is seen to be still open.
  *
  * It also defers a command that is queued on this node while other clients give up (`ClientPatience`).
  */
 import { CLOSED_CLIENT_WAIT_MS } from '@torc/node/request';
 import type { ConnectionParts } from './connection-parts.ts';
-import { GAVE_UP_TICKS, type WatchedConnection } from './departure-timer.ts';
+import { GAVE_UP_TICKS, POLLED_TICKS, type WatchedConnection } from './departure-timer.ts';
 import type { FlowControl } from './flow-control.ts';
 
-/** Most pauses are shorter, and reading ahead would only copy their input. It includes at least two polls. */
-const LONG_PAUSE_TICKS = 3;
+/** Most pauses are shorter, and reading ahead would only copy their input. */
+const LONG_PAUSE_TICKS = 2;
 
 export class DepartureDetector implements WatchedConnection {
   /** Whether the connection has been paused for so long that its socket must be read. */
@@ -26,8 +26,8 @@ export class DepartureDetector implements WatchedConnection {
   readonly #parts: ConnectionParts;
   readonly #flow: FlowControl;
   #inputMs = 0;
-  /** The tick since which the socket has been read without delivering anything. */
-  #quietSinceTick = 0;
+  #inputTick = 0;
+  #readingSinceTick = 0;
   #pausedSinceTick = 0;
   #isWatched = false;
   /** A connection is deferred at most once between two inputs. */
@@ -48,13 +48,13 @@ export class DepartureDetector implements WatchedConnection {
 
   onInput(): void {
     const { departureTimer } = this.#parts.host;
-    this.#quietSinceTick = departureTimer.mark();
+    this.#inputTick = departureTimer.mark();
     this.#inputMs = departureTimer.tickedMs;
     if (this.#deferral === 'over') this.#deferral = 'allowed';
   }
 
   onReadingResumed(): void {
-    this.#quietSinceTick = this.#parts.host.departureTimer.mark();
+    this.#readingSinceTick = this.#parts.host.departureTimer.mark();
   }
 
   /** `isNew` is false if the connection has not run since its previous pause. */
@@ -71,7 +71,9 @@ export class DepartureDetector implements WatchedConnection {
     const { blocked, call, host, output, ring, socket } = this.#parts;
     const { session } = call;
     if (session.departure === 'left') return true;
-    const hasWaited = host.departureTimer.tickCount - this.#quietSinceTick >= GAVE_UP_TICKS;
+    const { tickCount } = host.departureTimer;
+    const hasWaited =
+      tickCount - this.#inputTick >= GAVE_UP_TICKS && tickCount - this.#readingSinceTick >= POLLED_TICKS;
     // A client that gets no replies, or has yet to read them, was not waiting for one.
     const hasGivenUp = hasWaited && session.replies === 'on' && (socket.destroyed || !output.isBlocked);
     const hasLeft = hasGivenUp || this.isUnconfirmed;
@@ -89,15 +91,16 @@ export class DepartureDetector implements WatchedConnection {
     const { departure, lastInputMs } = call.session;
     if (departure === 'closed' && dispatcher.isQueued && nowMs - lastInputMs >= CLOSED_CLIENT_WAIT_MS)
       connection.closer.withdrawCommands();
-    const isLongPause = host.departureTimer.tickCount - this.#pausedSinceTick >= LONG_PAUSE_TICKS;
+    const pausedTicks = host.departureTimer.tickCount - this.#pausedSinceTick;
     if (!this.isUnconfirmed) this.#updateDeferral(nowMs);
-    else if (isLongPause) {
+    else if (pausedTicks > POLLED_TICKS) {
+      // The first poll has read the commands, and the second would have read the close.
       this.isUnconfirmed = false;
       host.scheduler.resumeNextTurn(connection, false);
     }
     this.#isWatched = this.#waitsForNode;
     if (!this.#isWatched) this.needsReading = false;
-    else if (!this.needsReading && isLongPause) {
+    else if (!this.needsReading && pausedTicks >= LONG_PAUSE_TICKS) {
       this.needsReading = true;
       this.#flow.updateReading();
     }

@@ -12,6 +12,9 @@ const TICK_MS = 25;
 /** A client that closes its connection this long after its last command has waited for the reply, and given up. */
 export const GAVE_UP_TICKS = 4;
 
+/** A socket that has been read for this long has delivered any input or close that was already waiting. */
+export const POLLED_TICKS = 2;
+
 export interface WatchedConnection {
   /** Called at each tick, until it returns false. */
   check(nowMs: number): boolean;

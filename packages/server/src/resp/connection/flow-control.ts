@@ -2,6 +2,7 @@
  * Decides whether a connection may run its next command, and whether its socket is read meanwhile. It owns the
  * connection's state (`connection-state.ts`), and registers a paused connection for the event that resumes it.
  */
+import { MAX_BYTES_BEFORE_LOGIN } from '@torc/commands/admin/clients/client-authenticator';
 import type { ConnectionAsSeenByServer } from './connection-host.ts';
 import type { ConnectionParts } from './connection-parts.ts';
 import { type ConnectionState, type PauseReason, checkedStateTransition } from './connection-state.ts';
@@ -13,7 +14,7 @@ import { ClientReadStallDetector } from './stall-detector.ts';
 const OPEN_BYTES = 8 * 1024 * 1024;
 
 /** A paused connection reads this far ahead to find the end of its input. */
-const DEPARTURE_READ_AHEAD_BYTES = 64 * 1024;
+const DEPARTURE_READ_AHEAD_BYTES = 1024 * 1024;
 
 /** Checking the turn's work budget consumes it, so only the command loop does that, and calls `yieldTurn`. */
 type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
@@ -174,10 +175,13 @@ export class FlowControl {
 
   /** Reading ahead detects a waiting client's disconnection, and records arrival times for the latency budget. */
   #readsAhead(): boolean {
-    const { blocked, call, host, input, loadShedder } = this.#parts;
+    const { blocked, call, dispatcher, host, input, loadShedder } = this.#parts;
     if (blocked.isActive) return input.waitingBytes <= blocked.readAheadBytes;
-    const watchesClient = this.departure.needsReading && input.waitingBytes < DEPARTURE_READ_AHEAD_BYTES;
-    if (call.session.account === undefined || !(watchesClient || loadShedder?.mayReadAhead() === true)) return false;
+    if (call.session.account === undefined)
+      return this.departure.isUnconfirmed && input.waitingBytes < MAX_BYTES_BEFORE_LOGIN;
+    const isDelayed = this.departure.needsReading || dispatcher.isQueued;
+    const watchesClient = isDelayed && input.waitingBytes < DEPARTURE_READ_AHEAD_BYTES;
+    if (!watchesClient && loadShedder?.mayReadAhead() !== true) return false;
     const { bytes, maxBytes } = host.node.workMemory.queued;
     return bytes < maxBytes / 2;
   }
