@@ -209,3 +209,17 @@ it('the option replicas must be valid, and fit the nodes and their data centres'
   ] as const)
     await assert.rejects(cluster({ nodes: 4, dcs: ['east', 'west'], replicas }), { code: 'invalid', message });
 });
+
+it('an aborted call that waits behind a long script never starts, and later calls keep their order', async () => {
+  await using ring = await cluster({ nodes: 3, timeoutMs: 30_000 });
+  for (const { name, store } of ring.nodes) {
+    const abort = new AbortController();
+    const source = "for i = 1, 5e6 do end return redis.call('RPUSH', KEYS[1], 1)";
+    const [list, long] = [store.list(name), store.eval(source, { keys: [name] })];
+    const aborted = assert.rejects(list.push(2, { signal: abort.signal }));
+    const last = list.push(3);
+    abort.abort();
+    await Promise.all([long, aborted, last]);
+    assert.deepEqual(await list.range(), [1, 3]);
+  }
+});
