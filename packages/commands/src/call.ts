@@ -48,13 +48,12 @@ export interface ServicesForCommands {
   onDenied(session: Session, reason: PermissionDenial['reason'], object: string, command: string): void;
 }
 
-/** Collects command statistics. `ran` and `rejected` are called after the reply has been written. */
+/** Collects command statistics. `ranQueued` and `rejected` are called after the reply has been written. */
 export interface CommandStatsObserver {
   keyspaceHits: number;
   keyspaceMisses: number;
-  /** Records the start time of the next command, for measuring its duration. */
-  mark(): void;
-  ran(command: Command, call: Call): void;
+  /** Counts a command of a transaction, which began at the monotonic time `beganMs`. */
+  ranQueued(command: Command, call: Call, beganMs: number): void;
   rejected(command: Command | undefined, call: Call): void;
 }
 
@@ -62,10 +61,7 @@ export interface CommandStatsObserver {
 class CallOrigin {
   /** Whether another node forwarded the command to this one, the leader of its keys. */
   isForwarded = false;
-  /**
-   * Whether the application that embeds this node has called the command. It then does not wait for memory, because no
-   * connection would keep later calls from overtaking it.
-   */
+  /** Whether the application that embeds this node has called the command. It then does not wait for memory. */
   isEmbedded = false;
   /** The partition to which a forwarded command, or a script on the fast path, was routed. */
   partition = 0;
@@ -215,10 +211,11 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
    * buffer, because other commands use this call's meanwhile.
    */
   detached(args: CommandArgs): Call<Server> {
-    const { account, address, id, needsAclCheck } = this.session;
+    const { account, address, id, name, needsAclCheck } = this.session;
     const session = new Session(new ReplyBuffer(this.node.limits.replyBytes), id, address);
     session.reply.protocol = this.reply.protocol;
     session.db = this.db;
+    session.name = name;
     session.account = account;
     session.needsAclCheck = needsAclCheck;
     const call = new Call(this.server, session, args);

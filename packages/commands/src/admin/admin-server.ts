@@ -10,7 +10,7 @@ import type { ContainerCommandRow, CommandTableRow, Subcommand } from '../table/
 import type { Tracker } from '../tracking/tracker.ts';
 import type { AdminRingAccess } from './admin-ring.ts';
 import type { ClientAuthenticator } from './clients/client-authenticator.ts';
-import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
+import type { ClientInfo, ClientRegistry, ClientScope } from './clients/client-info.ts';
 import type { ClientPause } from './clients/client-pause.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { InfoSampler } from './info/info-sampler.ts';
@@ -85,6 +85,8 @@ interface ServerSettings {
   readonly sentinelName: string;
   readonly sentinelMinority: SentinelMinorityPolicy;
   readonly sentinelReplicaRole: SentinelReplicaRole;
+  /** The default scope of CLIENT LIST and CLIENT KILL. */
+  readonly clientScope: ClientScope;
   /** The value of `--zone`. */
   readonly zone: string | undefined;
 }
@@ -112,6 +114,8 @@ interface ClientConnections extends ClientRegistry {
   connections(): number;
   /** The number of connections that are waiting for admission or in the TLS handshake. */
   waitingConnections(): number;
+  /** The number of connections that wait in WAIT, or for the end of CLIENT PAUSE. */
+  suspendedClients(): number;
   /** All clients, oldest connection first. */
   clients(): readonly ClientInfo[];
   localEndpointOf(id: number): LocalEndpoint;

@@ -55,11 +55,6 @@ export class CommandScheduler {
     return this.#counts;
   }
 
-  /** Whether a lock has just ended, and some of its waiters have yet to resume. */
-  get isResumingLockWaiters(): boolean {
-    return this.#openQueues().some(({ reason }) => reason !== 'turn');
-  }
-
   /** Gives a command its arrival number. Call it before the command's first wait. */
   newCommand<Step>(): WaitingCommand<Step> {
     this.#lastArrival += 1;
@@ -100,8 +95,9 @@ export class CommandScheduler {
     this.wake();
   }
 
-  #delete(command: WaitingCommand, { reason, queue }: Wait<unknown>): void {
+  #delete(command: WaitingCommand, { reason, queue, workBeganMs }: Wait<unknown>): void {
     assert(this.#counts[reason] > 0, 'each wait ends once');
+    if (workBeganMs !== undefined) command.workedMs += this.#clock.monotonicMs() - workBeganMs;
     this.#counts[reason] -= 1;
     queue?.delete(command);
     if (queue?.length === 0) this.#queues.delete(queue);

@@ -68,7 +68,7 @@ function nodeSections(
         aof_rewrite_scheduled: 0,
         aof_last_bgrewrite_status: 'ok',
         aof_last_write_status: figures.engine.diskFull ? 'err' : 'ok',
-        aof_current_size: figures.engine.logBytes,
+        aof_current_size: node.engine.freezer.activeLogBytes,
         rdb_changes_since_last_save: info.saves.changesSinceLast,
         rdb_bgsave_in_progress: info.saves.isRunning ? 1 : 0,
         rdb_last_save_time: Math.floor(info.saves.lastMs / 1000),
@@ -76,7 +76,7 @@ function nodeSections(
       },
     },
     { title: 'Stats', fields: statsFields(info) },
-    { title: 'Replication', fields: { role: 'master', connected_slaves: 0 } },
+    { title: 'Replication', fields: replicationFields(host) },
     { title: 'CPU', fields: cpuFields(info) },
     { title: 'Modules', fields: {} },
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
@@ -101,6 +101,15 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
   return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
 }
 
+/**
+ * `connected_slaves` is a count that WAIT can reach for any key, because Redisson waits for that many replicas with
+ * each lock. There are no `slave0` lines, since Lettuce and Predis would connect to those nodes as read-only replicas.
+ */
+function replicationFields(host: AdminRingAccess | undefined): InfoSection['fields'] {
+  const replicaCount = host?.ring.replicaCounter.minReachableReplicaCount ?? 1;
+  return { role: 'master', connected_slaves: Math.max(0, replicaCount - 1), master_failover_state: 'no-failover' };
+}
+
 function cpuFields(info: AdminCommandServices): InfoSection['fields'] {
   const { system, user } = info.cpuSeconds();
   return {
@@ -112,11 +121,10 @@ function cpuFields(info: AdminCommandServices): InfoSection['fields'] {
 }
 
 function clientFields(info: AdminCommandServices): InfoSection['fields'] {
-  const paused = info.pauses.isOn ? info.clients().filter(({ session }) => session.isPaused).length : 0;
   return {
     connected_clients: info.connections(),
     maxclients: info.maxConnections,
-    blocked_clients: info.blockedClients + paused,
+    blocked_clients: info.blockedClients + info.suspendedClients(),
     pubsub_clients: info.node.broker.subscriptions.subscribers,
     tracking_clients: info.tracker.clientCount,
   };
@@ -228,18 +236,18 @@ function commandStats({ stats }: AdminCommandServices): Record<string, string> {
 function latencyStats({ stats }: AdminCommandServices): Record<string, string> {
   const fields: Record<string, string> = {};
   for (const [{ name }, counts] of stats.counts) {
-    if (counts.calls === 0) continue;
+    if (counts.timedCalls === 0) continue;
     const shares = [50, 99, 99.9].map((percent) => `p${percent}=${percentileUs(counts, percent)}`);
     fields[`latency_percentiles_usec_${name}`] = shares.join(',');
   }
   return fields;
 }
 
-function percentileUs({ calls, histogram }: CommandCallStats, percent: number): number {
+function percentileUs({ timedCalls, histogram }: CommandCallStats, percent: number): number {
   let sum = 0;
   for (let i = 0; i < histogram.length; i += 1) {
     sum += histogram[i] as number;
-    if (sum >= (calls * percent) / 100) return 2 ** i;
+    if (sum >= (timedCalls * percent) / 100) return 2 ** i;
   }
   return 2 ** histogram.length;
 }
