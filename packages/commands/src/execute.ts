@@ -98,7 +98,7 @@ function start(
     const wait = waitForKeyLocks(call, command, START);
     if (wait !== undefined) return wait;
   }
-  if (call.node.collectionGate.keeper !== undefined) {
+  if (call.node.pendingFormats.collections !== undefined) {
     const wait = waitForCollections(call, command);
     if (wait !== undefined) return wait;
   }
@@ -221,7 +221,9 @@ function waitForCollections({ node, session }: Call, command: Command): CommandW
   const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
   const mayCreate = (row: Command): boolean =>
     row.script !== undefined || (row.writes && row.opensCollections === true);
-  const upgrade = (queued ?? [command]).some(mayCreate) ? node.collectionGate.keeper?.wait() : undefined;
+  const upgrade = (queued ?? [command]).some(mayCreate)
+    ? node.pendingFormats.collections?.pauseIfImminent()
+    : undefined;
   return upgrade && { reason: 'format-upgrade', until: upgrade.then(() => START) };
 }
 

@@ -29,7 +29,6 @@ import type { CommitLogBatchListener, NodeParts } from './node-parts.ts';
 import { ringLoadOf } from './pacing/ring-load.ts';
 import { registerFetchRecordHandler } from './peers/fetch-record.ts';
 import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
-import { CollectionSupportUpgrade } from './membership/collection-support-upgrade.ts';
 import { PartitionSplitProposer } from './membership/partition-split-proposer.ts';
 import { ReplicationHost, type ReplicationHostDeps } from './replication/replication-host.ts';
 import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
@@ -60,7 +59,7 @@ import { RingScan } from './scan/ring-scan.ts';
 import { SentinelMaster } from './sentinel/sentinel-master.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { type DiskHistoryListener, StaleDiskCheck } from './membership/stale-disk-check.ts';
-import { DataFormatUpgrade } from './membership/data-format-upgrade.ts';
+import { beginFormatUpgrades, type FormatUpgraders } from './membership/format-upgrader.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
 import { markIfOldShardingLayoutKeysRemain } from './replication/stray-keys.ts';
 import { exchangeInRing, type SharedDocumentExchange } from './documents/shared-document-exchange.ts';
@@ -131,7 +130,7 @@ export interface RingMember {
   readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly transactions: TransactionHost;
-  readonly formatUpgrade: DataFormatUpgrade;
+  readonly formatUpgraders: FormatUpgraders;
   readonly scans: RingScan;
   readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
@@ -189,7 +188,8 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const exchanges = exchangesOf(shared, membership);
   const [scripts, reports] = [new ScriptBroadcast(shared), new PeerDashboardReports(shared)];
   const mover = moverOf(opened, { ...core, gossip }, membership);
-  const { transactions, formatUpgrade } = transactionsOf(opened, { ...core, gossip, mover });
+  const formatUpgraders = beginFormatUpgrades({ clock, probe, ring, peers, changes, gossip, mover }, parts);
+  const transactions = transactionsOf(opened, core);
   const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
@@ -197,7 +197,6 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const relays = [new CrossNodePubSubRelay(relayDeps), new RingKeyChangeRelay(relayDeps)];
   const [waitRelay, sentinelMaster] = [new BlockingWaitRelay(relayDeps), new SentinelMaster(relayDeps)];
   new PartitionSplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
-  new CollectionSupportUpgrade({ ...shared, changes }).guard(recordStore.gate);
   warnPeersOfStalls(parts, peers);
   registerFetchRecordHandler(peers.handlers, node);
   const eviction = deleteAsLeader(parts, core);
@@ -216,25 +215,17 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   };
   const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
   const state = { peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
-  return { ...core, ...services, ...state, transactions, formatUpgrade, sentinelMaster, node, begin, leave };
+  return { ...core, ...services, ...state, transactions, formatUpgraders, sentinelMaster, node, begin, leave };
 }
 
 function transactionsOf(
   { node, parts, start }: Opened,
-  member: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders' | 'mover' | 'router'>,
-): Pick<RingMember, 'transactions' | 'formatUpgrade'> {
-  const { leaders, mover, peers, router } = member;
-  const upgrade = new DataFormatUpgrade({
-    ...member,
-    ...parts.ports,
-    mayMoveReplicas: () => mover.mayAllowMoves(),
-  });
-  upgrade.guard(parts.recordStore.formatGate, parts.engine);
-  const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions, peers, upgrade };
-  const transactions = router.handleTransactions(
+  { leaders, peers, router }: Pick<RingMember, 'leaders' | 'peers' | 'router'>,
+): TransactionHost {
+  const deps = { node: parts, bootId: start.bootId, partitions: () => leaders.partitions, peers };
+  return router.handleTransactions(
     (routing) => new TransactionHost({ ...deps, ...routing, load: (keys) => node.load(keys) }),
   );
-  return { transactions, formatUpgrade: upgrade };
 }
 
 function warnPeersOfStalls({ engine, recordStore }: NodeParts, { stallWarnings }: Peers): void {

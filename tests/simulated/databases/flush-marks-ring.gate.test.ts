@@ -1,13 +1,12 @@
 /** FLUSHDB of a large database on a ring, while its records are still hidden. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { FlushedRecordCollector } from '@torc/node/collector/flushed-record-collector';
 import { DatabaseApi } from '@torc/node/layout/database-api';
-import { DataFormatUpgrade } from '@torc/node/membership/data-format-upgrade';
+import { FormatUpgrader } from '@torc/node/membership/format-upgrader';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
@@ -176,23 +175,18 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
     }
   });
 
-  test(`${layout}: no marks are written for few keys, or while a member runs an older release`, async () => {
-    const ring = await SimRing.start({ ...OPTIONS, lacks: [FEATURE_TRANSACTIONS] });
+  test(`${layout}: no marks are written for few keys, or while a member may run an older release`, async () => {
+    const ring = await SimRing.start({ ...OPTIONS, absent: ['n3'] });
     const { world } = ring;
     const [n1] = world.members as [SimMember];
     const hasMarks = (): boolean[] =>
       world.members.map(({ running }) => running.node.engine.formatVersion === FORMAT_VERSION_OF_RELEASE_0_4);
-    const upgrade = async (id: string): Promise<void> => {
-      await ring.stopNode(id);
-      await ring.startNode(id);
-      await world.pass(3000);
-    };
-    for (const id of ['n1', 'n2']) await upgrade(id);
     await fill(world, db);
     assert.deepEqual(await runPipeline(world, n1, db, 'FLUSHDB', 'DBSIZE'), ['OK', '0']);
-    await upgrade('n3');
+    await ring.startNode('n3');
+    await world.pass(3000);
     assert.deepEqual(await runPipeline(world, n1, db, 'SET k1 v', 'FLUSHALL', 'DBSIZE'), ['OK', 'OK', '0']);
-    assert.deepEqual([...hasMarks(), n1.running.node.formatGate.isOpen], [false, false, false, false]);
+    assert.deepEqual([...hasMarks(), !n1.running.node.pendingFormats.transactions], [false, false, false, false]);
     await fill(world, db);
     const replies = await runPipeline(world, n1, db, 'TORC.LEVEL WRITE all', 'FLUSHDB', 'DBSIZE');
     assert.deepEqual(replies.slice(1), ['OK', '0']);
@@ -211,7 +205,7 @@ async function startFilled(options: SimRingOptions = {}): Promise<{ ring: SimRin
 function delayUpgrades(t: TestContext): () => void {
   let resume = (): void => {};
   const resumed = new Promise<void>((resolve) => (resume = resolve));
-  const attempt = t.mock.method(DataFormatUpgrade.prototype, 'attempt', async function (this: DataFormatUpgrade) {
+  const attempt = t.mock.method(FormatUpgrader.prototype, 'attempt', async function (this: FormatUpgrader) {
     await resumed;
     attempt.mock.restore();
     await this.attempt();

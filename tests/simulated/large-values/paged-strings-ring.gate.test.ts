@@ -1,7 +1,6 @@
 /** Large strings on a simulated ring: what a change costs, when pages are used, and how they meet other features. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { type PlainReply, SimRing, type SimRingOptions, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
@@ -110,15 +109,13 @@ test('short strings, and a string that is set together with its expiry, raise no
   assert.deepEqual(formats(), [8, 4]);
 });
 
-test('strings stay whole until the last member has been upgraded', async () => {
+test('strings stay whole until the release of the last member is known', async () => {
   const { ring, count } = await start({ absent: ['n3'] });
   const ask = ring.pipeline('n1');
   assert.deepEqual(await ask('SETRANGE k 99999 a', 'APPEND k b'), [100_000, 100_001]);
-  await ring.startNode('n3', [FEATURE_TRANSACTIONS]);
   await ring.world.pass(5000);
   assert.deepEqual(await ask('APPEND k c', 'EXPIRE k 1000'), [100_002, 1]);
   assert.equal(count('string: moved into pages'), 0);
-  await ring.stopNode('n3');
   await ring.startNode('n3');
   await ring.world.pass(5000);
   assert.deepEqual(await ask('APPEND k d', 'GETRANGE k -5 -1'), [100_003, '\0abcd']);

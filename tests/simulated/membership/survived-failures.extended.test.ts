@@ -1,7 +1,6 @@
 /** Rings of uneven shapes lose each failure domain whose loss `torc replicas` reports as survivable. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
 import { RingApi } from '@torc/node/ring-api';
@@ -95,28 +94,18 @@ test('a zone with most of the members has no majority when it is cut off', async
   assert.match(String(setting), /nothing was changed/);
 });
 
-for (const [release, lacks, expected] of [
-  ['0.4', [FEATURE_RELEASE_0_5], ['OK', '-NOQUORUM']],
-  ['0.5', [], ['-NOQUORUM', 'OK']],
-] as const) {
-  test(`one side has a majority after restarts while a large zone on ${release} is cut off`, async () => {
-    const ring = await startRing({ places: 'Ea1 Ea2 Ea3 Eb1 Ec1' });
-    for (const name of ['n1', 'n2', 'n3']) {
-      await ring.stopNode(name);
-      await ring.startNode(name, lacks);
-      await ring.world.pass(2000);
-    }
-    ring.cutOff('n1', 'n2', 'n3');
-    for (const name of ['n4', 'n5']) {
-      await ring.stopNode(name);
-      await ring.startNode(name);
-    }
-    await ring.world.pass(5000);
-    const quorumAt = async (name: string): Promise<string | undefined> =>
-      String(await ring.pipeline(name)('SENTINEL ckquorum mymaster')).split(' ')[0];
-    assert.deepEqual([await quorumAt('n1'), await quorumAt('n4')], expected);
-  });
-}
+test('one side has a majority after restarts while a large zone is cut off', async () => {
+  const ring = await startRing({ places: 'Ea1 Ea2 Ea3 Eb1 Ec1' });
+  ring.cutOff('n1', 'n2', 'n3');
+  for (const name of ['n4', 'n5']) {
+    await ring.stopNode(name);
+    await ring.startNode(name);
+  }
+  await ring.world.pass(5000);
+  const quorumAt = async (name: string): Promise<string | undefined> =>
+    String(await ring.pipeline(name)('SENTINEL ckquorum mymaster')).split(' ')[0];
+  assert.deepEqual([await quorumAt('n1'), await quorumAt('n4')], ['-NOQUORUM', 'OK']);
+});
 
 test('a ring keeps one vote for each member if that survives the same failures', async () => {
   for (const places of ['Ea1 Eb1 Ec1', 'Ea1 Ea2 Ea3 Ea4', 'Ea1 Ea2 Eb1 Eb2 Ec1']) {

@@ -15,8 +15,8 @@ export function usesReplicaVotes(topology: Topology): boolean {
   return labelOf(topology, LABEL) === BY_REPLICAS;
 }
 
-export function withReplicaVotes(topology: Topology, isEnabled: boolean): Topology {
-  return withLabel(withTargetPlacement(topology), LABEL, isEnabled ? BY_REPLICAS : undefined);
+export function withReplicaVotes(topology: Topology): Topology {
+  return withLabel(withTargetPlacement(topology), LABEL, BY_REPLICAS);
 }
 
 /**

@@ -190,6 +190,15 @@ export function usesTopologyVoting({ formatNumber }: Pick<Topology, 'formatNumbe
 }
 
 /**
+ * The first version of the topology format that allows replicas to move between nodes.
+ *
+ * A cluster upgrades to this version only when two conditions hold. Every member supports moves. No member still holds
+ * data from an old release with leaderless replication, which a move must not drop. The version thus records in the
+ * topology that both conditions were met, so they need not be checked with a member that is down.
+ */
+export const MIN_FORMAT_FOR_REPLICA_MOVES = 3;
+
+/**
  * The first value of `Topology.formatNumber` that allows membership changes. From this value on, the topology also
  * stores member addresses, each partition's target replicas, and ring-wide settings (labels).
  */

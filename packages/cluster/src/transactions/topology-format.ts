@@ -6,7 +6,7 @@ export function allowsTransactions({ formatNumber }: Pick<Topology, 'formatNumbe
   return formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS;
 }
 
-/** Every member must have the feature `transactions`. The epoch is unchanged. */
+/** The epoch is unchanged. */
 export function withTransactions(topology: Topology): Topology {
   if (allowsTransactions(topology)) return topology;
   return { ...withTargetPlacement(topology), formatNumber: MIN_FORMAT_FOR_TRANSACTIONS, allowsCollections: true };

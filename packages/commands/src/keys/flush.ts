@@ -164,7 +164,7 @@ async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promis
 
 /** Deletes the keys of a small database by name, with one request for each partition. A large one gets flush marks. */
 async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
-  const { engine, formatGate, limits } = call.node;
+  const { engine, limits, pendingFormats } = call.node;
   const keys: Uint8Array[] = [];
   let [pages, keyBytes] = [0, 0];
   const isLarge = (): boolean =>
@@ -181,7 +181,7 @@ async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Prom
     if (failed !== undefined) return textOfRejection(failed);
     if (!isLarge()) return departureErrorOf(call) ?? deleteViaLeaders(call, ringHost, db, keys);
   }
-  await formatGate.opening();
+  await pendingFormats.transactions?.attemptIfPossible();
   const departed = departureErrorOf(call);
   if (departed !== undefined) return departed;
   return call.node.allowsFlushMarks ? markPartitions(call, ringHost, db) : flushKeyByKey(call, ringHost, db);

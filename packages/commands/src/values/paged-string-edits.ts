@@ -25,9 +25,13 @@ export function shouldEditInPages(call: Call, length: number, changedBytes: numb
   if (2 * changedBytes >= length) return false;
   if (isPagedString(view)) return true;
   if (length < node.treeSizes.pagedStringBytes || node.keepsSiblings(call.db) || !hasRoomForPages(call)) return false;
-  if (node.formatGate.isOpen) return true;
-  if (!mayRestartCommand(call)) return node.formatGate.request();
-  const until = node.formatGate.shortWait(length);
+  const pending = node.pendingFormats.transactions;
+  if (pending === undefined) return true;
+  if (!mayRestartCommand(call)) {
+    void pending.attemptIfPossible();
+    return false;
+  }
+  const until = pending.attemptWithShortWait(length);
   if (until !== undefined) throw new Restart({ kind: 'format-upgrade', until });
   return false;
 }

@@ -28,11 +28,11 @@ export async function assessShardingSafety(node: TorcNode, db: number): Promise<
  * them, so that the first one does not depend on every member being up.
  */
 export function withLayoutRequestsForUses(
-  { node, formatUpgrade }: RingMember,
+  { node, formatUpgraders }: RingMember,
   topology: Topology,
   requests: readonly ShardingLayoutChangeRequest[],
 ): Topology | undefined {
   const next = withShardingLayoutChangeRequests(topology, requests);
   const crossesSlots = requests.some(({ db, layout }) => layout === 'sharded' && Boolean(node.uses.of(db).slower));
-  return next !== undefined && crossesSlots ? formatUpgrade.includedIn(next) : next;
+  return next !== undefined && crossesSlots ? formatUpgraders.transactions.includedIn(next) : next;
 }

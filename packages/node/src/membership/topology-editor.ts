@@ -20,7 +20,6 @@ import type { ChangeReplicaStateRequest, PartitionReplicaReference } from '@torc
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import { LegacyTopologyAuthority, type TopologyAuthorityDeps } from './legacy-topology-authority.ts';
-import { membersWithoutCollectionSupport } from './collection-support-upgrade.ts';
 import { announceTopology, exchangeTopologies } from './spread-topology.ts';
 import type { TopologyChange, TopologyChangeProposer } from './topology-change-proposer.ts';
 import { createTopologyAgreementHost, type AgreementHostDeps } from './create-topology-agreement-host.ts';
@@ -123,11 +122,9 @@ export class TopologyEditor implements TopologyChangeProposer {
     const isTime = ({ members }: Topology): boolean => members.every(({ actor }) => canVote(actor));
     if (!isTime(ring.topology)) return;
     const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };
-    const handOver: TopologyChange = (now) => {
-      const upgrade =
-        membersWithoutCollectionSupport(now, this.#deps).length === 0 ? ({ allowsCollections: true } as const) : {};
-      return isTime(now) ? withHistoryEntry(now, withNextEpoch(now, upgrade), author) : undefined;
-    };
+    // Every peer stores collections, so the same change allows them.
+    const handOver: TopologyChange = (now) =>
+      isTime(now) ? withHistoryEntry(now, withNextEpoch(now, { allowsCollections: true }), author) : undefined;
     this.#isHandingOver = true;
     void runInBackground(
       clock,

@@ -28,6 +28,7 @@ import {
   memberNamed,
   type Topology,
   MIN_FORMAT_FOR_MEMBER_CHANGES,
+  MIN_FORMAT_FOR_REPLICA_MOVES,
   MIN_FORMAT_FOR_REPLICATION_CHANGES,
   usesTopologyVoting,
 } from '@torc/cluster/topology/topology';
@@ -35,7 +36,6 @@ import { bytesByDatabase } from '../databases/stored-databases.ts';
 import { withLayoutRequestsForUses } from '../layout/sharding-safety.ts';
 import type { RingMember } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-change-proposer.ts';
-import { MIN_FORMAT_FOR_REPLICA_MOVES } from './replica-mover.ts';
 import { sleep } from '../time/sleep.ts';
 import { ProposedMembershipChange, memberChangeRequestOriginOf } from './proposed-membership-change.ts';
 import { failureDomainReport } from '../status/failure-domain-status.ts';

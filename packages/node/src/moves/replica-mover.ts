@@ -27,6 +27,7 @@ import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import {
   holdsReplicas,
+  MIN_FORMAT_FOR_REPLICA_MOVES,
   type PartitionPlacement,
   usesTopologyVoting,
   type Topology,
@@ -35,7 +36,6 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
-import { RingVotesSwitch } from '../membership/ring-votes-switch.ts';
 import type { TopologyChangeProposer } from '../membership/topology-change-proposer.ts';
 import type { BackgroundWorkPacer } from '../pacing/background-work-pacer.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -49,15 +49,6 @@ import {
 import { VoterRepair } from './voter-repair.ts';
 
 export const DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS = 60_000;
-
-/**
- * The first version of the topology format that allows replicas to move between nodes.
- *
- * A cluster upgrades to this version only when two conditions hold. Every member supports moves. No member still holds
- * data from an old release with leaderless replication, which a move must not drop. The version thus records in the
- * topology that both conditions were met, so they need not be checked with a member that is down.
- */
-export const MIN_FORMAT_FOR_REPLICA_MOVES = 3;
 
 /**
  * Intervals between checks for replica moves that can proceed. `moving` applies for `movingFor` ms after a move has
@@ -86,7 +77,6 @@ export class ReplicaMover {
   readonly #deps: ReplicaMoverDeps;
   readonly #watch: MemberAvailabilityTracker;
   readonly #voterRepair: VoterRepair | undefined;
-  readonly #votesSwitch: RingVotesSwitch;
   readonly #plantedBugs: SimulatorPlantedReplicaMoveBugs;
   #known:
     | { readonly topology: Topology; readonly key: string | undefined; readonly targetPlacement: TargetPlacement }
@@ -102,7 +92,6 @@ export class ReplicaMover {
     this.#deps = deps;
     this.queries = new MemberQueries(deps);
     this.#voterRepair = deps.repairsVoters ? new VoterRepair({ ...deps, queries: this.queries }) : undefined;
-    this.#votesSwitch = new RingVotesSwitch(deps);
     this.#watch = new MemberAvailabilityTracker(deps.spareAfterMs);
     this.#plantedBugs = {
       countsUnfilled: deps.probe.planted('move-counted-unfilled'),
@@ -180,16 +169,8 @@ export class ReplicaMover {
     if (this.#voterRepair?.isDue(presence.down) === true) await this.#voterRepair.propose();
     if (this.#isClosed) return;
     if (this.#deps.ring.topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES) return this.#allowMoves();
-    await this.#switchVotesIfDue(presence.down);
-    if (this.#isClosed) return;
     await this.#step(presence);
     await this.#endChange(presence);
-  }
-
-  async #switchVotesIfDue(down: ReadonlySet<number>): Promise<void> {
-    const { changes, clock, ring } = this.#deps;
-    if (this.#votesSwitch.next(ring.topology, down) === undefined) return;
-    await changes.propose((now) => this.#votesSwitch.next(now, down), clock.monotonicMs() + PROPOSE_MS);
   }
 
   /**

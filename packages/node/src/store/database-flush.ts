@@ -101,7 +101,7 @@ export class DatabaseFlush {
     const { partition } = this.#host;
     if (partition === undefined || keyLocks.barrierIn(partition) !== undefined) return undefined;
     const isLarge = this.#databases.some((db) => engine.valueCount(db) > limits.flushKeys);
-    return isLarge ? recordStore.formatGate.opening() : undefined;
+    return isLarge ? recordStore.pendingFormats.transactions?.attemptIfPossible() : undefined;
   }
 
   #isLocked(db: number): boolean {
@@ -130,7 +130,7 @@ export class DatabaseFlush {
     if (end !== 'large') return end;
     // Flushes that have waited for one another would otherwise all write their marks in the same turn.
     await engine.pause();
-    await recordStore.formatGate.opening();
+    await recordStore.pendingFormats.transactions?.attemptIfPossible();
     if (!flushMarkWriter.isAllowed) return (await this.#deleteKeys(db, isLast, false)) === true;
     const work = (): void => flushMarkWriter.write(slotGroupsOfPart(db, 0, 0), this.#host.partition);
     return this.#barrier.end === undefined && this.#host.write(db, work, isLast);

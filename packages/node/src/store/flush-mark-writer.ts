@@ -26,7 +26,9 @@ export class FlushMarkWriter {
   /** False until all members know marks, and on a ring with more partitions than slot groups. */
   get isAllowed(): boolean {
     const { backgroundWriter, recordStore } = this.#deps;
-    return recordStore.formatGate.isOpen && backgroundWriter.scope.partitions.bits <= SLOT_GROUP_BITS;
+    return (
+      recordStore.pendingFormats.transactions === undefined && backgroundWriter.scope.partitions.bits <= SLOT_GROUP_BITS
+    );
   }
 
   /**

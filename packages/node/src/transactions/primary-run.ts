@@ -19,7 +19,6 @@ import { ByteRange } from '@torc/base/byte-range';
 import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { databaseOfSlot, type Refused, type SlotId } from '@torc/cluster/transactions/messages';
 import { type SendToSlot, Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
-import type { DataFormatUpgrade } from '../membership/data-format-upgrade.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Partitions } from '../replication/partitions.ts';
@@ -28,6 +27,7 @@ import type { ResultKind, WithdrawalScope } from '../routing/command-codec.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { TransactionExecutor } from '../routing/transaction-handler.ts';
 import { keyNameOf } from '../store/slot-locks.ts';
+import type { PendingFormat } from '../store/pending-formats.ts';
 import { sleep } from '../time/sleep.ts';
 import { AcquiredRecords, type AcquiredRecordsDeps } from './acquired-records.ts';
 import type { AdmissionQueue, AdmissionTicket } from './admission-queue.ts';
@@ -66,7 +66,6 @@ export interface PrimaryRunDeps {
   readonly open: Map<string, Transaction>;
   readonly admission: AdmissionQueue;
   readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown' | 'knownFeatures'>;
-  readonly upgrade: Pick<DataFormatUpgrade, 'attempt' | 'isDone' | 'obstacle'>;
   partitions(): Partitions;
   pauseOf(db: number): Promise<undefined> | undefined;
   uniqueId(): string;
@@ -119,8 +118,8 @@ export class PrimaryRun {
   }
 
   async run(): Promise<void> {
-    const { counts, node, open, upgrade } = this.#deps;
-    if (!upgrade.isDone) await this.#awaitUpgrade();
+    const { counts, node, open } = this.#deps;
+    if (this.#pendingFormat !== undefined) await this.#awaitUpgrade();
     while (!this.#hasEnded) {
       if (this.#ticket.state !== 'admitted') {
         const turn = this.#enterAdmission();
@@ -242,11 +241,14 @@ export class PrimaryRun {
     this.#deps.admission.stall(this.#ticket, (key) => key.startsWith(admissionKey(slot, '')));
   }
 
+  get #pendingFormat(): PendingFormat | undefined {
+    return this.#deps.node.recordStore.pendingFormats.transactions;
+  }
+
   async #awaitUpgrade(): Promise<void> {
-    const { node, upgrade } = this.#deps;
-    while (!this.#hasEnded && !upgrade.isDone) {
-      await upgrade.attempt();
-      if (!upgrade.isDone) await sleep(node.ports.clock, CHECK_INTERVAL_MS);
+    while (!this.#hasEnded && this.#pendingFormat !== undefined) {
+      await this.#pendingFormat.attempt();
+      if (this.#pendingFormat !== undefined) await sleep(this.#deps.node.ports.clock, CHECK_INTERVAL_MS);
     }
   }
 
@@ -266,9 +268,9 @@ export class PrimaryRun {
   }
 
   #timeout(): Refused {
-    const { upgrade } = this.#deps;
-    if (upgrade.isDone) return TIMED_OUT;
-    return refused('unavailable', `this ring does not allow commands across slots yet, because ${upgrade.obstacle}`);
+    const pending = this.#pendingFormat;
+    if (pending === undefined) return TIMED_OUT;
+    return refused('unavailable', `this ring does not allow commands across slots yet, because ${pending.obstacle}`);
   }
 
   #reserve(transaction: Transaction, bytes: number): void {

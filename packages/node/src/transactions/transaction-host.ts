@@ -34,7 +34,7 @@ import { StoredRecords } from './stored-records.ts';
 export interface TransactionHostDeps
   extends TransactionHandlerDeps,
     Pick<StepHandlerDeps, 'load'>,
-    Pick<PrimaryRunDeps, 'peers' | 'upgrade'> {
+    Pick<PrimaryRunDeps, 'peers'> {
   readonly node: NodeParts;
   readonly bootId: number;
   partitions(): Partitions;

@@ -28,6 +28,7 @@ import {
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
 import { holdReplyUntilReadValueCommits } from '@torc/commands/key-access';
+import { requireCollections } from '@torc/node/store/pending-formats';
 import {
   type BackupEntry,
   PAGED_COLLECTION_ENTRY_KIND,
@@ -90,7 +91,7 @@ export class RestoredEntryWriter {
     const { keyspace, node } = this.#call;
     const { db, key, number: token } = owner;
     if (this.#paged !== undefined) throw new CodecError('a collection has no head');
-    node.collectionGate.require();
+    requireCollections(node.pendingFormats);
     const placeholder = keyspace.newCollection(db, key, 0, key.length, ANY_SHAPE);
     const { store } = placeholder.head;
     let identity: CollectionIdAndHashSeed | undefined;

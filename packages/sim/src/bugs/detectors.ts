@@ -55,7 +55,7 @@ import {
   runRestartOnOutdatedDiskScenario,
   runOnlineShardingWorkload,
 } from '../workloads/online-sharding.ts';
-import { runRollingUpgradeWorkload, runTransactionUpgradeWorkload } from '../workloads/rolling-upgrade.ts';
+import { runRollingUpgradeWorkload } from '../workloads/rolling-upgrade.ts';
 import {
   runLaggingFollowerHintScenario,
   runRolledBackWriteScenario,
@@ -491,7 +491,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'move-two-steps-at-once': leavingMember,
   'move-drops-all-surplus': changingReplicas,
   'member-removed-acknowledges': leavingMember,
-  'collections-ignore-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runRollingUpgradeWorkload },
+  'format-ignores-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runRollingUpgradeWorkload },
   'hint-carries-head': hintedCollections,
   'string-keeps-collection-type': hintedCollections,
   'tree-of-keys-only': returningFollower,
@@ -566,11 +566,6 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'flush-count-not-saved': flushCrashRun,
   'flush-marks-not-loaded': flushCrashRun,
   'flush-ends-early': flushCrashRun,
-  'transactions-ignore-absent-member': {
-    name: 'upgrade run: one slot only',
-    cost: 1,
-    run: runTransactionUpgradeWorkload,
-  },
   'routed-requests-unlimited': overloading({ ...WRITE_OVERLOAD, cutMs: 2500 }),
   'aborted-acquires-pile-up': overloading({ ...HOT_KEY_OVERLOAD, connections: 900 }),
   'abandoned-command-starts': {

@@ -4,6 +4,7 @@
  */
 import { FEATURE_COLLECTIONS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { PROTOCOL, protocolFeature } from '@torc/base/protocol';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { sendPipeline } from './list-client.ts';
 import { createSmallRingFixture } from './small-ring.ts';
@@ -37,6 +38,7 @@ async function runUpgrade(
   planted: readonly PlantedBug[],
   { feature, command, errors }: Upgrade,
 ): Promise<readonly string[]> {
+  const oldRelease = [protocolFeature(PROTOCOL), 'roles', FEATURE_TRANSACTIONS, feature];
   const predatesCollections = feature === FEATURE_COLLECTIONS;
   // The unsharded database gives the ring a format that allows moves, so that only the member's release is unknown.
   const layout = predatesCollections ? {} : { buckets: ['default', 'other'], unsharded: [1] };
@@ -58,12 +60,12 @@ async function runUpgrade(
   await world.pass(4000);
   await expect('while an old member is away', 'SET string a', /^OK$/);
   await expect('while an old member is away', command, errors.away);
-  await restartLast([feature]);
+  await restartLast(oldRelease);
   await expect('beside an old member', command, errors.old);
   await expect('beside an old member', 'EXISTS new', /^0$/);
   await restartLast([]);
   await expect('after the upgrade', command, /^1$/);
-  await restartLast([feature]);
+  await restartLast(oldRelease);
   await expect('after a downgrade', 'DEL new', /^1$/);
   await expect('after a downgrade', command, /^1$/);
   if (first.running.peers.isConnected(last.actor)) violations.push('a downgraded member was accepted');

@@ -12,8 +12,8 @@ import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import type { EngineKey } from '@torc/storage/key';
 import type { Bucket } from '../../bucket.ts';
 import type { HybridTimestampSource } from '../../time/hybrid-timestamp-source.ts';
+import { type PendingFormats, requireCollections } from '../pending-formats.ts';
 import type { KeyReadResultView } from '../views.ts';
-import type { CollectionFeatureGate } from './collection-feature-gate.ts';
 import { CollectionStore, type PageReader } from './collection-store.ts';
 import type { StoredPages } from './stored-pages.ts';
 
@@ -32,15 +32,15 @@ export class StoredCollections implements PageReader {
   readonly releases: PageMemoryReleaseCounter;
   readonly #deps: StoredCollectionsDeps;
   readonly #pages: StoredPages;
-  readonly #gate: CollectionFeatureGate;
+  readonly #pendingFormats: PendingFormats;
   readonly #actor: number;
 
-  constructor(deps: StoredCollectionsDeps, pages: StoredPages, gate: CollectionFeatureGate, actor: number) {
+  constructor(deps: StoredCollectionsDeps, pages: StoredPages, pendingFormats: PendingFormats, actor: number) {
     this.treeSizes = deps.treeSizes;
     this.releases = pages.releases;
     this.#deps = deps;
     this.#pages = pages;
-    this.#gate = gate;
+    this.#pendingFormats = pendingFormats;
     this.#actor = actor;
   }
 
@@ -63,7 +63,7 @@ export class StoredCollections implements PageReader {
 
   /** Throws a `Refusal` if the database cannot hold collections. */
   requireAllowed(db: number): void {
-    this.#gate.require();
+    requireCollections(this.#pendingFormats);
     if (this.#deps.buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings')) {
       throw new Refusal('unsupported', 'this database keeps siblings, so it holds only strings: select another one');
     }

@@ -1,0 +1,65 @@
+/**
+ * The formats that a ring may use only after its voters have agreed on them (`docs/internals/formats/README.md`).
+ *
+ * 1. No member writes a format until its topology has it. Readers must not depend on that: a follower can receive a
+ *    record before the topology that allows it.
+ * 2. A format is proposed only if every member is known to support it. A member that has not been seen delays even a
+ *    format of the oldest supported protocol: it may run a release that is no peer, but still serves or is returned to.
+ * 3. A format is never removed. From then on, nodes below its protocol number are refused.
+ */
+import { MIN_PROTOCOL } from '@torc/base/protocol';
+import type { GossipedMemberStatus } from './gossip/messages.ts';
+import { pendingShardingLayoutSwitchOf } from './layout/change-state.ts';
+import { needsReplicaVotes, usesReplicaVotes, withReplicaVotes } from './quorum/replica-votes-label.ts';
+import { allowsTransactions, withTransactions } from './transactions/topology-format.ts';
+import { MIN_FORMAT_FOR_REPLICA_MOVES, type Topology } from './topology/topology.ts';
+
+export interface FormatUpgrade {
+  /** The protocol number that every member needs. */
+  readonly minProtocol: number;
+  /** Whether gossip shows that a member supports the format, for a member that this node has not seen itself. */
+  readonly isSupportedBy?: (status: GossipedMemberStatus) => boolean;
+  readonly isIn: (topology: Topology) => boolean;
+  /** The caller sets the epoch of the result. */
+  readonly addTo: (topology: Topology) => Topology;
+  /**
+   * With `first-use`, a command that would write the format proposes it, so other rings can still be downgraded. With a
+   * condition, the leading voter proposes it as soon as that holds. `down` has the members that are down.
+   */
+  readonly when: 'first-use' | ((topology: Topology, down: ReadonlySet<number>) => boolean);
+}
+
+export type FormatName = 'collections' | 'transactions' | 'ring-votes';
+
+export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
+  collections: {
+    minProtocol: 5,
+    isIn: (topology) => topology.allowsCollections === true,
+    addTo: (topology) => ({ ...topology, allowsCollections: true }),
+    when: () => true,
+  },
+  // Intents and commit records, and also paged strings and flush marks.
+  transactions: {
+    minProtocol: 5,
+    isSupportedBy: allowsTransactions,
+    isIn: allowsTransactions,
+    addTo: withTransactions,
+    when: 'first-use',
+  },
+  'ring-votes': {
+    minProtocol: 5,
+    isIn: usesReplicaVotes,
+    addTo: withReplicaVotes,
+    // Any edit would make a pending switch of a database's layout fail.
+    when: (topology, down) =>
+      topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES &&
+      pendingShardingLayoutSwitchOf(topology) === undefined &&
+      needsReplicaVotes(topology, down),
+  },
+};
+
+/** The lowest protocol number that a member of a ring with this topology may have. */
+export function minProtocolOf(topology: Topology): number {
+  const used = Object.values(FORMAT_UPGRADES).filter(({ isIn }) => isIn(topology));
+  return Math.max(MIN_PROTOCOL, ...used.map(({ minProtocol }) => minProtocol));
+}
