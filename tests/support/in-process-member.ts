@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { MemberAddress } from '@torc/base/address';
+import { memberOf } from '@torc/node/member';
 import { RingApi } from '@torc/node/ring-api';
 import { enrolDataDirectory } from '@torc/node/membership/enrol';
 import { initialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
@@ -21,7 +22,7 @@ import type { RespServerOptions } from '@torc/server/resp/resp-server-options';
 import { toRespServerOptions, type ServeOptions } from '@torc/server/server';
 import { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { interceptLeaders, type InterceptedLeaders } from './intercepted-leaders.ts';
-import { joinRing } from '@torc/node/member';
+import { joinRing } from '@torc/node/control-compose';
 import { until } from '@torc/testkit/until';
 
 /** State shared by the nodes of one test cluster: the in-memory network, the addresses and the member list. */
@@ -79,13 +80,19 @@ export class InProcessMember implements AsyncDisposable {
     const membership = membershipFromPeerList(members, name, true, { ...layouts, ...(partitions && { partitions }) });
     const { identity, topology } = await enrolDataDirectory(disk, membership);
     const { actor, boot } = identity;
-    const { member } = await composeNode(setting.ports, setting.listener, setting.options, {
-      actor,
-      topology,
-      boot,
-      joinRing,
-      transport: (own) => network.open({ clock, address: name, identity: own }),
-    });
+    const member = memberOf(
+      await composeNode(
+        setting.ports,
+        setting.listener,
+        setting.options,
+        joinRing({
+          actor,
+          topology,
+          boot,
+          transport: (own) => network.open({ clock, address: name, identity: own }),
+        }),
+      ),
+    );
     assert(member !== undefined);
     const leaders = interceptLeaders(member.router, actor);
     const ringHost = {

@@ -2,7 +2,7 @@
  * Composes a node from ports (its I/O interfaces). The server, the tests and the simulator all use this function.
  *
  * A standalone node is the only replica of every partition, so a durable batch is committed. Passing a
- * `JoinRingOptions` makes the node a ring member, which replicates its data. A standalone node can also become a member
+ * `RingEntry` makes the node a ring member, which replicates its data. A standalone node can also become a member
  * while it serves clients.
  */
 import type { NodeIdentity, CommitLogBatchListener, NodeParts } from './node-parts.ts';
@@ -12,7 +12,6 @@ import { DiskError, Refusal } from '@torc/base/errors';
 import { DEFAULT_TREE_SIZE_LIMITS, type TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
 import type { TombstonePurgeRule } from '@torc/storage/compaction/purge-rule';
-import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import { Engine } from '@torc/storage/engine';
 import type { EnginePorts } from '@torc/storage/engine-parts';
 import type { StateVariableUpdates } from '@torc/storage/engine-state';
@@ -38,7 +37,6 @@ import { DefaultLevels } from './levels/default-levels.ts';
 import { EXPIRY_EVENT_FLAGS } from './pubsub/keyspace-events.ts';
 import { BackgroundWriter } from './store/background-writer.ts';
 import { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-writer.ts';
-import { resetReplicationState } from './replication/replica-store/reset-state.ts';
 import { FlushMarkWriter } from './store/flush-mark-writer.ts';
 import { KeyLocks } from './store/key-locks.ts';
 import { RunSizeMeter } from './memory/run-size-meter.ts';
@@ -48,15 +46,13 @@ import { TorcNode } from './node.ts';
 import { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import { Broker } from './pubsub/broker.ts';
 import { ExpiryClock, persistExpiryClock } from './time/expiry-clock.ts';
-import { sleep } from './time/sleep.ts';
 import { RecordStore, type RecordStoreDeps } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
 import { HybridTimestampSource, type TimestampUpperBoundStore } from './time/hybrid-timestamp-source.ts';
 import { CommandScheduler } from './scheduling/command-scheduler.ts';
 import { TurnBudget } from './scheduling/turn-budget.ts';
 import { KeyChanges } from './tracking/key-changes.ts';
-import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
-import type { RingMember, JoinRingOptions } from './member.ts';
+import type { Membership, PrepareMember, RingEntry } from './ring-entry.ts';
 
 export type NodePorts = EnginePorts;
 
@@ -71,18 +67,15 @@ export async function composeNode(
   ports: NodePorts,
   listener: CommitLogBatchListener,
   options: NodeOptions = DEFAULT_NODE_OPTIONS,
-  membership?: JoinRingOptions,
+  entry?: RingEntry,
 ): Promise<TorcNode> {
-  const { actor = FIRST_ACTOR, boot = 1 } = membership ?? {};
-  const { disk, random } = ports;
-  const openFiles = ({ topology }: JoinRingOptions, salvage: boolean): Promise<ClusterFiles> =>
-    openClusterFiles(disk, topology, { actor, salvage, isCheckpoint: isCheckpoint(ports) });
-  const files = membership && (await openFiles(membership, options.engine.salvage));
-  const role = { actor, isStandalone: membership === undefined, boot };
-  let member: RingMember | undefined;
+  const { actor = FIRST_ACTOR, boot = 1 } = entry ?? {};
+  const prepareFirst = entry && (await entry.open(ports, options.engine.salvage));
+  const role = { actor, isStandalone: entry === undefined, boot };
+  let member: Membership | undefined;
   const events = throughReplication(listener, role, () => member?.leaders);
   // A ring's buckets are fixed when the ring is created.
-  const buckets = membership?.topology.buckets ?? options.buckets;
+  const buckets = entry?.topology.buckets ?? options.buckets;
   const parts = await composeNodeParts(ports, events, { ...options, buckets }, role);
   // Keep the whole log until the member has read its persisted replication state, which determines how much of the log
   // is needed. A standalone node has no such state.
@@ -90,40 +83,33 @@ export async function composeNode(
   // Replaying the log can overfill the memtable, if the previous run had a larger memtable limit. Flush it now, or the
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
-  await markUsageUnknownIfIncomplete(parts, membership?.topology);
+  await markUsageUnknownIfIncomplete(parts, entry?.topology);
   const { maxmemory: flags } = options;
-  if (flags !== undefined && membership?.withholdsFlags === true) recordBudgetFlags(flags, parts.engine);
+  if (flags !== undefined && entry?.withholdsFlags === true) recordBudgetFlags(flags, parts.engine);
   else if (flags !== undefined) await parts.evictor.settings.applyFlags(flags, parts.engine);
-  const prepare = async (joining: JoinRingOptions, opened?: ClusterFiles): Promise<() => RingMember> => {
-    assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
-    const own = opened ?? (await openFiles(joining, false));
-    if (own.restored !== undefined) {
-      resetReplicationState(parts.engine);
-      own.restored.remove();
-    }
-    parts.stamps.enterRing();
-    // After a restart, the hybrid logical clock starts ahead of the wall clock. A member waits here until the wall
-    // clock has caught up. A running standalone node that is being converted to a member has not restarted, so it does
-    // not wait.
-    const delayMs = role.isStandalone ? 0 : parts.stamps.startDelayMs;
-    if (delayMs > 0) await sleep(ports.clock, delayMs);
-    const start = { boot: node.identity.boot, bootId: random.fork('life').uint32() };
-    await own.ownBoots.add(start);
+  const prepare = async <Member extends Membership>(prepareMember: PrepareMember<Member>): Promise<() => Member> => {
+    const join = await prepareMember({ node, parts, listener, isStandalone: role.isStandalone });
     return () => {
       // If the node has been running standalone, sync and acknowledge its pending writes before it joins the ring.
       // Those writes were not replicated, and on a ring a local sync alone would not commit them.
       const wasStandalone = role.isStandalone;
       if (wasStandalone) parts.engine.commitOrThrow();
       role.isStandalone = false;
-      member = joining.joinRing({ node, parts, files: own, start, listener, random, disk }, joining);
+      const joined = join();
+      member = joined;
       // A node that was standalone is the only member of its new ring, so no peer has to confirm its disk. Start
       // trusting the disk now, so that it can resume serving its clients at once.
-      if (wasStandalone) member.recoveryStatus.update();
-      return member;
+      if (wasStandalone) joined.recoveryStatus.update();
+      return joined;
     };
   };
-  const node: TorcNode = new TorcNode(parts, () => member, prepare);
-  if (membership !== undefined) (await prepare(membership, files))();
+  const node: TorcNode = new TorcNode(
+    parts,
+    () => member,
+    async (later) => prepare(await later.open(ports, false)),
+  );
+  assert(node.identity.actor === actor || entry === undefined, 'this disk belongs to another member');
+  if (prepareFirst !== undefined) (await prepare(prepareFirst))();
   for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor]) part.begin();
   return node;
 }
@@ -139,7 +125,7 @@ export async function composeNode(
 function throughReplication(
   listener: CommitLogBatchListener,
   role: Role,
-  leaders: () => RingMember['leaders'] | undefined,
+  leaders: () => Membership['leaders'] | undefined,
 ): CommitLogBatchListener {
   return {
     stopped: (error) => listener.stopped(error),
@@ -162,6 +148,7 @@ interface Role {
 }
 
 /** Opens a node's local storage, without replication. Checks that only inspect a disk call this directly. */
+// oxlint-disable-next-line max-lines-per-function -- lists the parts in the order of their construction
 export async function composeNodeParts(
   ports: NodePorts,
   listener: CommitLogBatchListener,
@@ -206,29 +193,53 @@ export async function composeNodeParts(
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore, scheduler });
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks, ports.probe);
   const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
-  const base = { ports, clock, engine, pacer, recordStore, expirer, backgroundWriter, broker, stamps, keyLocks };
-  const [sweep, collector] = [new ExpirySweep(base), new PageGarbageCollector({ ...base, buckets })];
-  const parts = { ...base, sweep, collector, turnBudget, scheduler, workMemory, advice, levels };
-  const evictor = new Evictor({ ...parts, buckets, actor, random: ports.random.fork('eviction') }, settings);
+  const sweep = new ExpirySweep({ ports, clock, engine, pacer, backgroundWriter });
+  const collector = new PageGarbageCollector({
+    ports,
+    clock,
+    engine,
+    pacer,
+    recordStore,
+    expirer,
+    backgroundWriter,
+    keyLocks,
+    buckets,
+  });
+  const random = ports.random.fork('eviction');
+  const evictor = new Evictor(
+    { ports, random, actor, buckets, advice, clock, engine, pacer, recordStore, expirer, backgroundWriter, collector },
+    settings,
+  );
   // The first write. A full disk rejects it through `events`, so every part that `events` uses must exist by now.
   recordStart(engine, { actor, boot });
-  return {
-    ...withFlushParts({ ...parts, ...blockingParts(parts, actor), keyChanges, evictor }, role),
-    keyspace: new Keyspace(recordStore),
-    uses: new MultiSlotUsageRecord(ports, buckets),
-    identity: { actor, boot },
-    limits,
-    buckets,
-  };
+  const waiters = new Waiters({ clock: ports.clock, engine, recordStore });
+  const waits = new ClientWaits({ clock: ports.clock, probe: ports.probe, actor, waiters });
+  const flushCollector = new FlushedRecordCollector({ ports, engine, pacer, backgroundWriter });
+  connectFlushMarks({ ports, engine, recordStore, stamps, flushCollector }, role);
+  const flushMarkWriter = new FlushMarkWriter({
+    ports,
+    engine,
+    recordStore,
+    stamps,
+    backgroundWriter,
+    evictor,
+    keyChanges,
+    keyLocks,
+    waiters,
+  });
+  const [keyspace, uses] = [new Keyspace(recordStore), new MultiSlotUsageRecord(ports, buckets)];
+  const store = { engine, recordStore, keyspace, keyLocks, stamps, clock, expirer, backgroundWriter, flushMarkWriter };
+  const background = { pacer, sweep, collector, flushCollector, evictor };
+  const serving = { turnBudget, scheduler, workMemory, waiters, waits, broker, keyChanges, levels, uses };
+  return { ...store, ...background, ...serving, ports, identity: { actor, boot }, limits, buckets, advice };
 }
 
-type FlushParts = Pick<NodeParts, 'flushCollector' | 'flushMarkWriter'>;
-type PartsBeforeFlush = Omit<NodeParts, keyof FlushParts | 'keyspace' | 'uses' | 'identity' | 'limits' | 'buckets'>;
-
-function withFlushParts(parts: PartsBeforeFlush, role: Role): PartsBeforeFlush & FlushParts {
-  const { engine, ports, recordStore, stamps } = parts;
+function connectFlushMarks(
+  parts: Pick<NodeParts, 'ports' | 'engine' | 'recordStore' | 'stamps' | 'flushCollector'>,
+  role: Role,
+): void {
+  const { engine, ports, recordStore, stamps, flushCollector } = parts;
   const { flushMarks } = engine;
-  const flushCollector = new FlushedRecordCollector(parts);
   flushMarks.onMark = () => {
     if (!ports.probe.planted('stamps-stay-below-flush')) stamps.exceed(flushMarks.highestStamp);
     flushCollector.wake();
@@ -239,7 +250,6 @@ function withFlushParts(parts: PartsBeforeFlush, role: Role): PartsBeforeFlush &
   engine.beforeBatch(() => {
     if (role.isStandalone) flushMarks.saveKeyCounts();
   });
-  return { ...parts, flushCollector, flushMarkWriter: new FlushMarkWriter(parts) };
 }
 
 function newWorkMemory({ clock, probe }: NodePorts, options: NodeOptions, writeIntervalMs: () => number): WorkMemory {
@@ -275,14 +285,6 @@ function checkBuckets({ buckets }: NodeOptions): void {
       `bucket ${name}: number must be 0 to 16383`,
     );
   }
-}
-
-function blockingParts(
-  { ports: { clock, probe }, engine, recordStore }: Pick<NodeParts, 'ports' | 'engine' | 'recordStore'>,
-  actor: number,
-): Pick<NodeParts, 'waiters' | 'waits'> {
-  const waiters = new Waiters({ clock, engine, recordStore });
-  return { waiters, waits: new ClientWaits({ clock, probe, actor, waiters }) };
 }
 
 function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZE_LIMITS }: NodeOptions): TreeSizeLimits {

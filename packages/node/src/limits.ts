@@ -3,6 +3,7 @@
  * `docs/reference/limits.md`. Only `valueBytes` is a setting; tests lower the others to reach them with little data.
  */
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 
 export interface NodeLimits {
@@ -65,3 +66,10 @@ export const DEFAULT_LIMITS: NodeLimits = {
   // The limit of one argument, so that RESTORE accepts every payload.
   dumpBytes: 17 * MIB,
 };
+
+/** A command across slots must fit each slot's changes into one record and message. The margin is for the header. */
+export const MAX_SLOT_BYTES: number = PEER_LIMITS.recordBytes - 1024;
+
+/** Limits the changes in all slots, and separately the records that a transaction acquires. */
+export const MAX_TRANSACTION_BYTES: number = 64 * MIB;
+export const MAX_TRANSACTION_KEYS = 65_536;

@@ -1,6 +1,6 @@
 /** The server's interface to the ring: scans, members and key locations. Commands with keys use `RouterApi` instead. */
 import type { Clock } from '@torc/base/ports/clock';
-import { levelText, LevelError, parseLevel, type Level } from '@torc/base/consistency-level';
+import type { Level } from '@torc/base/consistency-level';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember, PlacedReplica, Topology } from '@torc/cluster/topology/topology';
 import type { ScalableRing } from './autoscale/scalable-ring.ts';
@@ -21,7 +21,6 @@ import { type MoveStatus, moveStatus } from './status/move-status.ts';
 import { QuiesceApi } from './balancing/quiesce-api.ts';
 import { canServeCommands, isInSyncWithMembers, routesToPreferredLeaders } from './status/readiness.ts';
 import type { RequestCounts } from './routing/request-counts.ts';
-import { firstCursorAtRingPosition } from './scan/cursor.ts';
 import type { ScannedKeys, ScanPageRequest } from './scan/ring-scan.ts';
 import type { RecoveryState } from './store/recovery-status.ts';
 import type { ReplicaComparisonStats } from './anti-entropy/anti-entropy.ts';
@@ -41,7 +40,6 @@ import { ScalableRingAdapter } from './autoscale/scalable-ring-adapter.ts';
 import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from './routing/slot-ranges.ts';
 import { TopologyApi } from './membership/topology-api.ts';
 
-export { firstCursorAtRingPosition, levelText, LevelError, parseLevel };
 export type { LocalKeyFilter, Level, RejectedOutcome, SlotRange, Topology };
 
 /**
@@ -101,6 +99,11 @@ export class RingApi {
     this.databases = new DatabaseApi(member, this.growth, clock);
     this.scaled = new ScalableRingAdapter(member, this.growth, this.databases);
     this.replicaCounter = new WaitCommandReplicaCounter(member, clock);
+  }
+
+  /** Returns an interface to the same member, whose requests have another timeout. */
+  withDeadline(deadlineMs: number): RingApi {
+    return new RingApi(this.#member, this.#clock, { deadlineMs });
   }
 
   /** Returns one page of a database's keys (`docs/internals/scan.md`). */

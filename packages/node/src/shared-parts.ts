@@ -1,4 +1,4 @@
-/** The dependencies that many components of a ring member have in common. `member.ts` supplies them. */
+/** The dependencies that many components of a ring member have in common. `ring-compose.ts` supplies them. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { logSegmentNumbers } from '@torc/storage/commit-log/names';
-import { joinRing } from '../src/member.ts';
+import { joinRing } from '../src/control-compose.ts';
 import { NodeWorld, TEST_NODE_OPTIONS } from './support/node-world.ts';
 
 test('old commit log segments are still deleted after prepareRing() if replication is never started', async () => {
@@ -16,7 +16,7 @@ test('old commit log segments are still deleted after prepareRing() if replicati
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
   });
   await world.scheduler.settle(
-    node.prepareRing({ actor: 1, topology, joinRing, transport: () => assert.fail('not begun') }),
+    node.prepareRing(joinRing({ actor: 1, topology, transport: () => assert.fail('not begun') })),
   );
   for (let round = 0; round < 3; round += 1) {
     world.write('key', 'value');

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '@torc/base/ports/clock';
 import type { ScriptingState } from '@torc/commands/scripting/scripts';
+import { memberOf } from '@torc/node/member';
 import { RingApi } from '@torc/node/ring-api';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
@@ -29,7 +30,7 @@ export interface EmbeddedServerOptions {
 
 /** Returns a server that does not listen yet. */
 export function embeddedServer(node: TorcNode, clock: Clock, options: EmbeddedServerOptions): RespServer {
-  const { member } = node;
+  const member = memberOf(node);
   const placeOf: ServerRingAccess['placeOf'] = (name) => {
     const respPort = options.portOf?.(name);
     return respPort === undefined ? undefined : { host: HOST, respPort, peerPort: 0 };

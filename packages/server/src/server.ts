@@ -9,7 +9,8 @@ import { Libraries } from '@torc/commands/scripting/libraries';
 import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
 import type { RingApi } from '@torc/node/ring-api';
 import { composeNode } from '@torc/node/compose';
-import type { JoinRingOptions } from '@torc/node/member';
+import { joinRing } from '@torc/node/control-compose';
+import { type JoinRingOptions, memberOf, type RingMember } from '@torc/node/member';
 import { type ReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
@@ -214,16 +215,16 @@ export class TorcServer {
       const { users } = access;
       const start = peers && enrolled && new MemberStart({ runtime, peers, enrolled, users, options });
       const documents = { users: users.document, functions: libraries.document };
-      const node = await openNode(runtime, options, enrolled, { ...documents, diskListener: start });
+      const { node, member } = await openNode(runtime, options, enrolled, { ...documents, diskListener: start });
       acquired.push(node);
-      const ring = node.member && peers && new RingMemberServices(node.member, peers, runtime, options, users);
+      const ring = member && peers && new RingMemberServices(member, peers, runtime, options, users);
       const onRing = ring && { ringHost: ring.host };
       const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
       applyRuntimeConfig(resp.info, options);
       access.onAuthenticated = (address) => resp.admission.ports.authenticated(address);
       runtime.server = resp;
-      node.member?.begin(resp.runner);
-      await catchUpOnSettings(node, users, libraries);
+      member?.begin(resp.runner);
+      await catchUpOnSettings(member, users, libraries);
       start?.begin(node);
       await resp.listen();
       acquired.push(resp);
@@ -282,7 +283,7 @@ export class TorcServer {
     services?.begin(info.tlsPort);
     if (services !== undefined) services.host.ring.reports.source = createHealthReportHandler(info);
     const canAutoscale = this.#options.autoscale !== undefined;
-    node.member?.heat.begin({
+    memberOf(node)?.heat.begin({
       meter: info.stats.sampler.meter,
       loop: new EventLoopUtilization(ports.clock),
       canAutoscale,
@@ -328,7 +329,7 @@ export class TorcServer {
       await writeMembers(runtime.ports.disk, peering);
       isDecided = true;
       const begin = await resp.node.prepareRing(
-        applyServeOptionsToMembership(await peers.enrol(runtime.ports), options, documents),
+        joinRing(applyServeOptionsToMembership(await peers.enrol(runtime.ports), options, documents)),
       );
       // Wait for any running FLUSHALL to finish before the node becomes a ring member. That command started in
       // standalone mode, so its writes would bypass replication.
@@ -379,18 +380,19 @@ async function openNode(
   options: ServeOptions,
   enrolled: JoinRingOptions | undefined,
   parts: Pick<JoinRingOptions, 'users' | 'functions' | 'diskListener'>,
-): Promise<TorcNode> {
+): Promise<{ node: TorcNode; member: RingMember | undefined }> {
   requireAchievableLevels(options, enrolled && replicationFactorOf(enrolled.topology));
-  const membership = enrolled && applyServeOptionsToMembership(enrolled, options, parts);
+  const entry = enrolled && joinRing(applyServeOptionsToMembership(enrolled, options, parts));
   // A server always passes its eviction flags, because removing them restores the defaults.
-  const node = await composeNode(runtime.ports, runtime.listener, { maxmemory: {}, ...runtime.options }, membership);
+  const node = await composeNode(runtime.ports, runtime.listener, { maxmemory: {}, ...runtime.options }, entry);
   runtime.report(node.engine.recovery);
-  if (node.member?.isRestored === true) runtime.log.emit('restored', {});
-  return node;
+  const member = memberOf(node);
+  if (member?.isRestored === true) runtime.log.emit('restored', {});
+  return { node, member };
 }
 
 /** Fetches the users, libraries and levels that changed while this member was away, before it admits clients. */
-async function catchUpOnSettings({ member }: TorcNode, users: Users, libraries: Libraries): Promise<void> {
+async function catchUpOnSettings(member: RingMember | undefined, users: Users, libraries: Libraries): Promise<void> {
   await Promise.all([users.join(member?.users), libraries.join(member?.functions), member?.levels.catchUp()]);
 }
 

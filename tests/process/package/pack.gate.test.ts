@@ -47,7 +47,8 @@ describe('the tarball', { timeout: 900_000 }, () => {
       for (const [, imported = ''] of read(name).matchAll(/(?:from|^import) "\.\/(.+)";$/gm)) chunks.add(imported);
     }
     const code = [...chunks].map(read).join('');
-    const loaded = ['TorcNode', 'ReplicationHost', 'RespServer'].filter((name) => code.includes(` ${name} = class`));
+    const classes = ['TorcNode', 'Peers', 'ReplicationHost', 'Router', 'ReplicaMover', 'RingApi', 'RespServer'];
+    const loaded = classes.filter((name) => code.includes(` ${name} = class`));
     assert.deepEqual(loaded, ['TorcNode']);
   });
 

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
+import { memberOf } from '@torc/node/member';
 import { InProcessRing } from '../../support/in-process-ring.ts';
 
 test('if one node leads all slots, CLUSTER SLOTS lists other masters only if leaders were colocated', async (t) => {
@@ -13,7 +14,7 @@ test('if one node leads all slots, CLUSTER SLOTS lists other masters only if lea
   const { actor } = server.node.identity;
   const client = new Redis({ host: '127.0.0.1', port });
   t.after(() => client.disconnect());
-  t.mock.method(server.node.member?.peers ?? assert.fail(), 'isDown', () => false);
+  t.mock.method(memberOf(server.node)?.peers ?? assert.fail(), 'isDown', () => false);
   const masters = async (): Promise<unknown> => new Set((await client.cluster('SLOTS')).map((range) => range[2]?.[1]));
   leaders.leaderOf = () => actor;
   assert.deepEqual(await masters(), new Set([port]));

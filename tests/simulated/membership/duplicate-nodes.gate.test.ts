@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
-import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
+import { joinRing } from '@torc/node/control-compose';
+import { memberOf, type JoinRingOptions, type RingMember } from '@torc/node/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import type { SimRing } from '@torc/testkit/sim-ring';
 import { SimClock } from '@torc/sim/clock';
@@ -26,13 +27,12 @@ async function startTwin(cluster: SimRing, host: string, image: DiskImage): Prom
   const membership: JoinRingOptions = {
     actor: original.actor,
     topology: cluster.node('a1').ring.topology,
-    joinRing,
     transport: (identity) => world.network.open({ host, address: host, clock, identity }),
   };
   const errors: Error[] = [];
   const listener = { durable(): void {}, refused(): void {}, stopped: (error: Error) => void errors.push(error) };
   const ports = createEnginePorts({ clock, disk, random, probe });
-  const { member } = await world.settle(composeNode(ports, listener, DEFAULT_NODE_OPTIONS, membership));
+  const member = memberOf(await world.settle(composeNode(ports, listener, DEFAULT_NODE_OPTIONS, joinRing(membership))));
   return { member: member ?? assert.fail('it has a membership'), errors };
 }
 

@@ -6,7 +6,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RingApi } from '@torc/node/ring-api';
 import { composeNode, type NodePorts } from '@torc/node/compose';
-import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
+import { joinRing } from '@torc/node/control-compose';
+import { memberOf, type JoinRingOptions, type RingMember } from '@torc/node/member';
 import { enrolDataDirectory } from '@torc/node/membership/enrol';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
@@ -64,7 +65,7 @@ class World {
     };
     const membership = readIdentity(this.#disk) && (await this.scheduler.settle(this.#enrol()));
     const node = await this.scheduler.settle(
-      composeNode(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }, membership),
+      composeNode(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }, membership && joinRing(membership)),
     );
     this.#server = new RespServer(node, this.#clock, {
       host: '',
@@ -79,13 +80,14 @@ class World {
       random: () => 0.5,
       shutdown: () => {},
     });
-    if (node.member !== undefined) this.#enter(this.#server, node.member);
+    const member = memberOf(node);
+    if (member !== undefined) this.#enter(this.#server, member);
     this.#count(this.#server);
   }
 
   async becomeRing(): Promise<void> {
     const server = this.#server as RespServer;
-    const begin = await server.node.prepareRing(await this.#enrol());
+    const begin = await server.node.prepareRing(joinRing(await this.#enrol()));
     this.#enter(server, begin());
   }
 
@@ -113,7 +115,6 @@ class World {
     return {
       ...identity,
       topology,
-      joinRing,
       transport: (own) => this.#network.open({ host: 'n1', clock, identity: own }),
     };
   }

@@ -1,6 +1,7 @@
 /** A standalone node or a ring of three, with the production RESP server, on simulated time, disks and sockets. */
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
+import { memberOf } from '@torc/node/member';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
@@ -72,7 +73,7 @@ export class SimulatedTorc implements TestServer {
   }
 
   get committedTransactions(): number {
-    return this.#nodes.reduce((sum, { node }) => sum + (node.member?.transactions.counts.committed ?? 0), 0);
+    return this.#nodes.reduce((sum, { node }) => sum + (memberOf(node)?.transactions.counts.committed ?? 0), 0);
   }
 
   connect(entryNode: number = this.#entryNode): TestConnection {

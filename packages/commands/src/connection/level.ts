@@ -1,5 +1,5 @@
 /** TORC.LEVEL, READONLY, READWRITE and ASKING: the consistency levels and the routing of a connection. */
-import { levelText } from '@torc/node/ring-api';
+import { levelText } from '@torc/base/consistency-level';
 import { COMMAND_REQUIRES_RING_ERROR } from '../errors.ts';
 import { parseLevelsChange, readLevelIn, writeLevelIn } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';

@@ -2,11 +2,9 @@
  * Runs commands for an application that embeds a node. Arguments and replies are JavaScript values, and there is no
  * connection.
  */
-import { assert } from '@torc/base/assert';
 import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
 import { isUnsharded, type RoutedRequest } from '@torc/node/request';
-import { RingApi } from '@torc/node/ring-api';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
 import { argsFromValues, type CommandArgValues } from '../args.ts';
@@ -208,15 +206,14 @@ export class EmbeddedCommands {
     const { call, caller, command } = asked;
     const place = placeOf(asked);
     this.#reusableCall = undefined;
-    const { clock, node } = this.#server;
-    assert(node.member !== undefined, 'a node of a ring is a member');
+    const { clock } = this.#server;
     const pause = ringHost.leaders.pauseOf(call.db);
     if (pause !== undefined) {
       await pause;
       caller.check();
     }
     const leftMs = caller.leftMs - Math.min(DEADLINE_MARGIN_MS, caller.leftMs / 2);
-    const ring = new RingApi(node.member, clock, { deadlineMs: leftMs });
+    const ring = ringHost.ring.withDeadline(leftMs);
     call.origin.deadlineMs = clock.monotonicMs() + leftMs;
     caller.mayHaveTakenEffect = true;
     withdrawIfInterrupted(call, caller);

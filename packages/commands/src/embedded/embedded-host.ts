@@ -1,7 +1,8 @@
 /** The services that commands need in an application that embeds a node. */
-import { RingApi } from '@torc/node/ring-api';
+import { memberOf } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
+import type { RingApi } from '@torc/node/ring-api';
 import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
 import { commandCatalogOf } from '../acl/command-catalog-of.ts';
 import type { CommandStatsObserver, ServicesForCommands } from '../call.ts';
@@ -18,15 +19,23 @@ export interface EmbeddedHost extends ServicesForCommands {
   readonly batches: BatchDurabilityWaiters;
 }
 
-/** On a ring member, this also starts to run the commands that other nodes forward. */
-export function startEmbeddedHost(node: TorcNode, { clock, random }: NodePorts, workers: ScriptWorkers): EmbeddedHost {
-  const { member } = node;
+/**
+ * On a ring member, this also starts to run the commands that other nodes forward. The caller then supplies `ring`, so
+ * that a standalone node does not load its code.
+ */
+export function startEmbeddedHost(
+  node: TorcNode,
+  { clock, random }: NodePorts,
+  workers: ScriptWorkers,
+  ring?: RingApi,
+): EmbeddedHost {
+  const member = memberOf(node);
   const ignore = (): void => {};
   const table = new CommandTable(DATA_COMMANDS);
   const host: EmbeddedHost = {
     node,
     clock,
-    ringHost: member && { ring: new RingApi(member, clock), leaders: member.router },
+    ringHost: member && ring && { ring, leaders: member.router },
     table,
     batches: new BatchDurabilityWaiters(),
     scripts: new ScriptingState({ clock, keyLocks: node.keyLocks, catalog: () => commandCatalogOf(table), workers }),

@@ -1,6 +1,7 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { ringPositionOf } from '@torc/base/position';
-import { firstCursorAtRingPosition, type Level, type RejectedOutcome, type RingApi } from '@torc/node/ring-api';
+import type { Level, RejectedOutcome, RingApi } from '@torc/node/ring-api';
+import { firstCursorAtRingPosition } from '@torc/node/scan/cursor';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';

@@ -5,7 +5,7 @@
  */
 import { strongestLevel } from '@torc/base/consistency-level';
 import type { LevelsChange } from '@torc/node/levels/default-levels';
-import { type Level, LevelError, parseLevel } from '@torc/node/ring-api';
+import { type Level, LevelError, parseLevel } from '@torc/base/consistency-level';
 import { optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';

@@ -3,7 +3,7 @@
  * entries of the record (`multi-slot-usage-record.ts`). A database that has exceeded one of `MAX_PEAKS` in the last
  * `PEAK_DAYS` is not sharded automatically.
  */
-import { MAX_SLOT_BYTES, MAX_TRANSACTION_KEYS } from '../transactions/limits.ts';
+import { MAX_SLOT_BYTES, MAX_TRANSACTION_KEYS } from '../limits.ts';
 import { BusiestKey, MINUTE_MS } from '../contention/busiest-key.ts';
 import { HOT_KEY_COMMANDS_PER_SECOND, MAX_KEY_UTILIZATION } from '../contention/hot-key-capacity.ts';
 import type { KeyBytes } from '../contention/key-prefix.ts';

@@ -2,7 +2,7 @@
 import type { ShardingLayoutChangeRequest } from '@torc/cluster/layout/change-state';
 import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
 import type { Topology } from '@torc/cluster/topology/topology';
-import type { RingMember } from '../member.ts';
+import { memberOf, type RingMember } from '../member.ts';
 import type { TorcNode } from '../node.ts';
 import { obstacleToSharding } from '../databases/multi-slot-usage-record.ts';
 import { multiSlotUsageWarnings } from '../databases/multi-slot-usage-warnings.ts';
@@ -16,7 +16,7 @@ export interface ShardingSafetyAssessment {
 
 /** On a ring, this first collects the records of the other members, which can take two seconds. */
 export async function assessShardingSafety(node: TorcNode, db: number): Promise<ShardingSafetyAssessment> {
-  const isCurrent = (await node.member?.uses.exchangeWithAll()) ?? true;
+  const isCurrent = (await memberOf(node)?.uses.exchangeWithAll()) ?? true;
   const use = node.uses.of(db);
   const warnings = multiSlotUsageWarnings(new Map([[db, use]]), node.wallMs());
   if (!isCurrent) warnings.push(`too few members have reported how database ${db} is used: try again when they are up`);

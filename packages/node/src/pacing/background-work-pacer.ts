@@ -13,7 +13,6 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
-import type { RingLoad } from './ring-load.ts';
 import {
   INITIAL_PACING_STATE,
   MAX_EVENT_LOOP_LAG_MS,
@@ -23,6 +22,13 @@ import {
   BACKGROUND_WORK_SHARE_BOUNDS,
   type BackgroundWorkKind,
 } from './shares.ts';
+
+/** The load of clients on the whole ring, as its members report it. */
+export interface RingLoad {
+  readonly hasClients: boolean;
+  /** The lowest allowance (`shares.ts`) of the members that run or forward commands. */
+  readonly lowestAllowance: number;
+}
 
 export const BACKGROUND_SLICE_MS = 1;
 export const LATENCY_WINDOW_MS = 250;

@@ -1,17 +1,12 @@
 /** Summarizes the members' gossip about their clients, for background work that affects the whole ring. */
 import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
+import type { RingLoad } from './background-work-pacer.ts';
 
 /**
  * Below this total rate a ring counts as idle, because its pacers would mostly measure the commits of the background
  * work itself. A forwarded command counts twice.
  */
 const IDLE_COMMANDS_PER_SECOND = 100;
-
-export interface RingLoad {
-  readonly hasClients: boolean;
-  /** The lowest allowance (`shares.ts`) of the members that run or forward commands. */
-  readonly lowestAllowance: number;
-}
 
 /** `statuses` has `undefined` for a member that is down. */
 export function ringLoadOf(statuses: readonly (GossipedMemberStatus | undefined)[]): RingLoad {

@@ -9,8 +9,8 @@ import type { Clock } from '@torc/base/ports/clock';
 import { partitionOfHashRange } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { RoutedRequestWithCallback, type RequestOutcome } from '../request.ts';
-import type { RingMember } from '../member.ts';
 import { reachableReplicas } from '../peers/reachable.ts';
+import type { RingParts } from '../ring-parts.ts';
 import { sleep } from '../time/sleep.ts';
 
 /** Timeout for one query. Cancellation is checked between queries. */
@@ -29,10 +29,10 @@ export interface ReplicaWaitOptions {
 }
 
 export class WaitCommandReplicaCounter {
-  readonly #member: RingMember;
+  readonly #member: Pick<RingParts, 'ring' | 'peers' | 'router'>;
   readonly #clock: Clock;
 
-  constructor(member: RingMember, clock: Clock) {
+  constructor(member: Pick<RingParts, 'ring' | 'peers' | 'router'>, clock: Clock) {
     this.#member = member;
     this.#clock = clock;
   }

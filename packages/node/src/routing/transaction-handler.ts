@@ -48,10 +48,10 @@ export interface TransactionExecutor {
 
 export interface TransactionHandlerDeps {
   readonly executor: TransactionExecutor;
-  run(request: RoutedRequest): void;
+  readonly run: (request: RoutedRequest) => void;
   /** See `PartitionRoutingTable.to`. */
-  destinationOf(partition: number): number | undefined;
+  readonly destinationOf: (partition: number) => number | undefined;
   /** See `RouterApi.pauseOf`. */
-  pauseOf(db: number): Promise<undefined> | undefined;
-  runner(): CommandRunner;
+  readonly pauseOf: (db: number) => Promise<undefined> | undefined;
+  readonly runner: () => CommandRunner;
 }

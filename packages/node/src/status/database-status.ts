@@ -11,7 +11,7 @@ import type { DatabaseMultiSlotUsage } from '../databases/multi-slot-usage-recor
 import { storedDatabaseSizes, tableBytesOfDatabase } from '../databases/stored-databases.ts';
 import type { BudgetStatus } from '../eviction/budget.ts';
 import type { Levels } from '../levels/default-levels.ts';
-import type { RingMember } from '../member.ts';
+import { memberOf, type RingMember } from '../member.ts';
 import type { TorcNode } from '../node.ts';
 
 export { SHARDING_LAYOUTS, type ShardingLayout } from '@torc/cluster/topology/database-layout';
@@ -108,7 +108,9 @@ export function shardingLayoutStatus({ databases, heat, node, ring: { topology }
 }
 
 /** The recorded uses of the unsharded databases, as far as this node knows them. */
-export function unshardedDatabaseUsage({ buckets, member, uses }: TorcNode): Map<number, DatabaseMultiSlotUsage> {
+export function unshardedDatabaseUsage(node: TorcNode): Map<number, DatabaseMultiSlotUsage> {
+  const { buckets, uses } = node;
+  const member = memberOf(node);
   const databases = member === undefined ? buckets.map(({ db }) => db) : unshardedDatabases(member.ring.topology);
   return new Map(databases.map((db) => [db, uses.of(db)]));
 }

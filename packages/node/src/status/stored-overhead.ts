@@ -3,6 +3,7 @@ import { estimateLiveBytes, estimateRangeBytes } from '@torc/storage/compaction/
 import { collectionPageBucketOf } from '@torc/storage/key';
 import { sumTableMeta } from '@torc/storage/version/version';
 import { TOMBSTONE_BYTES } from '../eviction/disk-guard.ts';
+import { memberOf } from '../member.ts';
 import type { TorcNode } from '../node.ts';
 import { keyRangeOfBucket } from '../store/ranges.ts';
 
@@ -13,7 +14,8 @@ export interface StoredOverhead {
   readonly hintBytes: number;
 }
 
-export function storedOverheadOf({ buckets, engine, member }: TorcNode): StoredOverhead {
+export function storedOverheadOf(node: TorcNode): StoredOverhead {
+  const { buckets, engine } = node;
   const { runs } = engine.parts.versionSet.current;
   const tables = runs.flatMap((run) => run.tables);
   const droppedBytes = tables
@@ -30,6 +32,6 @@ export function storedOverheadOf({ buckets, engine, member }: TorcNode): StoredO
       tables,
       ({ tombstones, fileBytes, entries }) => tombstones * Math.min(TOMBSTONE_BYTES, fileBytes / Math.max(entries, 1)),
     ),
-    hintBytes: member?.leaders.hints.held.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0,
+    hintBytes: memberOf(node)?.leaders.hints.held.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0,
   };
 }

@@ -10,7 +10,8 @@ import type { Collection } from '@torc/collections/collection';
 import { childrenOfHead, childrenOfPage } from '@torc/collections/page-references';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import { MAX_UNREQUESTED_BYTES, PAGE_ADDRESS_BYTES } from './grant.ts';
-import { LARGE_BYTES, MAX_SLOT_BYTES } from './limits.ts';
+import { MAX_SLOT_BYTES } from '../limits.ts';
+import { LARGE_BYTES } from './limits.ts';
 import { HEAD, PageTree } from './page-tree.ts';
 
 /** Reading this much costs about as much as a round trip. */

@@ -33,7 +33,8 @@ import type { WriteSetSource } from '../store/write-set-source.ts';
 import { AcquiredPages } from './acquired-pages.ts';
 import { CollectionReadAhead } from './collection-read-ahead.ts';
 import { MAX_UNREQUESTED_BYTES, openAcquiredHead } from './grant.ts';
-import { limitExceeded, MAX_SLOT_BYTES, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_KEYS } from './limits.ts';
+import { MAX_SLOT_BYTES, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_KEYS } from '../limits.ts';
+import { limitExceeded } from './limits.ts';
 import { type ExtraPages, PageFetch, type WantedPages } from './page-fetch.ts';
 
 /** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */

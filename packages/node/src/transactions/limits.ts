@@ -1,16 +1,6 @@
 /** The limits and intervals of commands across slots. They are listed in `docs/internals/transactions.md`. */
 import type { Advice } from '@torc/base/advice';
 import { Refusal } from '@torc/base/errors';
-import { PEER_LIMITS } from '@torc/wire/peer/limits';
-
-const MIB = 1024 * 1024;
-
-/** The changes in one slot, which must fit into one record and one message. The margin is for the record's header. */
-export const MAX_SLOT_BYTES: number = PEER_LIMITS.recordBytes - 1024;
-
-/** Limits the changes in all slots, and separately the records that a transaction acquires. */
-export const MAX_TRANSACTION_BYTES: number = 64 * MIB;
-export const MAX_TRANSACTION_KEYS = 65_536;
 
 /** Each fetch repeats the command. This is reached only in a collection that is too large to be fetched whole. */
 export const MAX_FETCHES_PER_COMMAND = 2048;

@@ -1,5 +1,6 @@
 /** The JSON reply of TORC.BACKUP PLAN: what a backup must read, and what a restore must know about its target. */
 import type { ConflictRule } from '@torc/base/record/visibility';
+import { memberOf, type RingMember } from '@torc/node/member';
 import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@torc/node/status/database-status';
 import type { TorcNode } from '@torc/node/node';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
@@ -67,7 +68,7 @@ export function standaloneBackupPlan(node: TorcNode): BackupPlan {
 
 export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isTls: boolean): Promise<BackupPlan> {
   const { ring } = host;
-  const member = node.member as NonNullable<TorcNode['member']>;
+  const member = memberOf(node) as RingMember;
   const [statuses, reports] = await Promise.all([ring.databases.list(), member.databases.collect()]);
   const addressOf = (actor: number): ClientAddress | undefined => clientAddressOf(host, actor, isTls);
   const answers = [...reports].flatMap(([actor, report]) => (typeof report === 'string' ? [] : [{ ...report, actor }]));
@@ -93,7 +94,7 @@ export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isT
 
 /** Takes a joint snapshot. Rejects with a `JointSnapshotError`. */
 export async function jointSnapshotPlan(
-  { transactions }: NonNullable<TorcNode['member']>,
+  { transactions }: RingMember,
   host: ServerRingAccess,
   isTls: boolean,
 ): Promise<JointSnapshotPlan> {

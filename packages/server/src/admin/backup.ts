@@ -15,6 +15,7 @@ import { CommandAborted } from '@torc/commands/errors';
 import { renderError } from '@torc/commands/render';
 import type { RingAccess } from '@torc/commands/ring-access';
 import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
+import { memberOf } from '@torc/node/member';
 import type { HeldSnapshots } from '@torc/node/backup/held-snapshots';
 import { JointSnapshotError } from '@torc/node/transactions/joint-snapshot';
 import { mayHaveRunTransactions } from '@torc/node/backup/transaction-traces';
@@ -63,7 +64,7 @@ export const torcBackupCommand: ServerContainerCommand = {
       syntax: '[TLS]',
       run: ({ reply }) => reply.error(`ERR ${NO_JOINT_SNAPSHOTS}`),
       async onRing(call, _, host) {
-        const { member } = call.node;
+        const member = memberOf(call.node);
         // The client may have learned of the ring's format from a member that knows a newer topology.
         if (member?.leaders.partitions.allowsTransactions !== true)
           return renderError(`${TRY_AGAIN_ERROR_CODE} ${NO_JOINT_SNAPSHOTS}`);
@@ -105,7 +106,8 @@ export const torcBackupCommand: ServerContainerCommand = {
       // snapshot then has every committed write, and none that a later leader could roll back.
       ...atLeader('strict', (call, host, place) => call.server.backups.legacy.open(call.session, host, place)),
       run(call): void {
-        const { engine, member } = call.node;
+        const { engine } = call.node;
+        const member = memberOf(call.node);
         if (member !== undefined && mayHaveRunTransactions(engine, member.leaders.partitions, call.origin.partition))
           return call.reply.error(NEEDS_JOINT_SNAPSHOT_ERROR);
         const share = backupPartitionOf(call.node, call.origin.partition);
@@ -212,7 +214,7 @@ function atSnapshot(): Partial<ServerSubcommand> {
 }
 
 function heldSnapshotsOf({ node }: Call): HeldSnapshots | undefined {
-  return node.member?.transactions.heldSnapshots;
+  return memberOf(node)?.transactions.heldSnapshots;
 }
 
 function wantsTls(call: Call): boolean {
@@ -232,7 +234,7 @@ function placeKeys(call: Call): EngineKey[] {
 
 /** From the client's machine, the address of a member may lead to a node of another ring. */
 function requireCluster(call: Call, arg: number): void {
-  if (arg >= call.args.count || call.text(arg, MAX_CLUSTER_ID_CHARS) === call.node.member?.ring.topology.clusterId)
+  if (arg >= call.args.count || call.text(arg, MAX_CLUSTER_ID_CHARS) === memberOf(call.node)?.ring.topology.clusterId)
     return;
   throw new CommandAborted('ERR this node is not a member of that ring');
 }
@@ -255,7 +257,7 @@ function restore(call: ServerCommandCall): void {
       if (!node.buckets.some(({ db }) => db === bucket)) throw new CodecError(`there is no database ${bucket}`);
       if (
         node.member !== undefined &&
-        node.member.leaders.partitions.openAt(bucket, position) !== call.origin.partition
+        memberOf(node)?.leaders.partitions.openAt(bucket, position) !== call.origin.partition
       ) {
         throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the keys are not in one partition`);
       }

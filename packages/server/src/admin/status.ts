@@ -4,6 +4,7 @@ import type { Level } from '@torc/base/consistency-level';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
+import { memberOf } from '@torc/node/member';
 import type { TorcNode } from '@torc/node/node';
 import { totalBytesOf } from '../directory/disk-space.ts';
 import type { NodeStatus } from '../status.ts';
@@ -84,12 +85,13 @@ export function nodeStatusOf(
   return { ...status, flags: sharedFlagsOf(node, info), places, ring, ...(changes.length > 0 && { changes }) };
 }
 
-function sharedFlagsOf({ levels, limits, member }: TorcNode, info: ServerInfo): Record<string, string> {
+function sharedFlagsOf(node: TorcNode, info: ServerInfo): Record<string, string> {
+  const { levels, limits } = node;
   const nameOf = (level: Level): string => (typeof level === 'number' && COUNT_NAMES[level - 1]) || String(level);
   return {
     'read-level': nameOf(levels.ofNode.read),
     'write-level': nameOf(levels.ofNode.write),
-    'without-majority': member?.router.withoutMajority ?? 'serve',
+    'without-majority': memberOf(node)?.router.withoutMajority ?? 'serve',
     'sync-every': info.sync === 'always' ? '0' : 'above 0',
     'max-value-bytes': String(limits.valueBytes),
   };

@@ -1,5 +1,6 @@
 /** The units in which a backup is copied. A *backup partition* is a *share* in JSON and in `@torc/node`. */
 import { type BackupShare, backupShareOf } from '@torc/node/backup/backup-share';
+import { memberOf } from '@torc/node/member';
 import type { TorcNode } from '@torc/node/node';
 import { HASH_RING_POSITION_COUNT } from './digest-list.ts';
 
@@ -8,7 +9,8 @@ export { backupShareName as backupPartitionName } from '@torc/node/backup/backup
 export type BackupPartition = BackupShare;
 
 /** `partition` is ignored on a standalone node. For an unused partition, the result has no databases. */
-export function backupPartitionOf({ buckets, member }: TorcNode, partition: number): BackupPartition {
+export function backupPartitionOf(node: TorcNode, partition: number): BackupPartition {
+  const member = memberOf(node);
   if (member !== undefined) return backupShareOf(member.leaders.partitions, partition);
-  return { databases: buckets.map(({ db }) => db), first: 0, last: HASH_RING_POSITION_COUNT - 1 };
+  return { databases: node.buckets.map(({ db }) => db), first: 0, last: HASH_RING_POSITION_COUNT - 1 };
 }

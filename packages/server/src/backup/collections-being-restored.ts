@@ -9,6 +9,7 @@
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import { CommandAborted } from '@torc/commands/errors';
+import { memberOf } from '@torc/node/member';
 import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/node/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
 import { TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
@@ -65,7 +66,7 @@ export class CollectionsBeingRestored {
   }
 
   #termOf(db: number, { position }: CollectionIdAndHashSeed): object | undefined {
-    const leaders = this.#node.member?.leaders;
+    const leaders = memberOf(this.#node)?.leaders;
     const partition = leaders?.partitions.at(db, position);
     return partition === undefined ? undefined : leaders?.leadership?.termOf(partition);
   }

@@ -15,6 +15,7 @@ import { encodeErrorReply, replyFromLeaderResult } from '@torc/commands/routing/
 import { sendRequestsToLeaders } from '@torc/commands/routing/send';
 import { encodeForwardedCommand } from '@torc/commands/routing/wire-format';
 import type { Session } from '@torc/commands/session';
+import { memberOf, type RingMember } from '@torc/node/member';
 import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/node/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
 import type { RequestOutcome } from '@torc/node/request';
@@ -44,7 +45,7 @@ export class LegacyBackups {
 
   /** Returns the encoded reply to OPEN, or `undefined` if the partition's leader should answer it. */
   open(session: Session, host: RingAccess, place: EngineKey): Promise<Uint8Array> | undefined {
-    const { member } = this.#node;
+    const member = memberOf(this.#node);
     const needsJointSnapshot = member?.leaders.partitions.allowsTransactions === true;
     let backup = this.#backups.get(session);
     if (backup === undefined) return needsJointSnapshot ? Promise.resolve(INTERRUPTED) : undefined;
@@ -64,7 +65,7 @@ export class LegacyBackups {
 
 interface JointBackupDeps {
   readonly clock: Clock;
-  readonly member: NonNullable<TorcNode['member']>;
+  readonly member: RingMember;
   readonly host: RingAccess;
   readonly session: Session;
 }

@@ -5,6 +5,7 @@
 import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { CommandAborted } from '@torc/commands/errors';
+import { memberOf } from '@torc/node/member';
 import { BACKUP_IDLE_TIMEOUT_MS, type PinnedShare } from '@torc/node/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -45,7 +46,7 @@ export class OpenSnapshots {
   }
 
   get count(): number {
-    return this.#open.size + (this.#node.member?.transactions.heldSnapshots.count ?? 0);
+    return this.#open.size + (memberOf(this.#node)?.transactions.heldSnapshots.count ?? 0);
   }
 
   has(id: string): boolean {
@@ -63,7 +64,7 @@ export class OpenSnapshots {
   /** Like `open`, for the share of a joint snapshot that contains a position of a database. */
   openJoint(id: string, jointId: string, db: number, position: number): BackupPartition {
     this.#makeRoom();
-    const pinned = this.#node.member?.transactions.heldSnapshots.pin(jointId, db, position);
+    const pinned = memberOf(this.#node)?.transactions.heldSnapshots.pin(jointId, db, position);
     if (pinned === undefined) throw new CommandAborted(SNAPSHOT_GONE_ERROR);
     this.#add(id, pinned);
     return pinned.share;

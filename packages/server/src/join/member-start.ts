@@ -6,7 +6,7 @@
  * 2. A node in `--peers` cannot tell from its flags whether it is creating the ring. It withholds its settings until a
  *    peer has confirmed that the member has never run before.
  */
-import type { JoinRingOptions, RingMember } from '@torc/node/member';
+import { memberOf, type JoinRingOptions, type RingMember } from '@torc/node/member';
 import type { DiskHistoryListener } from '@torc/node/membership/stale-disk-check';
 import type { TorcNode } from '@torc/node/node';
 import { sleep } from '@torc/node/time/sleep';
@@ -43,8 +43,9 @@ export class MemberStart implements DiskHistoryListener {
     if (enrolled.withholdsFlags === true)
       void runInBackground(runtime.ports.clock, this.#logDifferences(node, joinSettingsOf(options)));
     this.#checkReplicas();
-    if (node.member !== undefined && options.zone !== undefined)
-      void runInBackground(runtime.ports.clock, this.#adoptZone(node.member, options.zone));
+    const member = memberOf(node);
+    if (member !== undefined && options.zone !== undefined)
+      void runInBackground(runtime.ports.clock, this.#adoptZone(member, options.zone));
   }
 
   async onFirstAccepted(node: TorcNode): Promise<void> {
@@ -54,7 +55,7 @@ export class MemberStart implements DiskHistoryListener {
     await node.evictor.settings.applyInitialFlags(runtime.options.maxmemory ?? {});
     await users.shareConfigured();
     // Each exchange also sends this node's document.
-    await Promise.all([node.evictor.readSettings(), node.member?.users?.spread()]);
+    await Promise.all([node.evictor.readSettings(), memberOf(node)?.users?.spread()]);
   }
 
   /** Only a ring of one acknowledges writes to its replicas before a peer has checked its disk. */
@@ -64,7 +65,8 @@ export class MemberStart implements DiskHistoryListener {
   }
 
   /** `onFirstAccepted` can be called for several peers at the same time. */
-  #regroupOnce({ member }: TorcNode): void {
+  #regroupOnce(node: TorcNode): void {
+    const member = memberOf(node);
     const { runtime, options } = this.#deps;
     if (member === undefined || this.#hasBegunRegrouping) return;
     // If the members must first record their zones, `adoptZone` regroups the ring afterwards.
@@ -102,7 +104,8 @@ export class MemberStart implements DiskHistoryListener {
   }
 }
 
-async function readRingSettings({ evictor, member }: TorcNode): Promise<boolean> {
+async function readRingSettings(node: TorcNode): Promise<boolean> {
+  const member = memberOf(node);
   if (member?.recoveryStatus.state !== 'sound') return false;
-  return (await evictor.readSettings()) && (await member.users?.readMajority()) === true;
+  return (await node.evictor.readSettings()) && (await member.users?.readMajority()) === true;
 }

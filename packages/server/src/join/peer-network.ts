@@ -13,7 +13,7 @@ import {
   storeFirstTopology,
 } from '@torc/node/membership/enrol';
 import type { RingApi, Topology } from '@torc/node/ring-api';
-import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
+import type { JoinRingOptions, RingMember } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
@@ -171,7 +171,6 @@ export class PeerNetwork {
       ...identity,
       topology,
       withholdsFlags,
-      joinRing,
       transport: (own) => tcpTransport({ ...parts, identity: own }),
     };
   }

@@ -1,5 +1,6 @@
 /** Compares the settings of a joining node with those of the ring, for the plan of `torc add` and for the logs. */
 import { DEFAULT_USER } from '@torc/commands/acl/user';
+import { memberOf } from '@torc/node/member';
 import type { TorcNode } from '@torc/node/node';
 import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
 import {
@@ -54,7 +55,7 @@ export function joinSettingNotes(name: string, own: JoinSettings | undefined, ri
   if (own === undefined)
     return [`${name} runs an older release, whose eviction flags and users can change those of the ring: compare them`];
   const autoscaler = `${name} has --autoscale: it scales the ring by its own policy whenever no other member does`;
-  const topology = ring.node.member?.ring.topology;
+  const topology = memberOf(ring.node)?.ring.topology;
   return [
     ...settingDifferences(name, own, ring),
     ...(topology === undefined ? [] : replicaDifferences(name, own, replicationFactorOf(topology))),

@@ -5,6 +5,7 @@
 import type { MemberAddress } from '@torc/base/address';
 import { FEATURE_SHARDING_LAYOUT_CHANGES, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
+import { wasMember } from '@torc/node/replication/replica-store/state-records';
 import { planAddingNodesToStandalone } from '@torc/node/moves/first-addition';
 import type {
   MemberChangePlan,
@@ -170,7 +171,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     pins: NewRingChoices = {},
   ): Promise<CheckedAddition | RefusedTopologyChange> {
     const { node, credentials } = this.#deps;
-    if (this.#conversion === undefined && node.wasMember) return COPIED_DIRECTORY;
+    if (this.#conversion === undefined && wasMember(node)) return COPIED_DIRECTORY;
     const own = this.#deps.asMember();
     if ('refused' in own) return own;
     const replicas = pins.replicas ?? this.#deps.replicas ?? DEFAULT_REPLICAS;

@@ -1,5 +1,6 @@
 /** Builds the `ServerInfo` through which commands see the server: its settings, statistics, services and clients. */
 import type { BufferMemoryStats } from '@torc/commands/admin/admin-server';
+import { memberOf } from '@torc/node/member';
 import type { WorkMemory } from '@torc/node/memory/work-memory';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Command } from '@torc/commands/command';
@@ -244,7 +245,7 @@ function diskOf(
   const diskSpace = new DiskSpaceMeter(node, clock, files);
   if (files !== undefined) {
     engine.fullDiskMessage = () => {
-      const member = node.member?.ring.self?.id;
+      const member = memberOf(node)?.ring.self?.id;
       const where = member === undefined ? '' : `on ${member}, `;
       return `${FULL_DISK_MESSAGE}; ${where}${fullDiskAdvice(diskSpace.recent(), false)}`;
     };

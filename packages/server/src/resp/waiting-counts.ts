@@ -1,6 +1,7 @@
 /**
  * Counts a node's waiting commands by reason. The reasons are public, and `docs/internals/waiting.md` explains them.
  */
+import { memberOf } from '@torc/node/member';
 import type { TorcNode } from '@torc/node/node';
 import type { Connection } from './connection.ts';
 import type { ConnectionState } from './connection/connection-state.ts';
@@ -20,7 +21,8 @@ const REASON_BY_STATE = {
 
 /** A paused connection counts as one command, because its further commands have not been read. */
 export function countWaitingCommands(node: TorcNode, connections: Iterable<Connection>): Record<string, number> {
-  const { member, scheduler } = node;
+  const { scheduler } = node;
+  const member = memberOf(node);
   const routed = member && { ...member.router.countWaiting(), admission: member.transactions.countWaiting().admission };
   const counts = { ...scheduler.counts, window: 0, client: 0, commit: 0, ...routed };
   for (const { flow } of connections) {

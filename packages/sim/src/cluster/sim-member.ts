@@ -10,7 +10,8 @@ import { ringPositionOf } from '@torc/base/position';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
 import { composeNode } from '@torc/node/compose';
-import { joinRing, type RingMember, type JoinRingOptions } from '@torc/node/member';
+import { joinRing } from '@torc/node/control-compose';
+import { memberOf, type JoinRingOptions, type RingMember } from '@torc/node/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Reply } from '@torc/wire/resp/reply';
 import { SimClock } from '../clock.ts';
@@ -225,8 +226,8 @@ export class SimMember {
         },
       };
       const engine = { ...options.engine, ...this.engineOptions };
-      const composed = composeNode(ports, events, { ...options, engine }, this.#membership(clock));
-      const { member } = await disk.alive(composed);
+      const composed = composeNode(ports, events, { ...options, engine }, joinRing(this.#membership(clock)));
+      const member = memberOf(await disk.alive(composed));
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
@@ -317,7 +318,6 @@ export class SimMember {
       spareAfterMs,
       partitionsPerMember,
       drainMs: DRAIN_MS,
-      joinRing,
       transport: (identity) => {
         const features = identity.features.filter((feature) => !this.lacks.includes(feature));
         const opened = network.open({ host, clock, identity: { ...identity, features } });

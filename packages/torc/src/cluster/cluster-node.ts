@@ -7,6 +7,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { NODE_JS_CLOCK } from '@torc/client/timers';
+import { memberOf } from '@torc/node/member';
 import type { Bucket } from '@torc/node/bucket';
 import { enrolDataDirectory, type EnrolOptions } from '@torc/node/membership/enrol';
 import { composeNode } from '@torc/node/compose';
@@ -117,14 +118,15 @@ export class ClusterNode {
 
   /** Whether this node is ready to serve and in contact with all of the given nodes. @internal */
   hasMet(others: readonly string[]): boolean {
-    const member = this.#running?.embedded.node.member;
+    const member = this.#running && memberOf(this.#running.embedded.node);
     return member !== undefined && isInSyncWithMembers(member, others);
   }
 
   async #start(): Promise<void> {
     if (this.#running !== undefined) return;
     const { name, network, expected, buckets, takeDisk } = this.#parts;
-    const { joinRing } = await import('@torc/node/member').catch(throwLoadError);
+    const loading = Promise.all([import('@torc/node/control-compose'), import('@torc/node/ring-api')]);
+    const [{ joinRing }, { RingApi }] = await loading.catch(throwLoadError);
     const { disk, release } = await takeDisk();
     const runtime = new InProcessRuntime(disk, { buckets, advice: LIBRARY_ADVICE });
     const { clock } = runtime.ports;
@@ -135,10 +137,11 @@ export class ClusterNode {
         runtime.ports,
         batchListenerFor(() => embedded),
         runtime.options,
-        { ...identity, topology, joinRing, transport: (own) => network.open({ clock, address: name, identity: own }) },
+        joinRing({ ...identity, topology, transport: (own) => network.open({ clock, address: name, identity: own }) }),
       );
-      embedded = new EmbeddedNode(node, runtime.ports);
-      await node.member?.levels.catchUp();
+      const member = memberOf(node);
+      embedded = new EmbeddedNode(node, runtime.ports, member && new RingApi(member, clock));
+      await member?.levels.catchUp();
       this.#running = { embedded, runtime, release };
       this.#state = 'up';
       clock.unref();

@@ -12,6 +12,7 @@ import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { subscribeEmbedded } from '@torc/commands/embedded/embedded-subscriptions';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
+import type { RingApi } from '@torc/node/ring-api';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { EmbeddedServerOptions } from '@torc/server/embedded-server';
 import { errorCodeOf } from '@torc/server/process/error-code';
@@ -43,9 +44,9 @@ export class EmbeddedNode implements CommitLogBatchListener {
   #onIdle: (() => void) | undefined;
   #stopReason: TorcError | undefined;
 
-  constructor(node: TorcNode, ports: NodePorts) {
+  constructor(node: TorcNode, ports: NodePorts, ring?: RingApi) {
     this.node = node;
-    this.#host = startEmbeddedHost(node, ports, this.#workers);
+    this.#host = startEmbeddedHost(node, ports, this.#workers, ring);
     this.#commands = new EmbeddedCommands(this.#host, new JsValueReplyBuffer());
     this.#rawCommands = new EmbeddedCommands(this.#host, new DecodingReplyBuffer());
     this.#tracking = new EmbeddedTracking(node.keyChanges, ports.clock);

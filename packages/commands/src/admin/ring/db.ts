@@ -1,4 +1,5 @@
 /** TORC.DB: the server side of `torc db`. */
+import { memberOf } from '@torc/node/member';
 import { usageWithoutKeys } from '@torc/node/databases/multi-slot-usage-record';
 import { type LevelsChange, requirementsOf, unmetRequirement } from '@torc/node/levels/default-levels';
 import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
@@ -26,7 +27,7 @@ export const torcDb: AdminContainerCommand = {
       summary: 'Returns the databases with their layouts, sizes, leaders and recorded uses, as JSON.',
       run: (call) => databasesReply(call, standaloneDatabases(call.node))(call.reply),
       async onRing(call) {
-        await call.node.member?.uses.readMajority();
+        await memberOf(call.node)?.uses.readMajority();
         return listDatabases(call);
       },
     },
@@ -135,7 +136,8 @@ async function setLevels(
   databases: readonly number[],
   change: LevelsChange,
 ): Promise<RefusedTopologyChange | undefined> {
-  if (node.member !== undefined) return node.member.levels.change(databases, change);
+  const member = memberOf(node);
+  if (member !== undefined) return member.levels.change(databases, change);
   const unmet = unmetRequirement(requirementsOf(change), 1);
   if (unmet !== undefined)
     return { refused: 'invalid', message: `${unmet}, but a standalone node has 1: choose a lower level` };
@@ -144,7 +146,7 @@ async function setLevels(
 }
 
 async function editUses(call: AdminCall, edit: () => Promise<void>): Promise<ReplyRenderer> {
-  const { member } = call.node;
+  const member = memberOf(call.node);
   // The edit must be dated after the entries of members whose clocks are ahead.
   await member?.uses.exchangeWithAll();
   await edit();

@@ -15,6 +15,7 @@ import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
 import { readBucketFromKeyPrefix, EngineKey, FIRST_RESERVED_BUCKET_NUMBER, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
+import type { NodeParts } from '../../node-parts.ts';
 import { keyRangeOfBucket } from '../../store/ranges.ts';
 import { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 import type { PersistentPartitionId } from '../partitions.ts';
@@ -223,11 +224,13 @@ export function decodeReplicationStateLogEntry(
 }
 
 /**
- * Whether the engine holds any replication state. Only ring members write it, so this shows whether the data
- * has ever belonged to one.
+ * Whether the data directory has ever belonged to a ring member, the only writer of replication state. If so, it holds
+ * Raft terms and write ids from that ring, which a new ring would misinterpret.
  */
-export function hasReplicationState(engine: Engine): boolean {
-  return new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine)).load().length > 0;
+export function wasMember({ identity, engine }: Pick<NodeParts, 'identity' | 'engine'>): boolean {
+  return (
+    identity.actor !== 1 || new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine)).load().length > 0
+  );
 }
 
 /** Writes and syncs the open log batch before returning. Returns false if the disk refused it. */
