@@ -14,9 +14,6 @@ export interface InterceptedLeaders extends RouterApi {
 export function interceptLeaders(real: RouterApi, actor: number): InterceptedLeaders {
   const leaders: InterceptedLeaders = {
     interceptor: (_command, _ended, carry) => carry(),
-    get allowsTransactions() {
-      return real.allowsTransactions;
-    },
     isSaturatedFor: (oldest) => real.isSaturatedFor(oldest),
     enableFastPath: () => void Object.assign(leaders, { local: real.local }),
     leads: (partition) => real.leaderOf(partition) === actor,

@@ -311,11 +311,6 @@ export interface CommandRoutingTraits {
    */
   readonly replyIfChanged: (args: CommandArgs) => string | undefined;
   /**
-   * Returns the handshake feature that every member must have for this call, or `undefined` if all releases can run it.
-   * During a rolling upgrade, such a call is rejected until the last member has been upgraded.
-   */
-  readonly needsFeature?: ((args: CommandArgs) => string | undefined) | undefined;
-  /**
    * How to run the command if its keys are in several slots. With `sum`, `list` and `ok`, each leader runs the command
    * on its own keys, and the replies are respectively summed, concatenated or reduced to one OK. With `values`, the
    * values are fetched from their leaders, and the command runs on the node that received it.

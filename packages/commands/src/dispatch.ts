@@ -1,20 +1,13 @@
 /**
- * Looks up the command of a call, and checks its arity, ACL permissions, support by all members, MULTI state and
- * consistency level. Failed checks are answered here, with Redis's error texts and in Redis's order.
+ * Looks up the command of a call, and checks its arity, ACL permissions, MULTI state and consistency level.
+ * Failed checks are answered here, with Redis's error texts and in Redis's order.
  */
 import { permissionErrorOf } from './acl/access-check.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import {
-  EXEC_ABORT,
-  memberNeedsUpgradeError,
-  subscriberModeError,
-  unknownCommand,
-  unknownSubcommand,
-  wrongArity,
-} from './errors.ts';
+import { EXEC_ABORT, subscriberModeError, unknownCommand, unknownSubcommand, wrongArity } from './errors.ts';
 import { consistencyLevelOf } from './routing/levels.ts';
-import { canForwardWholeDatabaseCommand } from './routing/shared-hash-range.ts';
+import { isUnshardedDatabase } from './routing/shared-hash-range.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
 
@@ -32,9 +25,6 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
     const refusal = permissionErrorOf(call, command);
     if (refusal !== undefined) return reject(call, command, refusal);
   }
-  const feature = command.needsFeature?.(args);
-  const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
-  if (outdated !== undefined) return reject(call, command, memberNeedsUpgradeError(command, outdated));
   if (session.isInSubscriberMode && command.runsWhileSubscribed !== true) {
     return reject(call, command, subscriberModeError(command));
   }
@@ -104,7 +94,7 @@ function enqueue(call: Call, command: Command, transaction: Transaction<Command>
 function mayQueue(call: Call, command: Command, db: number): boolean {
   if (command.flags.includes('no_multi')) return false;
   if (command.begin === undefined || command.mayQueue?.(call) === true) return true;
-  return command.coversDatabase === true && canForwardWholeDatabaseCommand(call, db);
+  return command.coversDatabase === true && isUnshardedDatabase(call, db);
 }
 
 /**

@@ -164,11 +164,6 @@ export function subcommandSyntaxError(args: CommandArgs, container: string): str
   return `ERR unknown subcommand or wrong number of arguments for '${printableArg(args, 1)}'. Try ${container} HELP.`;
 }
 
-/** Returns the error reply for a call that `member` could not run, because its release is too old. */
-export function memberNeedsUpgradeError({ name }: { readonly name: string }, member: string): string {
-  return `ERR member ${member} runs an older release that does not support this '${name}' command: finish upgrading the ring first`;
-}
-
 export function subscriberModeError({ name }: { readonly name: string }): string {
   return `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }

@@ -370,8 +370,6 @@ export { isUnsharded } from '@torc/cluster/ring/partition-number';
 
 /** The router's interface for servers. */
 export interface RouterApi {
-  /** Whether requests may have the role `cross-slot`, because no member is known to run an older release. */
-  readonly allowsTransactions: boolean;
   /**
    * Returns the partition that contains a ring position of database `db`, or `undefined` if there is no such database.
    */

@@ -201,12 +201,6 @@ export class RingApi {
     return actor !== this.actor && this.#member.peers.isDown(actor);
   }
 
-  /** Returns the name of a member that is known to run a release without this handshake feature, if there is one. */
-  memberWithout(feature: string): string | undefined {
-    const actor = this.#member.peers.knownFeatures.lacking(feature)[0];
-    return actor === undefined ? undefined : this.nameOf(actor);
-  }
-
   isQuiesced(actor: number): boolean {
     const { topology } = this.#member.ring;
     if (this.#quiesced?.topology !== topology) this.#quiesced = { topology, untilMs: quiescedMembersOf(topology, 0) };

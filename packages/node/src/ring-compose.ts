@@ -1,12 +1,12 @@
 /** Composes the parts with which a node serves as a member of a ring: peers, topology, replication and routing. */
 import {
-  DEFAULT_PEER_PROTOCOL_FEATURES,
   FEATURE_LUA_FUNCTIONS,
   type PeerIdentity,
   FEATURE_DASHBOARD_REPORTS,
   type Transport,
   FEATURE_ACL_USERS,
 } from '@torc/base/ports/transport';
+import { protocolFeatures } from '@torc/base/protocol';
 import { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { MIN_FORMAT_FOR_TRANSACTIONS, type Topology } from '@torc/cluster/topology/topology';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
@@ -301,7 +301,7 @@ function peerIdentity(
   { boot }: NodeBootCountAndBootId,
   { users, functions, hasReports }: RingOptions,
 ): PeerIdentity {
-  const features = [...DEFAULT_PEER_PROTOCOL_FEATURES, actorIdHandshakeFeature(actor)];
+  const features = [...protocolFeatures(), actorIdHandshakeFeature(actor)];
   if (users !== undefined) features.push(FEATURE_ACL_USERS);
   if (functions !== undefined) features.push(FEATURE_LUA_FUNCTIONS);
   if (hasReports === true) features.push(FEATURE_DASHBOARD_REPORTS);

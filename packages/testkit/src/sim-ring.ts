@@ -4,6 +4,7 @@
  * Without options it is the ring that users get: three members, sixteen unsharded databases, and the default limits and
  * timeouts. Only the files that the engine preallocates are smaller, because simulated disks are in memory.
  */
+import { PROTOCOL } from '@torc/base/protocol';
 import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
 import type { Level } from '@torc/base/consistency-level';
@@ -63,8 +64,6 @@ export interface SimRingOptions
   /** Every message takes 1 ms, and disks take no time. */
   readonly hasFixedLatency?: boolean;
   readonly engine?: SimMember['engineOptions'];
-  /** Features that no member announces at first. */
-  readonly lacks?: readonly string[];
   /** Members that `start` leaves stopped. */
   readonly absent?: readonly string[];
   /** The time that `start` allows for the first elections, once the members are connected. */
@@ -120,7 +119,7 @@ export class SimRing {
 
   /** Creates a ring whose members are stopped. */
   constructor(options: SimRingOptions = {}) {
-    const { seed = 1, lacks = [], engine = {} } = options;
+    const { seed = 1, engine = {} } = options;
     const random = new SimRandom(`story ${seed}`);
     this.#options = options;
     this.random = random.fork('story');
@@ -134,7 +133,7 @@ export class SimRing {
       overrides: overridesOf(options),
       reportViolation: (what) => assert.fail(what),
     });
-    for (const member of this.world.members) Object.assign(member, { lacks, engineOptions: { ...engine } });
+    for (const member of this.world.members) member.engineOptions = { ...engine };
   }
 
   static start(options: SimRingOptions = {}): Promise<SimRing> {
@@ -181,9 +180,9 @@ export class SimRing {
     return this.world.network.isolate(ids.map((id) => this.sim(id).host));
   }
 
-  /** `lacks` lists features that the node does not announce, as if it ran an older release. */
-  async startNode(id: string, lacks: readonly string[] = []): Promise<void> {
-    this.sim(id).lacks = lacks;
+  /** With `protocol`, the node announces the number of another release. */
+  async startNode(id: string, protocol: number = PROTOCOL): Promise<void> {
+    this.sim(id).protocol = protocol;
     await this.world.settle(this.sim(id).start());
   }
 

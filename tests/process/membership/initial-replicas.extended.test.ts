@@ -9,13 +9,11 @@ import { TEMPORARY_SUFFIX } from '@torc/storage/commit-log/names';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { installEarlierRelease } from '@torc/testkit/processes/release';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { fetchTorcProcessStatus, planRing, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT = { timeout: 300_000 };
-const RELEASE_0_2 = installEarlierRelease('d78ca06f');
 
 async function replicaCountsOf(node: TorcProcess): Promise<number[] | undefined> {
   return (await fetchTorcProcessStatus(node)).ring?.classes.map(({ copies }) => copies);
@@ -108,16 +106,3 @@ test(
     await ring.run(`${add} --no-wait`);
   },
 );
-
-test('a node stays standalone if the addition would shard database 0, and the joiner is too old for that', {
-  ...LIMIT,
-  skip: RELEASE_0_2.missing,
-}, async () => {
-  await using ring = new TorcRing();
-  const first = await ring.startStandalone('--replicas', '1');
-  const flags = `--standby --node n2 --port ${await freePortRange(1)}`.split(' ');
-  await using old = await TorcProcess.beginRelease(RELEASE_0_2.checkout, ...flags);
-  await old.waitForOutput(/^torc forming/m);
-  assert.match((await ring.run(`torc add 127.0.0.1:${old.port} --yes`, 1)).err, /n2 runs an older release/);
-  assert.equal((await fetchTorcProcessStatus(first)).ring, undefined);
-});

@@ -3,12 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
-import {
-  FEW_PARTITIONS,
-  TorcRing,
-  waitUntilJoined,
-  waitUntilReplicasCaughtUp,
-} from '@torc/testkit/processes/torc-ring';
+import { FEW_PARTITIONS, TorcRing, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { ask, raiseAndLower, ReplicasScenario, TIMEOUT_MS } from './replicas-scenario.ts';
 
@@ -52,13 +47,7 @@ test('a ring of 0.3 goes to 2 replicas, 1 and 3 after its upgrade, and 2 and 1 b
   await waitUntilReplicasCaughtUp(ring.nodes);
   await using scenario = new ReplicasScenario(ring);
   assert.match((await ring.run('torc replicas 2 --yes', 2)).err, /upgrade every member/);
-  for (const node of ring.nodes) {
-    if (node === third) assert.match((await ring.run('torc replicas 2 --yes', 1)).err, /n3 runs an older release/);
-    await node.stop();
-    await node.upgrade();
-    await waitUntilJoined(node);
-    await waitUntilReplicasCaughtUp(ring.nodes);
-  }
+  await ring.upgradeAfterFullStop();
   await ring.run('torc replicas d1=1,d2=1 --yes');
   await scenario.assertNothingLost(2);
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
-import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { run } from '../large-values/round-trips.ts';
 
 const RELEASES = ['d78ca06f', '968d9d48'].map(installEarlierRelease);
@@ -39,9 +39,7 @@ test('a ring that 0.4 created with repeated lists starts with the same flags, al
     attributesOf: () => '/dc=west',
   });
   await run(ring.node(1), ['SET', 'key', 'value']);
-  await ring.node(2).stop();
-  await ring.node(2).upgrade();
-  await waitUntilReplicasCaughtUp(ring.nodes);
+  await ring.upgradeAfterFullStop();
   await ring.node(3).wipe();
   await ring.node(3).upgrade();
   await waitUntilJoined(ring.node(3));

@@ -3,39 +3,31 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
-import type { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { UPGRADE_FLAGS, UpgradeLoads } from './rolling-upgrade.ts';
 
 const release = installEarlierRelease('18f3fe69');
 const SIX_NODES = { nodes: 6, flags: [...UPGRADE_FLAGS, '--partitions', '128'] };
 
-async function upgrade(node: TorcProcess): Promise<void> {
-  assert.equal(await node.stop(), 0, node.output);
-  await node.upgrade();
-  await waitUntilJoined(node);
-}
-
 async function suggestsRebalance(ring: TorcRing): Promise<boolean> {
   return (await ring.place.sh('torc status', ring.node(6).port)).text.includes('torc rebalance');
 }
 
-test('a ring of release 0.4 is upgraded and regrouped under load, even while a member still runs 0.4', {
+test('a ring of release 0.4 is regrouped under load after its upgrade', {
   skip: skipUnlessTorc || release.missing,
   timeout: 900_000,
 }, async () => {
   await using ring = await TorcRing.start({ ...SIX_NODES, checkout: release.checkout });
-  await using loads = new UpgradeLoads(ring.ports, true);
+  await ring.upgradeAfterFullStop();
+  await using loads = new UpgradeLoads(ring.ports);
   await loads.runStage();
-  for (const node of ring.nodes.slice(1)) await upgrade(node);
   await until('the status suggests a rebalance', 60_000, () => suggestsRebalance(ring));
   assert.deepEqual(await ring.changes(), []);
 
   const { text, err } = await ring.run('torc rebalance --yes --no-wait', 0, ring.node(6));
   assert.match(text + err, /a leader will replicate to 2\.\d members on average instead of [45]\.\d/);
   await until('the rebalance is done', 600_000, async () => (await ring.changes())[0]?.state === 'done');
-  await upgrade(ring.node(1));
   await loads.runStage();
   assert.equal(await suggestsRebalance(ring), false);
 

@@ -1,12 +1,10 @@
-/** A rolling upgrade from the last release. After a release, its predecessor moves to the extended tier. */
+/** A rolling upgrade from the last release. After a release, its predecessor moves to `full-stop.extended.test.ts`. */
 import { FEW_PARTITIONS } from '@torc/testkit/processes/torc-ring';
 import { testRollingUpgrade } from './rolling-upgrade.ts';
 
 testRollingUpgrade({
   name: '0.5',
   commit: '9fa3cdda',
-  hasOnlyStrings: false,
-  hasCommandsAcrossSlots: true,
   // The load then has a database in each layout.
   flags: ['--unsharded', '1-15', ...FEW_PARTITIONS],
 });

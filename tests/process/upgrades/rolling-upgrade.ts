@@ -1,8 +1,7 @@
 /**
- * Upgrades a ring of an earlier release node by node, under the workloads of the fault-injection tests. They cover
- * writes, deletes, counters, contexts, expiry and MULTI, and from 0.2 on also lists, blocking commands and scripts. No
- * acknowledged write may be lost, and the histories of ordered commands must be linearizable. Features that the earlier
- * release lacks work once the last member is upgraded, and all others throughout. TORC_SEED=N repeats the commands.
+ * Upgrades a ring of the previous release node by node, under the workloads of the fault-injection tests. They cover
+ * writes, deletes, counters, contexts, expiry, MULTI, lists, blocking commands and scripts. No acknowledged write may
+ * be lost, and the histories of ordered commands must be linearizable. TORC_SEED=N repeats the commands.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -28,12 +27,9 @@ import { SEED } from '@torc/testkit/seed';
 import { until } from '@torc/testkit/until';
 
 export interface RollingUpgrade {
-  /** The earlier release, such as `0.4`. */
+  /** The previous release, such as `0.5`. */
   readonly name: string;
   readonly commit: string;
-  /** Whether the release lacks collections, pub/sub, scripts and conditional writes. */
-  readonly hasOnlyStrings: boolean;
-  readonly hasCommandsAcrossSlots: boolean;
   /** Flags for the founders. Database 0 must be sharded, because the checks need a leader on each member. */
   readonly flags: readonly string[];
 }
@@ -55,10 +51,10 @@ export class UpgradeLoads implements AsyncDisposable {
   readonly #random = new SimRandom(SEED);
   readonly #plain: NemesisLoad;
   readonly #ordered = new LinearizabilityLoad();
-  readonly #queues: JobQueueLoad | undefined;
+  readonly #queues = new JobQueueLoad();
   readonly #callers: NemesisClient[] = [];
 
-  constructor(ports: readonly number[], hasQueues: boolean) {
+  constructor(ports: readonly number[]) {
     this.#ports = ports;
     const random = this.#random.fork('plain');
     this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs: THINK_MS, reordersHints: false });
@@ -72,9 +68,8 @@ export class UpgradeLoads implements AsyncDisposable {
         THINK_MS,
       );
     }
-    this.#queues = hasQueues ? new JobQueueLoad() : undefined;
     for (let n = 0; n < CLIENTS / 2; n += 1) {
-      this.#queues?.add(this.#caller(n % 2 === 0), this.#random.fork(`jobs ${n}`), THINK_MS);
+      this.#queues.add(this.#caller(n % 2 === 0), this.#random.fork(`jobs ${n}`), THINK_MS);
     }
   }
 
@@ -82,7 +77,7 @@ export class UpgradeLoads implements AsyncDisposable {
     const counts = (): number[] => [
       this.#plain.count('write strict answered'),
       this.#ordered.acknowledgedWrites,
-      ...(this.#queues === undefined ? [] : [this.#queues.totals.pushed + this.#queues.totals.taken]),
+      this.#queues.totals.pushed + this.#queues.totals.taken,
     ];
     const wanted = counts().map((count) => count + WRITES_PER_STAGE);
     const isEnough = (): boolean => counts().every((count, at) => count >= (wanted[at] ?? 0));
@@ -90,7 +85,7 @@ export class UpgradeLoads implements AsyncDisposable {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#plain.finish(), this.#ordered.finish(), this.#queues?.finish()]);
+    await Promise.all([this.#plain.finish(), this.#ordered.finish(), this.#queues.finish()]);
   }
 
   /** Reads every key, and checks all results that the clients have observed. */
@@ -98,7 +93,7 @@ export class UpgradeLoads implements AsyncDisposable {
     const [plain, ordered] = [this.#plain, this.#ordered];
     await checkAllKeys(this.#ports, plain);
     const disorders = await checkLinearizability(ordered.histories, this.#caller(true));
-    const jobs = (await this.#queues?.judge(this.#caller(true))) ?? [];
+    const jobs = await this.#queues.judge(this.#caller(true));
     const wrong = [...plain.violations.filter(isForbiddenAnomaly), ...plain.complaints, ...disorders, ...jobs];
     assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${SEED}`);
     for (const name of ['INCR', 'GETDEL', 'MULTI']) assert.ok((ordered.answered.get(name) ?? 0) >= 50, name);
@@ -169,57 +164,25 @@ async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> 
   });
 }
 
-/**
- * Checks SET IFEQ, alone and in a transaction, through every node to every leader. It must fail and change nothing
- * while a member runs release 0.1, and work afterwards.
- */
-async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): Promise<void> {
-  const tags = Array.from({ length: 12 }, (_, n) => `tag${n}`);
-  await checkAtEveryNode(ring, tags, async (port, tag) => {
-    using client = await RawRespClient.connect(port);
-    const hasNewRelease = !((await client.command('ROLE')) instanceof ErrorReply);
-    await until(`the node on port ${port} answers conditional writes`, TIMEOUT_MS, async () => {
-      const key = `{${tag}}${randomInt(2 ** 32)}`;
-      const lines = [`SETNX ${key} a`, `SET ${key} b IFEQ a`, 'MULTI', `SET ${key} c IFEQ b`, 'EXEC', `GETDEL ${key}`];
-      const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
-      const texts = replies.map((reply) => replyToText(reply));
+/** Release 0.5 rejects most of these commands if a member does not announce their feature. */
+async function assertOtherCommands(ring: TorcRing): Promise<void> {
+  await checkAtEveryNode(ring, ['a', 'b', 'c', 'd'], async (port, tag) => {
+    await until(`the node on port ${port} answers`, TIMEOUT_MS, async () => {
+      using client = await RawRespClient.connect(port);
+      const [key, other] = [`{${tag}}${randomInt(2 ** 32)}`, `{other}${randomInt(2 ** 32)}`];
+      const lines = [
+        `SETNX ${key} a; MULTI; SET ${key} b IFEQ a; EXEC; RENAME ${key} ${other}; GETDEL ${other}`,
+        `ZADD ${key} 1 m; MULTI; ZRANK ${key} m WITHSCORE; EVAL return(7) 1 ${key}; EXEC; DEL ${key}`,
+        'PUBLISH news hello; CLIENT TRACKING ON; SELECT 15; MULTI; DBSIZE; EXEC',
+      ].flatMap((group) => group.split('; '));
+      const texts: string[] = [];
+      for (const line of lines) texts.push(replyToText(await client.command(...line.split(' '))));
       if (texts.some((text) => /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text))) return undefined;
-      const refusal = hasNewRelease ? /^ERR member \w+ runs an older release/ : /^ERR (syntax error|member)/;
-      assert.match(texts[1] ?? '', areAvailable ? /^OK$/ : refusal);
-      assert.equal(texts.at(-1), areAvailable ? 'c' : 'a');
+      const results = texts.filter((text) => text !== 'OK' && text !== 'QUEUED');
+      assert.deepEqual(results, ['1', '[OK]', 'b', '1', '[[0, 1], 7]', '1', '0', '[0]']);
       return true;
     });
   });
-}
-
-/** An upgraded node refuses pub/sub as long as another member runs release 0.1. */
-async function assertPubSub({ port }: TorcProcess, isOffered: boolean): Promise<void> {
-  using client = await RawRespClient.connect(port);
-  await until(`PUBLISH is ${isOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
-    const reply = await client.command('PUBLISH', 'news', 'hello');
-    return isOffered ? reply === 0 : reply instanceof ErrorReply && /older release/.test(reply.message);
-  });
-}
-
-/** An upgraded node refuses scripts as long as another member runs release 0.1. */
-async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promise<void> {
-  using client = await RawRespClient.connect(port);
-  await until(`EVAL is ${areOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
-    const reply = await client.command('EVAL', 'return 7', '1', 'key');
-    return areOffered ? reply === 7 : reply instanceof ErrorReply && /older release/.test(reply.message);
-  });
-}
-
-/** No node creates a collection while a member runs release 0.1. Afterwards, the very first attempt succeeds. */
-async function assertCollections({ ports }: TorcRing, areOffered: boolean): Promise<void> {
-  for (const port of ports) {
-    using client = await RawRespClient.connect(port);
-    const reply = await until('HSET reaches a leader', TIMEOUT_MS, async () => {
-      const text = replyToText(await client.command('HSET', `hash${randomInt(2 ** 32)}`, 'field', 'x'.repeat(5000)));
-      return /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text) ? undefined : text;
-    });
-    assert.match(reply, areOffered ? /^1$/ : /older release|^ERR unknown command/);
-  }
 }
 
 /** Loads a library through each node. All nodes must be able to call these, and those of the earlier stages. */
@@ -242,43 +205,8 @@ async function assertFunctions(ring: TorcRing, loaded: string[]): Promise<void> 
   await checkAtEveryNode(ring, loaded, (port, name) => untilReply(port, name, 'FCALL', name, '1', name));
 }
 
-/**
- * Renames a key across slots through each node. While any member runs a release before 0.4, this fails and
- * changes nothing, and the upgraded nodes name such a member.
- */
-async function assertCommandsAcrossSlots(ring: TorcRing, oldMembers: readonly string[]): Promise<void> {
-  for (const { name, port } of ring.nodes) {
-    using client = await RawRespClient.connect(port);
-    const [renamed = '', ...values] = await until(`${name} answers RENAME across slots`, TIMEOUT_MS, async () => {
-      const id = randomInt(2 ** 32);
-      const [from, to] = [`{from}${id}`, `{to}${id}`];
-      const lines = [`SETNX ${from} v`, `RENAME ${from} ${to}`, `GETDEL ${from}`, `GETDEL ${to}`];
-      const replies = [];
-      for (const line of lines) replies.push(await client.command(...line.split(' ')));
-      const texts = replies.slice(1).map((reply) => (reply === null ? 'nil' : replyToText(reply)));
-      const isDisturbed = (reply: unknown): boolean =>
-        reply instanceof ErrorReply && /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(reply.message);
-      return replies.some(isDisturbed) ? undefined : texts;
-    });
-    if (oldMembers.length === 0) {
-      assert.deepEqual([renamed, ...values], ['OK', 'nil', 'v']);
-      continue;
-    }
-    const advice = oldMembers.includes(name) ? '' : `.* upgrade member (${oldMembers.join('|')}), which runs an older`;
-    assert.match(renamed, new RegExp(`^CROSSSLOT ${advice}`));
-    assert.deepEqual(values, ['v', 'nil']);
-  }
-}
-
-async function assertOtherFeatures(ring: TorcRing, areOffered: boolean, libraries: string[]): Promise<void> {
-  await assertCollections(ring, areOffered);
-  await assertPubSub(ring.node(1), areOffered);
-  await assertScripts(ring.node(1), areOffered);
-  if (areOffered) await assertFunctions(ring, libraries);
-}
-
 export function testRollingUpgrade(upgrade: RollingUpgrade): void {
-  const { name, commit, hasOnlyStrings, hasCommandsAcrossSlots, flags } = upgrade;
+  const { name, commit, flags } = upgrade;
   const release = installEarlierRelease(commit);
 
   test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
@@ -286,9 +214,9 @@ export function testRollingUpgrade(upgrade: RollingUpgrade): void {
     timeout: 900_000,
   }, async () => {
     await using ring = await TorcRing.start({ checkout: release.checkout, flags: [...UPGRADE_FLAGS, ...flags] });
-    await using loads = new UpgradeLoads(ring.ports, !hasOnlyStrings);
+    await using loads = new UpgradeLoads(ring.ports);
     const libraries: string[] = [];
-    await Promise.all([loads.runStage(), hasOnlyStrings ? Promise.resolve() : assertFunctions(ring, libraries)]);
+    await Promise.all([loads.runStage(), assertFunctions(ring, libraries)]);
 
     for (const node of ring.nodes) {
       assert.equal(await isUpgraded(node), false);
@@ -296,16 +224,8 @@ export function testRollingUpgrade(upgrade: RollingUpgrade): void {
       await node.upgrade();
       await waitUntilJoined(node);
       assert.equal(await isUpgraded(node), true);
-      const isLast = node === ring.nodes.at(-1);
-      if (!isLast) await assertEveryNodeReachesEveryLeader(ring);
-      const hasAllFeatures = isLast || !hasOnlyStrings;
-      await assertConditionalWrites(ring, hasAllFeatures);
-      const oldMembers = ring.nodes.slice(ring.nodes.indexOf(node) + 1).map((old) => old.name);
-      await Promise.all([
-        loads.runStage(),
-        assertOtherFeatures(ring, hasAllFeatures, libraries),
-        assertCommandsAcrossSlots(ring, hasCommandsAcrossSlots ? [] : oldMembers),
-      ]);
+      if (node !== ring.nodes.at(-1)) await assertEveryNodeReachesEveryLeader(ring);
+      await Promise.all([loads.runStage(), assertOtherCommands(ring), assertFunctions(ring, libraries)]);
     }
 
     await loads.stop();

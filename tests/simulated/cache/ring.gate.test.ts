@@ -1,7 +1,6 @@
 /** Eviction on a simulated ring, in the cases that the cluster runs do not check. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_EVICTION } from '@torc/base/ports/transport';
 import { wallMsFromStamp } from '@torc/base/record/dot';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
@@ -79,23 +78,18 @@ test('noeviction rejects writes through every member, also in partitions that di
   }
 });
 
-test('the settings cannot change while a member runs an older release, or without a majority', async () => {
+test('the settings cannot change without a majority', async () => {
   const { world } = new SimRing({ ...RING, seed: 'refusals' });
-  const [first, , old] = world.members as [SimMember, SimMember, SimMember];
+  const [first, , last] = world.members as [SimMember, SimMember, SimMember];
   const set = async (bytes: number): Promise<string> =>
     (await sendPipeline(world, first, `CONFIG SET maxmemory ${bytes}`)).join();
-  old.lacks = [FEATURE_EVICTION];
   await world.start();
-  assert.match(await set(1), /member n3 runs an older release/);
-  assert.equal(await set(0), 'OK');
-  old.lacks = [];
-  await world.settle(old.stop().then(() => old.start()));
   await world.pass(3000);
   assert.equal(await set(1), 'OK');
   world.network.isolate([first.host]);
   assert.match(await set(2), /too few members can be reached: nothing was changed/);
   assert.match(await set(1), /too few members can be reached/);
-  assert.deepEqual(await sendPipeline(world, old, 'CONFIG GET maxmemory'), ['maxmemory 1']);
+  assert.deepEqual(await sendPipeline(world, last, 'CONFIG GET maxmemory'), ['maxmemory 1']);
 });
 
 test("a transaction cannot change a ring's budget, because it could not report a refusal", async () => {
@@ -104,20 +98,6 @@ test("a transaction cannot change a ring's budget, because it could not report a
   const queue = async (bytes: number): Promise<string | undefined> =>
     (await sendPipeline(world, world.members[0] as SimMember, 'MULTI', `CONFIG SET maxmemory ${bytes}`, 'EXEC'))[1];
   assert.deepEqual([await queue(0), await queue(1)], ['QUEUED', 'ERR Command not allowed inside a transaction']);
-});
-
-test("replica comparisons include a cache's tombstones while a member runs an older release", async () => {
-  const { world } = new SimRing({ ...RING, seed: 'mixed' });
-  const [first, , old] = world.members as [SimMember, SimMember, SimMember];
-  old.lacks = [FEATURE_EVICTION];
-  await world.start();
-  const { horizons, settings } = first.running.node.evictor;
-  await world.settle(settings.change({ policy: 'allkeys-lru' }));
-  assert.deepEqual(horizons.purgingEarly(), []);
-  old.lacks = [];
-  await world.settle(old.stop().then(() => old.start()));
-  await world.pass(3000);
-  assert.deepEqual(horizons.purgingEarly(), [0]);
 });
 
 test('a returning member gets the current sizes before it leads, and does not evict based on old ones', async () => {

@@ -1,7 +1,6 @@
 /** A catch-up sends only the differing ranges of a large Merkle leaf. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { RangeScan } from '@torc/node/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
@@ -98,13 +97,4 @@ test('repairing two string keys does not transfer the other keys with the same h
   const ring = await filledRing((n, value) => `SET {tag}${n} ${value}`);
   tamper(ring, 0);
   assert.ok((await repair(t, ring)) < 300 * KIB);
-});
-
-test('a repair sends all keys of a differing Merkle leaf if the follower runs an earlier release', async (t) => {
-  const ring = await filledRing((n, value) => `SET {tag}${n} ${value}`);
-  const { peers } = ring.leader.running;
-  const hasFeature = peers.hasFeature.bind(peers);
-  peers.hasFeature = (actor, feature) => feature !== FEATURE_COLLECTIONS && hasFeature(actor, feature);
-  tamper(ring, 0);
-  assert.ok((await repair(t, ring)) > 1024 * KIB);
 });

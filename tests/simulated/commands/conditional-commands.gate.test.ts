@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_CONDITIONAL_WRITES, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { RequestLog } from '@torc/cluster/replication/request-log';
 import { LWW_DB, nodesInDc, SIBLINGS_DB, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -124,80 +123,4 @@ test('an isolated node accepts MSETEX and DELEX for hinted handoff only if they 
   await cluster.world.until(() => cluster.node('a3').leaders.hintCount === 0);
   const replies = await repliesAt(cluster, 'a1', 'EXISTS k', 'PEXPIRETIME {t}a', 'PEXPIRETIME {t}b');
   assert.deepEqual(replies, ['0', '5000000000000', '5000000000000']);
-});
-
-test('conditional commands are rejected until all members are upgraded, then work with one down', async () => {
-  const cluster = await SimRing.start({
-    ...TINY_SHARDED,
-    seed: 'upgrade',
-    members: nodesInDc('a', 3),
-    lacks: [FEATURE_CONDITIONAL_WRITES],
-  });
-  const { world } = cluster;
-  const stop = async (id: string): Promise<void> => {
-    await world.settle(cluster.sim(id).stop());
-    await world.pass(3000);
-  };
-  const startUpgraded = async (id: string): Promise<void> => {
-    cluster.sim(id).lacks = [];
-    await world.settle(cluster.sim(id).start());
-    await world.pass(3000);
-  };
-  const commands = ['SET k new IFEQ old', 'MSETEX 1 k newer XX', 'DELEX k IFEQ x', 'DELIFEQ k newer', 'DIGEST k'];
-  await cluster.write('a1', 'k', 'old', 'all');
-  for (const id of ['a1', 'a2']) {
-    await stop(id);
-    await startUpgraded(id);
-  }
-  await stop('a3');
-  for (const reply of await repliesAt(cluster, 'a2', ...commands)) {
-    assert.match(reply, /^ERR member a3 runs an older release .*: finish upgrading the ring first$/);
-  }
-  const aborted = await repliesAt(cluster, 'a2', 'MULTI', 'SET k other', 'SET k new IFEQ other', 'EXEC');
-  assert.match(aborted.at(-1) ?? '', /^EXECABORT /);
-  assert.deepEqual(valuesOf(await cluster.read('a1', 'k', 'strict')), ['old']);
-
-  await startUpgraded('a3');
-  await stop('a3');
-  // After this restart, a1 has never been connected to a3.
-  await stop('a1');
-  await startUpgraded('a1');
-  assert.deepEqual(await repliesAt(cluster, 'a1', ...commands), ['"OK"', '1', '0', '1', 'null']);
-});
-
-test("Redis 8's stream and ZRANK options are rejected, also in scripts, while a member runs Torc 0.2", async () => {
-  const cluster = await SimRing.start({
-    ...TINY_SHARDED,
-    seed: 'streams',
-    members: nodesInDc('a', 3),
-    lacks: [FEATURE_REDIS_8_COMMANDS],
-  });
-  const { world } = cluster;
-  await cluster.write('a1', 'k', 'v', 'all');
-  await world.pass(3000);
-  const older = ['XADD s MAXLEN ~ 9 1 acked delref', 'XTRIM s MAXLEN 9', 'XREAD STREAMS + 0', 'ZRANK z withscore'];
-  for (const reply of await repliesAt(cluster, 'a1', ...older)) assert.doesNotMatch(reply, /^[A-Z]+ /);
-  const newer = [
-    'XADD s NOMKSTREAM MAXLEN ~ 9 LIMIT 5 ACKED 2 a b',
-    'XTRIM s MINID 0 DELREF',
-    'XREAD COUNT 1 STREAMS s +',
-    'XDELEX s IDS 1 9',
-    'XACKDEL s g IDS 1 9',
-    'ZREVRANK z a WITHSCORE',
-    "EVAL redis.call('XDEL','s',1);redis.pcall('XDELEX','s','IDS',1,9) 1 s",
-  ];
-  for (const reply of await repliesAt(cluster, 'a1', ...newer))
-    assert.match(reply, /^ERR member a. runs an older release/);
-  assert.deepEqual(await repliesAt(cluster, 'a1', 'XLEN s'), ['1']);
-
-  for (const member of world.members) {
-    await world.settle(member.stop());
-    member.lacks = [];
-    await world.settle(member.start());
-    await world.pass(3000);
-  }
-  for (const reply of await repliesAt(cluster, 'a1', ...newer)) assert.doesNotMatch(reply, /^[A-Z]+ /);
-  for (const queued of [newer.slice(1, 4), newer.slice(-1).concat('XDELEX s IDS 1 9')]) {
-    assert.doesNotMatch((await repliesAt(cluster, 'a2', 'MULTI', ...queued, 'EXEC')).at(-1) ?? '', /^[A-Z]+ /);
-  }
 });

@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BufferPool } from '@torc/base/buffer-pool';
-import { FEATURE_WALL_TIME_REQUESTS } from '@torc/base/ports/transport';
 import { BatchReader } from '@torc/server/backup/batch-reader';
 import {
   LWW_DB,
@@ -111,10 +110,4 @@ test('a sibling that a read finds expired is deleted from every replica', async 
   assert.deepEqual(valuesOf(await cluster.read(leader, 'key', 'strict', { db: SIBLINGS_DB })), ['new']);
   await cluster.world.pass(100);
   for (const id of NODES) assert.deepEqual(cluster.storedValues(id, 'key', SIBLINGS_DB), ['new']);
-});
-
-test('background expiry deletes nothing while the peers run a release that does not report its clock', async () => {
-  const cluster = await filled(5000, { lacks: [FEATURE_WALL_TIME_REQUESTS] });
-  await cluster.world.pass(10_000);
-  assert.deepEqual(counts(cluster), [60, 60, 60]);
 });

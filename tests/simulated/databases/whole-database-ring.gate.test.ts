@@ -1,10 +1,7 @@
 /** Commands on all keys of an unsharded database, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
-import { RingApi } from '@torc/node/ring-api';
 import { SimRing } from '@torc/testkit/sim-ring';
-import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { ClusterWorld } from '@torc/sim/cluster/cluster-world';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
 import { runPipeline, send, SHARDED, textOf, BOTH_LAYOUTS, UNSHARDED } from './two-layouts.ts';
@@ -17,7 +14,9 @@ const KEY_COUNT = 6000;
 async function filled(): Promise<{ world: ClusterWorld; leader: SimMember; follower: SimMember }> {
   // The engines must hold the tombstones of all keys without refusing writes.
   const engine = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22 };
-  const { world } = await SimRing.start({ ...BOTH_LAYOUTS, engine, lacks: [FEATURE_TRANSACTIONS] });
+  const { world } = await SimRing.start({ ...BOTH_LAYOUTS, engine });
+  for (const { running } of world.members)
+    Object.assign(running.node.pendingFormats.transactions ?? {}, { attemptIfPossible: () => undefined });
   const [any] = world.members as [SimMember];
   for (let first = 0; first < KEY_COUNT; first += 500) {
     await runPipeline(
@@ -116,20 +115,6 @@ test('DBSIZE fails with BUSY while a long script is running in the same database
   send(n1, UNSHARDED, [['EVAL', "while true do redis.call('GET', 'a') end", '0']]);
   await world.pass(100);
   assert.match((await runPipeline(world, n2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
-});
-
-test('EXEC aborts and writes nothing if, after FLUSHDB was queued, a member turns out not to support it', async (t) => {
-  const { world } = await SimRing.start(BOTH_LAYOUTS);
-  const [n1] = world.members as [SimMember];
-  await runPipeline(world, n1, UNSHARDED, 'SET old 1');
-  const client = send(n1, UNSHARDED, ['MULTI', 'FLUSHDB', 'SET new 1']);
-  assert.ok(await world.scheduler.runUntil(() => client.received.length === 4, 1000));
-  const outdated = t.mock.method(RingApi.prototype, 'memberWithout', () => 'n2');
-  client.send(encodeRespCommand(['EXEC']));
-  assert.ok(await world.scheduler.runUntil(() => client.received.length === 5, 10_000));
-  outdated.mock.restore();
-  assert.match(textOf(client.received[4] ?? null), /^EXECABORT/);
-  assert.deepEqual(await runPipeline(world, n1, UNSHARDED, 'KEYS *'), ['[old]']);
 });
 
 test('a FLUSHDB whose reply is lost with its leader does not delete later writes', async () => {

@@ -1,8 +1,6 @@
 /** Large replies are offered to their coordinator, and wait for memory on both nodes without failing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_SCRIPTS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
-import { CommandCoordinator } from '@torc/node/routing/command-coordinator';
 import { ReplyReader, replyToText } from '@torc/testkit/clients/reply-reader';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
@@ -112,24 +110,6 @@ test('a leader frees the replies of a coordinator that is cut off', async () => 
   assert.equal(ring.node(leader).node.workMemory.execution.bytes, 0);
 });
 
-test('a coordinator of an earlier release gets large replies without an offer', async () => {
-  const { ring, follower } = await start({ lacks: [FEATURE_TRANSACTIONS] });
-  fillOutput(ring, follower);
-  assert.deepEqual(await ring.pipeline(follower)('GET large'), [VALUE]);
-});
-
-test('a coordinator of release 0.1 gets no reports about a waiting command, because it cannot decode them', async (t) => {
-  const { ring, leader, follower } = await start({ lacks: [FEATURE_SCRIPTS, FEATURE_TRANSACTIONS] });
-  const onResult = t.mock.method(CommandCoordinator.prototype, 'onResult');
-  const full = fillOutput(ring, leader);
-  const replies = send(ring, follower, 'GET large');
-  await ring.world.pass(300);
-  full.release();
-  await ring.world.pass(100);
-  const kinds = onResult.mock.calls.map(({ arguments: [, { kind }] }) => kind);
-  assert.deepEqual([kinds, replies], [['answered'], [VALUE]]);
-});
-
 test('nodes that forward large reads and writes to each other do not deadlock', async () => {
   const ring = await SimRing.start({ workMemory: BUDGET, unsharded: [], partitionBits: 3 });
   const keys = Array.from({ length: 12 }, (_, n) => `k${n}`);
@@ -197,12 +177,4 @@ test('a pause of large writes ends when its leader stops', async () => {
   await ring.stopNode(leader);
   await ring.world.pass(3000);
   assert.deepEqual(replies, [String(2 * VALUE.length)]);
-});
-
-test('a node of an earlier release is not asked to pause', async () => {
-  const { ring, leader, follower } = await start({ lacks: [FEATURE_TRANSACTIONS] });
-  delayFlushes(ring, leader);
-  const writers = Array.from({ length: 10 }, (_, n) => send(ring, follower, `SET {large}${n} ${VALUE}`));
-  await ring.world.pass(1000);
-  assert.deepEqual(writers.flat(), Array(10).fill('OK'));
 });

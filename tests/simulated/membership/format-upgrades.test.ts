@@ -1,14 +1,13 @@
 /** A row that is added to the table of format upgrades, and that members of the previous release do not support. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { PROTOCOL, protocolFeature } from '@torc/base/protocol';
+import { MIN_PROTOCOL, PROTOCOL } from '@torc/base/protocol';
 import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { FORMAT_UPGRADES, type FormatName, type FormatUpgrade } from '@torc/cluster/format-upgrades';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
 import { SimRing } from '@torc/testkit/sim-ring';
 
 const NAME = 'example' as FormatName;
-const PREVIOUS_RELEASE = [protocolFeature(PROTOCOL)];
 
 function addRow(t: TestContext, when: FormatUpgrade['when']): FormatUpgrade {
   const row: FormatUpgrade = {
@@ -22,9 +21,9 @@ function addRow(t: TestContext, when: FormatUpgrade['when']): FormatUpgrade {
   return row;
 }
 
-async function restart(ring: SimRing, id: string, lacks: readonly string[] = []): Promise<void> {
+async function restart(ring: SimRing, id: string, protocol?: number): Promise<void> {
   await ring.stopNode(id);
-  await ring.startNode(id, lacks);
+  await ring.startNode(id, protocol);
   await ring.world.pass(3000);
 }
 
@@ -44,7 +43,7 @@ for (const [name, when] of [
       return pendingFormats[NAME]?.obstacle ?? 'none';
     };
     assert.match(await obstacle(), /n3 is unreachable and may run an older release/);
-    await ring.startNode('n3', PREVIOUS_RELEASE);
+    await ring.startNode('n3', MIN_PROTOCOL);
     await world.pass(3000);
     assert.match(await obstacle(), /n3 runs an older release/);
     assert.ok(ring.node('n1').peers.isConnected(ring.sim('n3').actor));
@@ -56,6 +55,8 @@ for (const [name, when] of [
     await world.pass(3000);
     assert.equal(row.isIn(world.topology), when !== 'first-use');
     assert.equal(await obstacle(), 'none');
+    await restart(ring, 'n3', MIN_PROTOCOL);
+    assert.deepEqual([...ring.node('n1').peers.incompatible], [[ring.sim('n3').actor, MIN_PROTOCOL]]);
   });
 }
 

@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_REPLICATION_CHANGES } from '@torc/base/ports/transport';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { MembershipApi } from '@torc/node/moves/membership-api';
@@ -284,7 +283,7 @@ test('an unsharded database goes from 3 replicas to 1 to 5, and spares then repl
   for (const key of KEYS) assert.deepEqual(valuesOf(await cluster.read('a7', key, 'all')), [key]);
 });
 
-test('the replication factor cannot change while a member runs an older release, or may run one', async () => {
+test('the replication factor cannot change while a member may run an older release', async () => {
   const cluster = await ringOf(3);
   const refusal = async (): Promise<string> => {
     await cluster.world.pass(3000);
@@ -294,6 +293,4 @@ test('the replication factor cannot change while a member runs an older release,
   for (const id of ['a3', 'a1']) await cluster.stopNode(id);
   await cluster.startNode('a1');
   assert.match(await refusal(), /a3 is unreachable and may run an older release/);
-  await cluster.startNode('a3', [FEATURE_REPLICATION_CHANGES]);
-  assert.match(await refusal(), /a3 runs an older release/);
 });

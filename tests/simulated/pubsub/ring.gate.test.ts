@@ -1,8 +1,7 @@
-/** Publish and subscribe on a simulated ring: under faults, and beside a member of an earlier release. */
+/** Publish and subscribe on a simulated ring, also under faults. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
-import { FEATURE_PUBSUB } from '@torc/base/ports/transport';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
 import { SEED } from '@torc/testkit/seed';
 import { nodesInDc, SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
@@ -36,22 +35,6 @@ test('under faults, messages arrive in order, at most once, and only after their
     assert.deepEqual(violations, [], `TORC_SEED=${seed} repeats it`);
     assert.ok(heard > 100, `only ${heard} messages arrived`);
   }
-});
-
-test('pub/sub is refused until the last member is upgraded, also while that member restarts', async () => {
-  const ring = newRing();
-  const [first, , last] = ring.nodes;
-  last.lacks = [FEATURE_PUBSUB];
-  await ring.world.start();
-  for (const command of ['PUBLISH a b', 'PSUBSCRIBE *', 'PUBSUB NUMPAT', 'CONFIG SET notify-keyspace-events KA']) {
-    assert.match(await ask(ring, first, command), /a3 runs an older release: upgrade it/);
-  }
-  await ring.world.settle(last.stop());
-  assert.match(await ask(ring, first, 'PUBLISH a b'), /a3 runs an older release/);
-  last.lacks = [];
-  await ring.world.settle(last.start());
-  await ask(ring, last, 'SUBSCRIBE a');
-  assert.equal(await ask(ring, first, 'PUBLISH a b'), '1');
 });
 
 test("PUBLISH ignores a dead node's subscribers, and a restarted node relearns subscribers and event settings", async () => {

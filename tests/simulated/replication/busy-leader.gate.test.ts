@@ -1,7 +1,6 @@
 /** Long turns on a simulated ring: a stall warning avoids an election, and a node that dies in one is replaced. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_EVENT_LOOP_STALL_WARNINGS } from '@torc/base/ports/transport';
 import { MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { WriteAdmission } from '@torc/node/store/write-admission';
@@ -36,13 +35,13 @@ interface Ring {
   readonly ask: (id: string, commands: readonly string[][]) => Promise<Reply | undefined>;
 }
 
-async function startRing(lacks: readonly string[] = []): Promise<Ring> {
+async function startRing(): Promise<Ring> {
   const shape = {
     members: nodesInDc('a', 3),
     partitionBits: 2,
     engine: { memtableBytes: 16 * 1024 * 1024 },
   };
-  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'long turns', ...shape, lacks });
+  const cluster = await SimRing.start({ ...TINY_SHARDED, seed: 'long turns', ...shape });
   const { world } = cluster;
   await world.pass(15_000);
   await cluster.write('a1', '{k}source', 'x'.repeat(VALUE_BYTES), 'quorum');
@@ -98,13 +97,6 @@ test('a leader that sends a stall warning stays leader, and no command fails or 
   });
   assert.ok(longestMs >= TURN_MS - 100, `other commands waited for only ${longestMs} ms`);
   assert.equal(elections(), 0);
-});
-
-test('a long stall of the leader causes an election if nodes cannot send stall warnings', async (t) => {
-  const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_EVENT_LOOP_STALL_WARNINGS]);
-  whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
-  await ask(followers[0], LARGE_WRITE);
-  assert.ok(elections() > 0);
 });
 
 test("a follower that misses the leader's warning of an event-loop stall does not depose the leader", async (t) => {

@@ -1,7 +1,6 @@
 /** Default levels with each kind of command, and through changes of the ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import type { MemberChangeRequest } from '@torc/node/membership/change-results';
 import { RingApi } from '@torc/node/ring-api';
 import { nodesInDc, type SimRing } from '@torc/testkit/sim-ring';
@@ -135,21 +134,6 @@ test('a change reaches open connections, an absent member and a new one, and sur
   await ring.startNode('n1');
   assert.match(await setLevels(ring, '0 WRITE one'), /too few members can be reached: nothing was changed/);
   await expectReplies(ring.pipeline('n1'), changed);
-});
-
-test('while a member runs an older release, a level can be removed but not set', async () => {
-  const ring = await startRing({}, '0 WRITE strict');
-  const restart = async (lacks: readonly string[]): Promise<void> => {
-    await ring.stopNode('n3');
-    await ring.startNode('n3', lacks);
-    await ring.world.pass(FAILOVER_MS);
-  };
-  await restart([FEATURE_RELEASE_0_5]);
-  assert.match(await setLevels(ring, '0 READ one'), /member n3 runs an older release/);
-  assert.equal(await setLevels(ring, '0 WRITE default'), 'OK');
-  await restart([]);
-  assert.equal(await setLevels(ring, '0 READ one'), 'OK');
-  await expectReplies(ring.pipeline('n3'), ['TORC.LEVEL', 'read one write quorum']);
 });
 
 test('a level above N is refused, and so is a change that leaves too few replicas for a level', async () => {

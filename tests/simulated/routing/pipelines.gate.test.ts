@@ -1,7 +1,6 @@
 /** A connection's commands for one leader travel together, and keep their order through pauses and failovers. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_PIPELINED_FORWARDING } from '@torc/base/ports/transport';
 import { sha1Hex } from '@torc/base/sha1';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
@@ -38,7 +37,7 @@ class Ring {
     this.#connection = this.follower.connectRaw();
   }
 
-  static async start(db: number, lacks: readonly string[] = []): Promise<Ring> {
+  static async start(db: number): Promise<Ring> {
     const { world } = new SimRing({
       ...SMALL_SHARDED,
       nodes: 3,
@@ -47,7 +46,7 @@ class Ring {
       unsharded: [UNSHARDED_DB],
     });
     const engineOptions = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22, segmentBytes: 2 ** 20 };
-    for (const member of world.members) Object.assign(member, { lacks, engineOptions });
+    for (const member of world.members) Object.assign(member, { engineOptions });
     await world.start();
     await world.pass(4000);
     const ring = new Ring(world, db);
@@ -155,26 +154,14 @@ test('pipelined reads and writes of different keys in an unsharded database shar
   assert.equal(appends(), 1);
 });
 
-for (const [what, lacks] of [
-  ['', []],
-  [', also on a leader of an earlier release', [FEATURE_PIPELINED_FORWARDING]],
-] as const) {
-  test(`a pipelined write waits for an earlier command on another key that is reading the disk${what}`, async (t) => {
-    const ring = await Ring.start(UNSHARDED_DB, lacks);
-    const endRead = ring.pauseNextRead(t);
-    ring.send('INCR first', 'SET second yes');
-    await ring.world.pass(100);
-    assert.deepEqual(await ring.askAt(ring.leader, 'GET second'), ['null']);
-    endRead();
-    assert.deepEqual(await ring.replies(), ['1', 'OK']);
-  });
-}
-
-test('pipelined commands are forwarded one at a time if the leader runs an earlier release', async (t) => {
-  const ring = await Ring.start(0, [FEATURE_PIPELINED_FORWARDING]);
-  const appends = countAppends(t, ring);
-  assert.deepEqual(await ring.ask(...times(5, () => 'INCR key')), ['1', '2', '3', '4', '5']);
-  assert.equal(appends(), 5);
+test('a pipelined write waits for an earlier command on another key that is reading the disk', async (t) => {
+  const ring = await Ring.start(UNSHARDED_DB);
+  const endRead = ring.pauseNextRead(t);
+  ring.send('INCR first', 'SET second yes');
+  await ring.world.pass(100);
+  assert.deepEqual(await ring.askAt(ring.leader, 'GET second'), ['null']);
+  endRead();
+  assert.deepEqual(await ring.replies(), ['1', 'OK']);
 });
 
 test('a pipelined write to another database waits for an earlier command in an unsharded database', async (t) => {

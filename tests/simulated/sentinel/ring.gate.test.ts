@@ -1,7 +1,6 @@
 /** Sentinel's queries and events on a simulated ring, while nodes fail, are cut off and leave. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_SENTINEL, FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { type Pipeline, type PlainReply, SimRing } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ONE_PARTITION, drain, quiesce } from '../../support/sharded-ring.ts';
@@ -131,18 +130,6 @@ test('members that were cut off or have restarted learn that a client has asked 
   assert.equal(roles.filter((role) => role === 'slave').length, 2);
 });
 
-test('ROLE says slave while a member runs 0.4, which lists the replicas without telling them', async () => {
-  const ring = await SimRing.start(ONE_PARTITION);
-  await ring.stopNode('n2');
-  await ring.startNode('n2', [FEATURE_RELEASE_0_5]);
-  await ring.world.pass(2000);
-  assert.match(await roleAt(ring.pipeline('n3')), /^slave n1/);
-  await ring.stopNode('n2');
-  await ring.startNode('n2');
-  await ring.world.pass(2000);
-  assert.equal(await roleAt(ring.pipeline('n3')), 'master 0');
-});
-
 test('ROLE agrees with SENTINEL, and INFO says that every node accepts writes', async () => {
   const ring = await SimRing.start(ONE_PARTITION);
   const [n1, n2, n3] = [ring.pipeline('n1'), ring.pipeline('n2'), ring.pipeline('n3')];
@@ -221,22 +208,6 @@ test('with the policy "serve", an isolated node offers itself as the master, wit
   ring.world.network.heal();
   await ring.world.pass(20_000);
   assert.deepEqual([await describeMaster(n3), heard], ['n1 master', []]);
-});
-
-test('while a member runs 0.3, the others name the leader as it does, and answer ROLE with master', async () => {
-  const ring = await SimRing.start(ONE_PARTITION);
-  const heard = await listen(ring, 'n2', 'SUBSCRIBE +switch-master');
-  const n3 = ring.pipeline('n3');
-  await listAt(n3, 'replicas');
-  await ring.stopNode('n1');
-  await ring.startNode('n1', [FEATURE_SENTINEL, FEATURE_RELEASE_0_5]);
-  await ring.world.pass(30_000);
-  assert.deepEqual([await leaderAt(n3), await describeMaster(n3), await roleAt(n3)], ['n1', 'n1 master', 'master 0']);
-  await ring.stopNode('n1');
-  await ring.startNode('n1');
-  await ring.world.pass(30_000);
-  assert.equal(await roleAt(n3), 'slave n2 7379 connected 0');
-  assert.match(heard.at(-1) ?? '', / n2 7379$/);
 });
 
 test('an isolated node publishes no +switch-master, and answers CKQUORUM with NOQUORUM', async () => {

@@ -6,6 +6,7 @@ import {
   type ShardingLayout,
   shardingLayoutOf,
 } from '@torc/cluster/topology/database-layout';
+import { withLabel } from '@torc/cluster/topology/labels';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import { decodeKeyRanges } from '@torc/node/replication/replica-store/change-list';
@@ -27,10 +28,9 @@ const DB = 1;
 const KEYS = Array.from({ length: 24 }, (_, n) => `key${n}`);
 const SET_ALL = ['MSET', ...KEYS.flatMap((key) => [key, 'value'])];
 
-/** By default the members seem to run release 0.2, so that an empty database is closed for its change. */
-async function newRing(lacks = ['layout-changes']): Promise<ClusterWorld> {
+async function newRing(): Promise<ClusterWorld> {
   const shape = { nodes: 5, partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 2) };
-  const { world } = new SimRing({ ...SMALL_SHARDED, ...shape, lacks });
+  const { world } = new SimRing({ ...SMALL_SHARDED, ...shape });
   await world.start();
   await world.pass(2500);
   return world;
@@ -97,37 +97,20 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
   assert.deepEqual(await covered(), bucketsOf([0]));
 });
 
-test('unsharding waits, with the database unavailable, while a member is receiving a partition copy', async () => {
+test('a database that release 0.2 has left closed reopens once no member is receiving a partition copy', async () => {
   const world = await newRing();
+  const [at, other] = world.members as [SimMember, SimMember];
+  const close = (): Promise<unknown> =>
+    new MembershipApi(at.running, at.clock).edit((now) => withLabel(now, 'databases-closed', `${DB}@1.1.5123`));
+  await world.settle(at.serve(close));
+  await world.pass(1500);
   let isCopying = true;
-  const get = (): boolean => isCopying && shardingLayoutOf(world.topology, DB) === 'unsharded';
-  Object.defineProperty((world.members[1] as SimMember).running.leaders, 'hasStagedCopy', { get });
-  assert.match(await setLayout(world, 'unsharded'), /n2 is receiving a copy.*stay closed/);
+  Object.defineProperty(other.running.leaders, 'hasStagedCopy', { get: () => isCopying });
+  assert.match(await setLayout(world, 'unsharded'), /closed databases can reopen only when/);
   isCopying = false;
   await changeLayout(world, 'unsharded');
   assert.equal(databasesClosedForShardingChange(world.topology), undefined);
-});
-
-test('unsharding repeats a survey that a newer topology has invalidated, and gives up if that continues', async () => {
-  const world = await newRing();
-  const { databases, ring } = (world.members[0] as SimMember).running;
-  const collect = databases.collect.bind(databases);
-  let surveysWithNewerEpoch = Number.POSITIVE_INFINITY;
-  databases.collect = async () => {
-    const reports = [...(await collect())];
-    const isClosed = databasesClosedForShardingChange(ring.topology) !== undefined;
-    const added = isClosed && surveysWithNewerEpoch-- > 0 ? 1 : 0;
-    return new Map(
-      reports.map(([actor, one]) => [actor, typeof one === 'string' ? one : { ...one, epoch: one.epoch + added }]),
-    );
-  };
-  assert.match(await setLayout(world, 'unsharded'), /the topology changed meanwhile/);
-  assert.equal(shardingLayoutOf(world.topology, DB), 'sharded');
-  assert.equal(databasesClosedForShardingChange(world.topology), undefined);
-  // Both surveys of the first attempt.
-  surveysWithNewerEpoch = 2;
-  await changeLayout(world, 'unsharded');
-  assert.equal(shardingLayoutOf(world.topology, DB), 'unsharded');
+  assert.equal(await ask(world, SET_ALL), 'OK');
 });
 
 /** Starts a member, cut off, on a disk that has keys from before the database was emptied and sharded again. */
@@ -163,16 +146,14 @@ test('a member on a disk image from before sharding drops its stale keys, even i
   assert.equal(outdated.running.node.engine.state(STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS), 0);
 });
 
-for (const [protocol, lacks] of Object.entries({ closing: ['layout-changes'], switching: [] })) {
-  test(`an MSET accepted by an isolated member on an outdated disk survives stale-key cleanup after ${protocol}`, async () => {
-    const world = await newRing(lacks);
-    const { outdated, cut } = await startOutdated(world);
-    await world.pass(12_000);
-    assert.equal(shardingLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
-    assert.equal(await ask(world, SET_ALL, outdated), 'OK');
-    cut.heal();
-    await world.pass(15_000);
-    assert.equal(await ask(world, ['EXISTS', ...KEYS]), KEYS.length);
-    assert.equal(totalKeyCount(world), 3 * KEYS.length);
-  });
-}
+test('an MSET accepted by an isolated member on an outdated disk survives stale-key cleanup', async () => {
+  const world = await newRing();
+  const { outdated, cut } = await startOutdated(world);
+  await world.pass(12_000);
+  assert.equal(shardingLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
+  assert.equal(await ask(world, SET_ALL, outdated), 'OK');
+  cut.heal();
+  await world.pass(15_000);
+  assert.equal(await ask(world, ['EXISTS', ...KEYS]), KEYS.length);
+  assert.equal(totalKeyCount(world), 3 * KEYS.length);
+});

@@ -210,20 +210,6 @@ test('an unsharded database is not delayed while another one changes its layout'
   assert.ok(longestMs < 450, `a write took ${longestMs} ms`);
 });
 
-test('beside a member of release 0.3, a switch renumbers all partitions, and an empty database is staged', async () => {
-  const ring = await startRing(2, { nodes: 4, absent: ['n4'] });
-  const { world } = ring;
-  await ring.startNode('n4', ['selective-switches']);
-  await world.pass(3000);
-  const numbers = (): number[] =>
-    world.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
-  const highest = Math.max(...numbers());
-  await world.settle(databasesAt(ring, 'n1').changeLayout([1], 'sharded', 0));
-  await world.until(() => shardingLayoutOf(world.topology, 1) === 'sharded', { stepMs: 1 });
-  assert.ok(hasShardingLayoutStagingClass(world.topology));
-  assert.ok(Math.min(...numbers()) > highest);
-});
-
 test('late copies of hints do not restore the keys of an emptied database after its switch', async () => {
   const ring = await SimRing.start({
     members: [...nodesInDc('a', 6), ...nodesInDc('b', 1)],

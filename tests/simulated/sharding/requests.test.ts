@@ -20,9 +20,8 @@ function inOwnRacks(count: number): ClusterShape['members'] {
   return nodesInDc('a', count).map((member, n) => ({ ...member, rack: `r${n}` }));
 }
 
-async function filledRing(members: number, lacks: readonly string[] = []): Promise<ClusterWorld> {
+async function filledRing(members: number): Promise<ClusterWorld> {
   const { world } = new SimRing({ ...SMALL_SHARDED, members: inOwnRacks(members), partitionBits: 2 });
-  memberAt(world, 1).lacks = lacks;
   await world.start();
   await world.pass(1500);
   assert.deepEqual(await sendPipeline(world, memberAt(world, 0), `MSET ${KEYS.map((key) => `${key} v`).join(' ')}`), [
@@ -112,13 +111,6 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
   await ask(world, (api) => api.changeLayout([0], 'sharded', 0));
   await world.until(isStaged, { withinMs: 30_000 });
   assert.match(await ask(world, (api) => api.cancel([0])), /is sharded already: undo that with torc db unshard 0/);
-});
-
-test('unsharding is refused, leaving the topology unchanged, while a member runs release 0.2', async () => {
-  const world = await filledRing(3, ['layout-changes']);
-  const before = world.topology;
-  assert.match(await ask(world, (api) => api.setLayout([0], 'unsharded')), /a2 runs a release .*upgrade every member/);
-  assert.deepEqual(world.topology, before);
 });
 
 test('unsharding is refused if a member could not hold the whole database', () => {

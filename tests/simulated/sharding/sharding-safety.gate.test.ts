@@ -1,7 +1,6 @@
 /** The record of the uses that sharding would affect, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_TRANSACTIONS, FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
 import { assessShardingSafety } from '@torc/node/layout/sharding-safety';
 import type { DatabaseMultiSlotUsage } from '@torc/node/databases/multi-slot-usage-record';
 import { MembershipApi } from '@torc/node/moves/membership-api';
@@ -82,7 +81,6 @@ test('an unsharded database records exactly those commands that would fail if it
 for (const [name, options, verdict, ...commands] of [
   ['--multi-over-slots atomic', { multiOverSlots: 'atomic' }, 'slower', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
   ['--multi-over-slots refuse', { multiOverSlots: 'refuse' }, 'fails', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
-  ['members that cannot run commands across slots', { lacks: [FEATURE_TRANSACTIONS] }, 'fails', 'RENAME a b'],
 ] as const) {
   test(`with ${name}, the verdict of ${commands.join('; ')} is ${verdict}`, async () => {
     const { world } = await SimRing.start({ ...BOTH_LAYOUTS, ...options });
@@ -128,27 +126,6 @@ test('a transaction that selects an unsharded database is recorded there, throug
     await agreeOn(world, 'slower', `${member.id}: ${replies.join()}`);
     await runPipeline(world, member, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
   }
-});
-
-test('a member of release 0.3 gets slower uses as failing ones, without counts, and the exchange ends', async (t) => {
-  const ring = await SimRing.start(BOTH_LAYOUTS);
-  const { world } = ring;
-  const counts = (): unknown[] => world.members.map(({ running }) => running.node.uses.of(UNSHARDED).commands?.length);
-  await ring.stopNode('n3');
-  await runPipeline(world, ring.sim('n1'), UNSHARDED, 'RENAME a b');
-  await ring.startNode('n3', [FEATURE_USAGE_COUNTS, FEATURE_TRANSACTIONS]);
-  await agreeOn(world, 'fails');
-  await world.pass(2000);
-  await runPipeline(world, ring.sim('n1'), UNSHARDED, 'SINTER a b');
-  await world.pass(2000);
-  const merge = t.mock.method(ring.node('n3').node.uses.document, 'merge');
-  await world.pass(3000);
-  assert.deepEqual([counts(), merge.mock.callCount()], [[1, 1, 0], 0]);
-
-  await ring.stopNode('n3');
-  await ring.startNode('n3');
-  await world.pass(2000);
-  assert.deepEqual(counts(), [1, 1, 1]);
 });
 
 test('TORC.DB shows keys and their prefixes only to users who may read all keys', async () => {

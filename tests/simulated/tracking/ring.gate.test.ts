@@ -1,7 +1,6 @@
 /** Client-side caching on a simulated ring of three with one partition, one rule at a time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_TRACKING } from '@torc/base/ports/transport';
 import { sha1Hex } from '@torc/base/sha1';
 import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -186,17 +185,6 @@ test('a client of a leader that was deposed without noticing is reset within two
   await client.send(['HELLO 3', 'CLIENT TRACKING ON', 'GET a'], 1000);
   ring.cutOff(leader.id);
   assert.deepEqual(await client.send([], 2000), ['invalidate a']);
-});
-
-test('while a member runs an older release, tracking is refused, and existing clients are reset', async () => {
-  const { ring, leader, follower, client } = await setUp('BCAST');
-  leader.lacks = [FEATURE_TRACKING];
-  await ring.world.settle(leader.stop().then(() => leader.start()));
-  await ring.world.until(() => ring.leader('k') === leader.id);
-  const [refusal = ''] = await new Client(ring, follower).send(['CLIENT TRACKING ON']);
-  assert.match(refusal, /runs an older release/);
-  await client.send([], 2000);
-  for (let round = 0; round < 3; round += 1) assert.ok((await client.send([], 2000)).includes(DROP_ALL));
 });
 
 test('a redirect is broken as soon as its target has sent QUIT, although a forwarded command keeps it open', async () => {

@@ -1,7 +1,6 @@
 /** Commands across slots fetch their undeclared keys and their pages in few rounds, and trials leave no trace. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { Transaction } from '@torc/cluster/transactions/transaction';
 import { type PlainReply, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
@@ -122,14 +121,6 @@ test('probes, scans and copies of a collection fetch many pages in each round', 
   await expect('SINTERCARD 2 small large LIMIT 2', 1, 9);
   await expect('SDIFFSTORE rest large small', 999, 8);
   await expect('RENAME large renamed', 'OK', 5);
-});
-
-test('a member of release 0.4 is asked for a whole collection, not for a list of pages', async (t) => {
-  const { pipeline, expect, mock } = await start(t, { lacks: [FEATURE_RELEASE_0_5] });
-  await pipeline(`SADD from ${names(1000).join(' ')}`);
-  await expect('SUNIONSTORE to from', 1000, 4);
-  const requests = mock.calls.flatMap((call) => [...call.arguments[0].values()]);
-  assert.ok(requests.every(({ optionalPages }) => optionalPages === undefined));
 });
 
 test('a trial in a worker continues for seconds while it finds missing keys', async (t) => {

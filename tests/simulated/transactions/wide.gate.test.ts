@@ -1,7 +1,6 @@
 /** Transactions on many slots: their requests, slices and deadlines. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import type { ForwardedRequest } from '@torc/node/routing/forwarded-request';
 import { sleep } from '@torc/node/time/sleep';
 import { BATCH_ENCODING } from '@torc/node/transactions/codec';
@@ -52,13 +51,6 @@ test('each phase of a transaction takes one request per leader and slice', async
   assert.equal(sizes.splice(0).length, 3 * 3 + 1, 'three steps at three leaders, and the status of the commit');
   await increment(ring, 'b', 1000);
   assert.deepEqual([sizes.length, Math.max(...sizes)], [2 * 3 * 3 + 1, 256]);
-});
-
-test('a member of release 0.4 gets single steps', async () => {
-  const ring = await startRing({ lacks: [FEATURE_RELEASE_0_5] });
-  const sizes = recordSizes(...ring.world.members.filter(({ id }) => id !== ring.leader('a0')));
-  await increment(ring, 'a', 30);
-  assert.equal(Math.max(...sizes), 1);
 });
 
 test('the steps of a batch whose version is refused are sent one by one', async () => {

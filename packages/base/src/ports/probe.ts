@@ -39,7 +39,6 @@ export const PLANTED_BUGS = [
   'scan-skips-moved-keys',
   'frozen-memtable-called-durable',
   'leader-ignores-database-layout',
-  'layout-change-trusts-first-check',
   'switch-trusts-majority',
   'switch-without-freeze',
   'switch-keeps-outdated-disk',

@@ -6,9 +6,9 @@
  * - `connect` always creates a new connection. Two nodes may have any number of connections, both urgent and
  *   bulk. Each preserves its own order, and none blocks another.
  * - A connection is open once each side has accepted the other's identity. No message is transmitted before that.
- * - A peer from another cluster, or with the same name as the local node, is rejected with `wrong-peer`. If only one
- *   side has the feature `leaders`, the peer is rejected with `leaders-differ`. Format numbers and other features are
- *   exchanged but not checked.
+ * - A peer from another cluster, or with the same name as the local node, is rejected with `wrong-peer`. If the
+ *   protocol numbers are too far apart (`protocol.ts`), it is rejected with `incompatible`. Format numbers and other
+ *   features are exchanged but not checked.
  * - These are bugs in the caller and throw `InvariantError`: connecting to oneself, sending a byte range that exceeds
  *   the given buffer, calling `listen` twice, and using a transport after `close`. Using a closed connection is
  *   allowed, since it may close at any time.
@@ -36,7 +36,7 @@
  * - `opened` is called at most once, before any other callback. `closed` is called exactly once, last, whichever side
  *   ended the connection. After a local `close`, the only callback is `closed`, with the reason `closed`.
  */
-import { PROTOCOL, protocolFeature } from '../protocol.ts';
+import { areCompatible, protocolOf } from '../protocol.ts';
 
 export interface Transport {
   readonly limits: TransportLimits;
@@ -103,139 +103,28 @@ export interface ConnectionHandler {
    * `send` has returned `slow` or has refused a message because the queue was full.
    */
   drained(): void;
-  closed(reason: CloseReason): void;
+  /** With `incompatible`, the side that dialled also gets the identity of the peer. */
+  closed(reason: CloseReason, refusedPeer?: PeerIdentity): void;
 }
 
 /**
  * The reason why a connection ended:
  * - `refused`: nothing is listening at the address.
  * - `wrong-peer`: the handshake showed an unexpected identity.
- * - `leaders-differ`: only one side uses leader-based replication.
+ * - `incompatible`: the releases of the two sides are too far apart.
  * - `timed-out`: the peer did not respond in time.
  * - `reset`: the connection broke.
  * - `closed`: one side closed it.
  */
-export type CloseReason = 'refused' | 'wrong-peer' | 'leaders-differ' | 'timed-out' | 'reset' | 'closed';
+export type CloseReason = 'refused' | 'wrong-peer' | 'incompatible' | 'timed-out' | 'reset' | 'closed';
 
-/**
- * The handshake feature that announces leader-based replication. A node with this feature cannot communicate with a
- * node without it.
- */
-export const FEATURE_LEADER_REPLICATION = 'leaders';
-
-/** Feature: the node answers `ask-time`, a peer's request for its wall-clock time. */
-export const FEATURE_WALL_TIME_REQUESTS = 'time';
-
-/** Feature: the node supports unsharded databases, and answers `ask-databases`. */
-export const FEATURE_UNSHARDED_DATABASES = 'databases';
-
-/** Feature: the node runs SET with IFEQ, IFNE, IFDEQ or IFDNE, and the commands DELEX, DELIFEQ, DIGEST and MSETEX. */
-export const FEATURE_CONDITIONAL_WRITES = 'conditions';
-
-/** Feature: the node relays published messages and reports its subscribers. */
-export const FEATURE_PUBSUB = 'pubsub';
-
-/** Feature: the node runs forwarded Lua scripts, and accepts their long replies in replication messages. */
-export const FEATURE_SCRIPTS = 'scripts';
-
-/** Feature: the node stores hashes, lists, sets, sorted sets and streams, and runs their commands. */
-export const FEATURE_COLLECTIONS = 'collections';
-
-/**
- * Feature: the node runs XACKDEL, XDELEX, XADD and XTRIM with KEEPREF, DELREF or ACKED, XREAD with the ID `+`,
- * ZRANK and ZREVRANK with WITHSCORE, and TORC.SETPENDING.
- */
-export const FEATURE_REDIS_8_COMMANDS = 'redis-8-commands';
-
-/** Feature: the node accepts `busy`, a peer's stall warning before a long event-loop turn. */
-export const FEATURE_EVENT_LOOP_STALL_WARNINGS = 'busy-notices';
-
-/** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */
-export const FEATURE_MULTI_SLOT_USAGE_TRACKING = 'uses';
-
-/** Feature: the node reads version 2 of the record of uses, which counts them by command and key prefix. */
-export const FEATURE_USAGE_COUNTS = 'use-counts';
-
-/** Feature: as the leader of an unsharded database, the node runs DBSIZE, FLUSHDB and the commands that list keys. */
-export const FEATURE_DATABASE_WIDE_COMMANDS = 'whole-database';
-
-/** Feature: the node answers `prepare-switch`, so databases with data can change their layout. */
-export const FEATURE_SHARDING_LAYOUT_CHANGES = 'layout-changes';
-
-/**
- * Feature: the node keeps the terms of partitions that a switch does not involve, and accepts the switch of an empty
- * database to other replicas.
- */
-export const FEATURE_SELECTIVE_SWITCHES = 'selective-switches';
-
-/** Feature: the node keeps the order of forwarded commands that follow one another in a message. */
-export const FEATURE_PIPELINED_FORWARDING = 'pipelines';
-
-/** Feature: as a leader, the node streams changed keys to the members that send `subscribe-keys`. */
-export const FEATURE_TRACKING = 'tracking';
-
-/** Feature: the node takes part in electing the master for Sentinel clients, and answers `report-master`. */
-export const FEATURE_SENTINEL = 'sentinel';
-
-/** Feature: the node evicts as a leader, answers `merge-eviction`, and accepts `sizes`. */
-export const FEATURE_EVICTION = 'eviction';
-
-/** Feature: the node reads topologies in which the replication factor changes. */
-export const FEATURE_REPLICATION_CHANGES = 'replication-changes';
-
-/**
- * Feature: the node runs commands across slots, and accepts offers of large replies. It stands for all additions of
- * release 0.4, because earlier releases accept only 32 features in a handshake.
- */
-export const FEATURE_TRANSACTIONS = 'transactions';
-
-/**
- * Feature: all additions of release 0.5, which share one name because the number of features is limited. The node
- * accepts `note-sentinel-clients`, batches of transaction steps, page lists in an `acquire`, and version 3 of the usage
- * record. It also applies default consistency levels, and answers the messages about them.
- */
-export const FEATURE_RELEASE_0_5 = 'roles';
-
-/** Feature: the node stores function libraries. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
+/** The roles that a node announces besides its protocol number. An embedded node has none of them. */
+export const FEATURE_ACL_USERS = 'users';
 export const FEATURE_LUA_FUNCTIONS = 'functions';
-
-/** Feature: the node answers `ask-report`. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
 export const FEATURE_DASHBOARD_REPORTS = 'reports';
 
-/**
- * The handshake feature that announces that a node replicates ACL user accounts. It is not in the common list,
- * `DEFAULT_PEER_PROTOCOL_FEATURES`, because a node embedded in an application has no user accounts.
- */
-export const FEATURE_ACL_USERS = 'users';
-
-/** The protocol features that a node announces to its peers in the handshake. */
-export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
-  FEATURE_LEADER_REPLICATION,
-  protocolFeature(PROTOCOL),
-  FEATURE_WALL_TIME_REQUESTS,
-  FEATURE_UNSHARDED_DATABASES,
-  FEATURE_CONDITIONAL_WRITES,
-  FEATURE_PUBSUB,
-  FEATURE_SCRIPTS,
-  FEATURE_COLLECTIONS,
-  FEATURE_REDIS_8_COMMANDS,
-  FEATURE_EVENT_LOOP_STALL_WARNINGS,
-  FEATURE_MULTI_SLOT_USAGE_TRACKING,
-  FEATURE_USAGE_COUNTS,
-  FEATURE_DATABASE_WIDE_COMMANDS,
-  FEATURE_SHARDING_LAYOUT_CHANGES,
-  FEATURE_SELECTIVE_SWITCHES,
-  FEATURE_PIPELINED_FORWARDING,
-  FEATURE_TRACKING,
-  FEATURE_SENTINEL,
-  FEATURE_RELEASE_0_5,
-  FEATURE_EVICTION,
-  FEATURE_REPLICATION_CHANGES,
-  FEATURE_TRANSACTIONS,
-];
-
-export function isReplicationModeMismatch(a: PeerIdentity, b: PeerIdentity): boolean {
-  return a.features.includes(FEATURE_LEADER_REPLICATION) !== b.features.includes(FEATURE_LEADER_REPLICATION);
+export function areIncompatible(a: PeerIdentity, b: PeerIdentity): boolean {
+  return !areCompatible(protocolOf(a.features), protocolOf(b.features));
 }
 
 /** A node's identity, passed to the transport on creation and sent to every peer in the handshake. */

@@ -59,8 +59,6 @@ export type ShardingLayoutChangeStep =
 export interface SwitchConditions {
   /** No member had a key or page of the database after the step `confirm`. */
   readonly isEmpty: boolean;
-  /** Every member can keep the terms of uninvolved partitions. Release 0.3 needs new placement numbers for all. */
-  readonly isSelective: boolean;
 }
 
 export interface ShardingLayoutChangeProgress {
@@ -167,7 +165,7 @@ export function beginShardingLayoutSwitch(
 
 /**
  * Returns the next topology, in which the attempt has ended and its failure is recorded, or `undefined` if there is
- * nothing to do. The attempt may have ended already, because a voter of release 0.3 ends it without a record.
+ * nothing to do. The attempt may have ended already, without a record if release 0.3 ended it.
  */
 export function abortShardingLayoutSwitch(
   topology: Topology,
@@ -187,7 +185,7 @@ export function abortShardingLayoutSwitch(
 }
 
 /** Returns the next topology, which completes the running attempt. */
-export function completeShardingLayoutSwitch(topology: Topology, { isEmpty, isSelective }: SwitchConditions): Topology {
+export function completeShardingLayoutSwitch(topology: Topology, { isEmpty }: SwitchConditions): Topology {
   const attempt = pendingShardingLayoutSwitchOf(topology);
   assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
   assert(isEmpty || maySwitch(topology, attempt), 'a switch moves no record');
@@ -195,7 +193,7 @@ export function completeShardingLayoutSwitch(topology: Topology, { isEmpty, isSe
   const from = placementClassOfDatabase(topology, db);
   const isInvolved = (name: string, index: number): boolean =>
     (name === from || name === to) && (name !== UNSHARDED_PLACEMENT_CLASS || index === db);
-  const classes = isSelective ? renumbered(topology, isInvolved) : renumbered(topology);
+  const classes = renumbered(topology, isInvolved);
   const isLast = to !== SHARDING_LAYOUT_STAGING_CLASS;
   const requests = shardingLayoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
   return withNextEpoch(topology, {

@@ -11,13 +11,11 @@ import { type Topology, UNSHARDED_PLACEMENT_CLASS } from './topology.ts';
 export const SHARDING_LAYOUTS = ['sharded', 'unsharded'] as const;
 export type ShardingLayout = (typeof SHARDING_LAYOUTS)[number];
 
-/** The label that lists the closed databases. Its value is their numbers, `@` and the owner, as in `3 4@1.5123`. */
+/** The databases that release 0.2 has closed for a layout change: their numbers, `@` and an id, as in `3 4@1.5123`. */
 const CLOSED = 'databases-closed';
 
 export interface DatabasesClosedForShardingChange {
   readonly databases: readonly number[];
-  /** Identifies the layout change that may reopen the databases. */
-  readonly owner: string;
 }
 
 /** Whether the topology has the partitions for unsharded databases. They remain if all databases become sharded. */
@@ -45,14 +43,11 @@ export function withShardingLayout(topology: Topology, databases: readonly numbe
 }
 
 export function databasesClosedForShardingChange(topology: Topology): DatabasesClosedForShardingChange | undefined {
-  const [databases, owner = ''] = labelOf(topology, CLOSED)?.split('@') ?? [];
-  return databases === undefined ? undefined : { databases: databases.split(' ').map(Number), owner };
+  const [databases] = labelOf(topology, CLOSED)?.split('@') ?? [];
+  return databases === undefined ? undefined : { databases: databases.split(' ').map(Number) };
 }
 
-/** Returns the next topology, in which exactly the databases of `closure` are closed. */
-export function withDatabasesClosedForShardingChange(
-  topology: Topology,
-  closure: DatabasesClosedForShardingChange | undefined,
-): Topology {
-  return withLabel(topology, CLOSED, closure && `${closure.databases.join(' ')}@${closure.owner}`);
+/** Returns the next topology, in which no database is closed. */
+export function withDatabasesReopened(topology: Topology): Topology {
+  return withLabel(topology, CLOSED, undefined);
 }

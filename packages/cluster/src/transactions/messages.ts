@@ -95,9 +95,8 @@ export interface Wanted {
   /** Whether a script uses the keys, so that client-side caching must learn of them. */
   readonly isForScript: boolean;
   readonly page?: PageAddress | undefined;
-  /** As many of these pages are returned as fit into `collectionBytes`. Release 0.4 cannot decode this field. */
+  /** As many of these pages are returned as fit into `collectionBytes`. */
   readonly optionalPages?: readonly PageAddress[] | undefined;
-  /** Without `optionalPages`, all pages of the collection of `page` are returned if they fit into this size. */
   readonly collectionBytes: number;
 }
 

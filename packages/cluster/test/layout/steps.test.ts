@@ -25,7 +25,7 @@ import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import { type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
 const TO_UNSHARDED = { db: 0, to: UNSHARDED_PLACEMENT_CLASS };
-const AS_IN_0_3 = { isEmpty: false, isSelective: false };
+const WITH_KEYS = { isEmpty: false };
 
 function ringOf(members: number): Topology {
   return buildInitialTopology({
@@ -44,18 +44,17 @@ function numbersOf({ classes }: Topology): number[] {
   return classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
-test("unsharding a database takes one step if no data must move, and raises every replica set's version", () => {
+test('unsharding a database takes one step if no data must move', () => {
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextShardingLayoutChangeStep(before), { kind: 'switch', ...TO_UNSHARDED });
-  const after = completeShardingLayoutSwitch(beginShardingLayoutSwitch(before, TO_UNSHARDED, 0), AS_IN_0_3);
+  const after = completeShardingLayoutSwitch(beginShardingLayoutSwitch(before, TO_UNSHARDED, 0), WITH_KEYS);
   assert.deepEqual([shardingLayoutChangeRequestsOf(after), nextShardingLayoutChangeStep(after)], [[], undefined]);
-  assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
   assert.deepEqual([isShardingRequested(after, 0), isShardingRequested(requested(after, 'sharded'), 0)], [false, true]);
 });
 
 test("switching a database's sharding layout fails if the topology was edited after the switch began", () => {
   const attempt = beginShardingLayoutSwitch(requested(ringOf(3), 'unsharded'), TO_UNSHARDED, 0);
-  assert.throws(() => completeShardingLayoutSwitch(withNextEpoch(attempt, {}), AS_IN_0_3), /directly follows/);
+  assert.throws(() => completeShardingLayoutSwitch(withNextEpoch(attempt, {}), WITH_KEYS), /directly follows/);
 });
 
 test('unsharding a database does not proceed while a replica is being rebuilt', () => {

@@ -6,20 +6,14 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { planMemberChange } from '../../src/moves/change-plan.ts';
-import {
-  beginShardingLayoutSwitch,
-  withShardingLayoutChangeRequests,
-  withShardingLayoutStagingClass,
-  completeShardingLayoutSwitch,
-} from '../../src/layout/steps.ts';
 import { withUnshardedPlacementClass } from '../../src/layout/unsharded-class.ts';
 import { hashRangeIdOf, partitionOfHashRange, childPartitionsOf } from '../../src/ring/doubling.ts';
 import { firstPartitionOfPlacementClass } from '../../src/ring/partition-number.ts';
+import { withLabel } from '../../src/topology/labels.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import {
   databasesClosedForShardingChange,
   unshardedDatabases,
-  withDatabasesClosedForShardingChange,
   withShardingLayout,
 } from '../../src/topology/database-layout.ts';
 import { doublePartitions, withNextEpoch } from '../../src/topology/edits.ts';
@@ -71,12 +65,9 @@ test('a version 4 topology is decoded from and encoded to the bytes of its fixtu
   const read = decodeTopology(bytes);
   assert.deepEqual(
     [bytes[8], unshardedDatabases(read), databasesClosedForShardingChange(read)],
-    [4, [1, 2], { databases: [0, 2], owner: 'a' }],
+    [4, [1, 2], { databases: [0, 2] }],
   );
-  assert.deepEqual(
-    encodeTopology(withDatabasesClosedForShardingChange(ringOf(4), { databases: [0, 2], owner: 'a' })),
-    bytes,
-  );
+  assert.deepEqual(encodeTopology(withLabel(ringOf(4), 'databases-closed', '0 2@a')), bytes);
 });
 
 for (const [fixture, formatNumber, before] of [
@@ -93,18 +84,6 @@ for (const [fixture, formatNumber, before] of [
 }
 
 test('a version 6 topology in the middle of sharding a database decodes from and encodes to its fixture', () => {
-  const requested = withShardingLayoutChangeRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
-  const staged = completeShardingLayoutSwitch(
-    beginShardingLayoutSwitch(
-      withShardingLayoutStagingClass(requested, 1),
-      {
-        db: 1,
-        to: SHARDING_LAYOUT_STAGING_CLASS,
-      },
-      0,
-    ),
-    { isEmpty: false, isSelective: false },
-  );
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
@@ -116,7 +95,7 @@ test('a version 6 topology in the middle of sharding a database decodes from and
     ],
     [6, SHARDING_LAYOUT_STAGING_CLASS, [{ db: 1, layout: 'sharded' }], 1],
   );
-  assert.deepEqual(encodeTopology(staged), bytes);
+  assert.deepEqual(encodeTopology(read), bytes);
 });
 
 test('setting allowsCollections changes only the version byte and checksum of an encoded topology', () => {

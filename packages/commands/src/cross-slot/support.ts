@@ -4,7 +4,7 @@ import type { Command } from '../command.ts';
 
 /** A database with siblings cannot take part, because an intent holds plain values. */
 export function supportsCrossSlotCommands({ node, ringHost }: Call, db: number): boolean {
-  if (ringHost?.leaders.allowsTransactions !== true || ringHost.multiOverSlots === 'refuse') return false;
+  if (ringHost === undefined || ringHost.multiOverSlots === 'refuse') return false;
   return node.buckets.some((bucket) => bucket.db === db && bucket.conflict !== 'siblings');
 }
 

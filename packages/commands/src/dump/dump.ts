@@ -1,5 +1,4 @@
 /** DUMP, which returns a value in Redis's serialization, and TORC.DUMP, which returns the same bytes in parts. */
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { Hash } from '@torc/collections/types/hash';
@@ -35,7 +34,6 @@ const dump: CommandTableRow = {
   complexity: 'O(N)',
   syntax: 'key',
   opensCollections: true,
-  needsFeature: FEATURE_COLLECTIONS,
   ...timeSlicedCommandHandler(function* (call) {
     const { reply, view } = call;
     const options = {

@@ -1,6 +1,5 @@
 /** RESTORE: creates a key from a DUMP payload of Redis, Valkey or Torc. */
 import { CodecError } from '@torc/base/errors';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { KeyValueParseEvent } from '@torc/rdb/events';
 import { RDB_VALUE_TYPE } from '@torc/rdb/format';
 import { parseDumpPayload } from '@torc/rdb/payload';
@@ -30,7 +29,6 @@ export const restore: CommandTableRow = {
   complexity: 'O(N log N)',
   syntax: 'key ttl:integer serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds:integer] [FREQ frequency:integer]',
   opensCollections: true,
-  needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
   ...timeSlicedCommandHandler(function* (call) {
     const { args, reply } = call;

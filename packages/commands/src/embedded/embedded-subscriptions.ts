@@ -12,7 +12,7 @@ export function subscribeEmbedded(
 ): (() => void) | string {
   const { subscriptions } = broker;
   const names = topics.map((topic) => latin1Text(topic));
-  const refusal = broker.refusal ?? subscriptions.refusal(undefined, kind, names);
+  const refusal = subscriptions.refusal(undefined, kind, names);
   if (refusal !== undefined) return refusal;
   const subscriber = new Subscriber(deliver);
   for (const name of names) subscriptions.add(subscriber, kind, name);

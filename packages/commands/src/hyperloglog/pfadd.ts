@@ -1,5 +1,4 @@
 /** PFADD, PFCOUNT and PFMERGE. Unlike in Redis, PFCOUNT does not cache its result in the value, so it never writes. */
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { argLength, type CommandArgs } from '../args.ts';
 import { argsFitOneBatch } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
@@ -153,7 +152,6 @@ const pfadd: CommandTableRow = {
   writes: true,
   flags: ['denyoom', 'fast'],
   keySpecs: [{ flags: ['RW', 'insert'] }],
-  needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: INTEGER_ONE_REPLY,
   run: (call) => (argsFitOneBatch(call.args) ? addFew(call) : runTimeSlicedSteps(call, addMany(call))),
 };
@@ -166,7 +164,6 @@ const pfcount: CommandTableRow = {
   syntax: 'key ...',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RW', 'access'], last: -1, notes: 'RW as in Redis, which caches the count in the value' }],
-  needsFeature: FEATURE_COLLECTIONS,
   run: (call) => (call.args.count === 2 ? countOne(call) : runTimeSlicedSteps(call, countUnion(call))),
 };
 
@@ -179,7 +176,6 @@ const pfmerge: CommandTableRow = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'access', 'insert'] }, { flags: ['RO', 'access'], first: 2, last: -1 }],
-  needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
   ...timeSlicedCommandHandler(function* (call) {
     const registers = new Uint8Array(REGISTER_COUNT);

@@ -17,14 +17,14 @@ import { recordWholeDatabaseCommandUse } from '../routing/multi-slot-use.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
-import { canForwardWholeDatabaseCommand, isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
+import { isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
 
 const NO_NAME = new Uint8Array(0);
 
-/** Matches a leader's reply if a change of the ring has interrupted the command, or if it runs an earlier release. */
-const LEADER_CANNOT_RUN = /^(UNAVAILABLE|ERR malformed forwarded command)/;
+/** Matches a leader's reply if a change of the ring has interrupted the command. */
+const LEADER_CANNOT_RUN = /^UNAVAILABLE/;
 
 /** Deleting the keys one by one would not help, because a scan cannot see a key that exists only in an intent. */
 export const FLUSH_IN_DOUBT = 'UNAVAILABLE a key is locked by a command across slots whose outcome is in doubt';
@@ -94,7 +94,7 @@ export function runAtDatabaseLeader(
   name: 'DBSIZE' | 'FLUSHDB',
 ): Promise<Uint8Array | undefined> {
   const rangeId = ringHost.leaders.rangeIdAt(db, 0);
-  if (rangeId === undefined || !canForwardWholeDatabaseCommand(call, db)) return Promise.resolve(undefined);
+  if (rangeId === undefined || !isUnshardedDatabase(call, db)) return Promise.resolve(undefined);
   const request = { rangeId, body: encodeWholeDatabaseCall(argsFromValues([name]), db) };
   return new Promise((resolve) => {
     sendCallToLeaders(call, ringHost, [request], { writes: name === 'FLUSHDB', databases: () => [db] }, ([outcome]) =>

@@ -40,9 +40,7 @@ function send(call: Call, kind: Message['kind']): void {
 
 /** Returns the size of the call's message. Throws if it cannot be sent after `earlierBytes` of other messages. */
 export function requirePublishable(call: Call, earlierBytes: number): number {
-  const { args, node } = call;
-  const { refusal } = node.broker;
-  if (refusal !== undefined) throw new TorcLimitError(`ERR ${refusal}`);
+  const { args } = call;
   if (argLength(args, 1) > MAX_CHANNEL_BYTES) {
     throw new TorcLimitError(`ERR a channel name may have at most ${MAX_CHANNEL_BYTES} bytes`);
   }

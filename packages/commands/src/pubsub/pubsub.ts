@@ -86,8 +86,8 @@ function reporting(
       else render(query, call.node.broker.subscriptions.list(query))(call.reply);
     },
     async onRing(call, _ring, { keyScope }): Promise<ReplyRenderer> {
-      const { refusal, ring, subscriptions } = call.node.broker;
-      const query = refusal === undefined ? parse(call) : `ERR ${refusal}`;
+      const { ring, subscriptions } = call.node.broker;
+      const query = parse(call);
       if (typeof query === 'string') return renderError(query);
       const own = subscriptions.list(query);
       return render(query, keyScope === 'node' || ring === undefined ? own : own.concat(await ring.ask(query)));

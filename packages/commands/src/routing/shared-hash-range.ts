@@ -1,5 +1,4 @@
 /** Decides whether a command is forwarded, and whether all of its keys have the same leader. */
-import { FEATURE_DATABASE_WIDE_COMMANDS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/node/request';
 import type { Call } from '../call.ts';
@@ -16,12 +15,10 @@ export function isCrossSlotProblem(problem: string | undefined): boolean {
   return problem === CROSS_SLOT || problem === CROSS_DATABASE_ERROR;
 }
 
-/** Adds the further remedies to an error about keys in different slots of `db`. */
+/** Adds the further remedy to an error about keys in different slots of `db`. */
 export function withCrossSlotAdvice(call: Call, error: string, db: number = call.db): string {
-  const unshard =
-    error === CROSS_DATABASE_ERROR ? '' : `, or make this an unsharded database with ${call.node.advice.unshard(db)}`;
-  const member = call.ringHost?.ring.memberWithout(FEATURE_TRANSACTIONS);
-  return `${error}${unshard}${member === undefined ? '' : `, or upgrade member ${member}, which runs an older release`}`;
+  if (error === CROSS_DATABASE_ERROR) return error;
+  return `${error}, or make this an unsharded database with ${call.node.advice.unshard(db)}`;
 }
 
 /** The error reply for a `HashRangeOfKeysFinder.problem`. */
@@ -41,13 +38,6 @@ export function isUnshardedDatabase({ ringHost }: Call, db: number): boolean {
   if (ringHost === undefined) return true;
   const partition = ringHost.leaders.partitionAt(db, 0);
   return partition !== undefined && isUnsharded(partition);
-}
-
-/** Like `isUnshardedDatabase`, but false while a member cannot run the commands that cover a whole database. */
-export function canForwardWholeDatabaseCommand(call: Call, db: number): boolean {
-  return (
-    isUnshardedDatabase(call, db) && call.ringHost?.ring.memberWithout(FEATURE_DATABASE_WIDE_COMMANDS) === undefined
-  );
 }
 
 /** Whether this call must run on the leaders of its keys. */

@@ -7,7 +7,7 @@
  *     replica reads  like `command`, with the keys that a follower has served as the arguments
  *     transaction  version u8 | kind u8 | count of watched keys | each: database, timestamp, 1 if it had a value,
  *                  length, bytes | count of commands | each: the fields of `command` from `database` onwards
- *     with scripts  version u8 (3, 5, 6) | kind u8 | the context of `script-context.ts` | the rest of one of the above
+ *     with scripts  version u8 (3) | kind u8 | the context of `script-context.ts` | the rest of one of the above
  *     result       RESP reply | the time that the command took in µs, u32, for the statistics of the receiving node
  *
  * If the command published messages, the top bit of that time is set, and these fields come before the time:
@@ -19,7 +19,6 @@ import { ByteRange } from '@torc/base/byte-range';
 import { ByteReader, MAX_VARINT_BYTES } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
-import { FEATURE_REDIS_8_COMMANDS, FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
 import { allocateSlabBytes } from '@torc/base/slab';
 import { varintBytes, writeVarint } from '@torc/base/varint';
 import { readMessagesAndSubscriberCounts, writeMessage } from '@torc/node/pubsub/codec';
@@ -36,25 +35,11 @@ import {
 
 const VERSION = 1;
 
-/**
- * The version of a transaction in which a command needs a handshake feature. The layout is that of `VERSION`, but
- * release 0.1 rejects the whole transaction. Otherwise it would fail only a SET whose option it does not know, and run
- * the other commands. This protects a node that forwards a transaction before it has learned its peers' features.
- */
-const FEATURE_VERSION = 2;
-
 /** The version of a command or transaction that runs scripts. */
 const SCRIPT_VERSION = 3;
 
-/** These replace `FEATURE_VERSION` and `SCRIPT_VERSION` in a transaction that release 0.2 must reject as a whole. */
-const REDIS_8_VERSION = 4;
-const REDIS_8_SCRIPT_VERSION = 5;
-
-/**
- * Like `SCRIPT_VERSION`, with a command that covers a whole database. Earlier releases must reject it, because they
- * would run that command as a standalone node does, without replication.
- */
-const WHOLE_DATABASE_VERSION = 6;
+/** Release 0.5 also sends 2 and 4 with the layout of `VERSION`, and 5 and 6 with that of `SCRIPT_VERSION`. */
+const MAX_VERSION = 6;
 
 const NO_CONTEXT: ForwardedScriptContext = {
   position: 0,
@@ -150,9 +135,7 @@ export function encodeScriptCall(
  * permissions.
  */
 export function encodeWholeDatabaseCall(args: CommandArgs, db: number): Uint8Array {
-  const body = encodeScriptCall(args, db, 2, NO_CONTEXT);
-  body[0] = WHOLE_DATABASE_VERSION;
-  return body;
+  return encodeScriptCall(args, db, 2, NO_CONTEXT);
 }
 
 /** A command of a transaction, with its database. */
@@ -160,8 +143,6 @@ export interface TransactionCommand {
   readonly args: CommandArgs;
   readonly db: number;
   readonly picks?: readonly number[] | undefined;
-  /** The handshake feature that the command needs, if any. */
-  readonly feature?: string | undefined;
 }
 
 /** Encodes a transaction for forwarding: the watched keys with their versions, then the queued commands. */
@@ -175,7 +156,7 @@ export function encodeTransaction(
   for (const { key } of watched) maxBytes += key.end - key.start + 4 * MAX_VARINT_BYTES;
   for (const { args, picks } of commands) maxBytes += argsBytes(args, picks) + MAX_VARINT_BYTES;
   const writer = new ByteWriter(allocateSlabBytes(maxBytes));
-  writer.u8(transactionVersion(commands, context !== undefined));
+  writer.u8(context === undefined ? VERSION : SCRIPT_VERSION);
   writer.u8(kindByte(REQUEST_KIND_TRANSACTION, protocol));
   if (context !== undefined) encodeForwardedScriptContext(writer, context);
   writer.varint(watched.length);
@@ -193,15 +174,6 @@ export function encodeTransaction(
     writeArgs(writer.bytes, at, args, picks);
   }
   return writer.written;
-}
-
-function transactionVersion(commands: readonly TransactionCommand[], hasScripts: boolean): number {
-  if (commands.some(({ feature }) => feature === FEATURE_DATABASE_WIDE_COMMANDS)) return WHOLE_DATABASE_VERSION;
-  if (commands.some(({ feature }) => feature === FEATURE_REDIS_8_COMMANDS)) {
-    return hasScripts ? REDIS_8_SCRIPT_VERSION : REDIS_8_VERSION;
-  }
-  if (hasScripts) return SCRIPT_VERSION;
-  return commands.some(({ feature }) => feature !== undefined) ? FEATURE_VERSION : VERSION;
 }
 
 function kindByte(kind: number, protocol: 2 | 3): number {
@@ -245,11 +217,11 @@ export class ForwardedCommandReader extends ByteReader {
   constructor(bytes: Uint8Array) {
     super('a forwarded command', bytes);
     const version = bytes.length < HEAD_BYTES ? 0 : this.u8();
-    if (version < VERSION || version > WHOLE_DATABASE_VERSION) throw this.error('unknown format version');
+    if (version < VERSION || version > MAX_VERSION) throw this.error('unknown format version');
     const head = this.u8();
     this.protocol = head >= RESP3 ? 3 : 2;
     this.kind = head & ~RESP3;
-    const hasScripts = version === SCRIPT_VERSION || version >= REDIS_8_SCRIPT_VERSION;
+    const hasScripts = version === SCRIPT_VERSION || version >= 5;
     this.context = hasScripts ? decodeForwardedScriptContext(this, bytes) : undefined;
   }
 

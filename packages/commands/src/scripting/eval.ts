@@ -1,5 +1,4 @@
 /** EVAL, EVALSHA and FCALL, and their read-only forms (`docs/internals/scripts.md`). */
-import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import { copyArgs, parseInt64Arg } from '../args.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { forwardScript } from './forward-script.ts';
@@ -27,7 +26,6 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
     ],
     complexity: `Depends on the ${script === 'function' ? 'function' : 'script'}`,
     syntax: `${SYNTAX[script]} numkeys:integer [key ...] [arg ...]`,
-    needsFeature: FEATURE_SCRIPTS,
     isHintable: false,
     isSeparable: false,
     isForwarded: () => true,

@@ -2,7 +2,6 @@
 import { latin1Bytes } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import { Glob } from '@torc/base/glob';
-import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import { sleep } from '@torc/node/time/sleep';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
@@ -38,7 +37,6 @@ export const functionCommand: ContainerCommandRow = {
       flags: ['denyoom', 'noscript'],
       summary: 'Stores a library on every node, and returns its name.',
       syntax: '[REPLACE] function-code',
-      needsFeature: FEATURE_SCRIPTS,
       ...changing(load),
     },
     delete: {
@@ -75,7 +73,6 @@ export const functionCommand: ContainerCommandRow = {
       summary: 'Stores the libraries of a payload from FUNCTION DUMP on every node: all of them, or none.',
       complexity: 'O(N)',
       syntax: 'serialized-value [FLUSH | APPEND | REPLACE]',
-      needsFeature: FEATURE_SCRIPTS,
       ...changing(restore),
     },
     list: {

@@ -13,7 +13,7 @@ import type { AclUserWithRights, PermissionDenial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { memberNeedsUpgradeError, TorcLimitError, isUnsupportedRedisCommand } from '../errors.ts';
+import { TorcLimitError, isUnsupportedRedisCommand } from '../errors.ts';
 import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-keys.ts';
 import { requireWithinPublishLimit } from '../pubsub/publish.ts';
 import { ScriptTrial } from '../cross-slot/script-trial.ts';
@@ -214,9 +214,6 @@ export class ScriptCommandRunner {
     const listsLocalKeys =
       command.coversDatabase === true && call.origin.crossSlot === undefined && isUnshardedDatabase(call, call.db);
     if (needsAllKeys(call, command) && !listsLocalKeys) this.#requireRingScan(command);
-    const feature = call.ringHost && command.needsFeature?.(call.args);
-    const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
-    if (outdated !== undefined) throw new TorcLimitError(memberNeedsUpgradeError(command, outdated));
     this.#scope?.require(call, command);
     if (this.trial?.hasBegun !== true) this.#use?.add(call, command);
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;

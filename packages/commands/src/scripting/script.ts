@@ -1,5 +1,4 @@
 /** SCRIPT: manages the script cache, and kills long scripts. On a ring it does so on all nodes that can be reached. */
-import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -34,7 +33,6 @@ export const script: ContainerCommandRow = {
       summary: 'Compiles a script, adds it to the cache of every node, and returns its SHA-1.',
       complexity: 'O(N)',
       syntax: 'script',
-      needsFeature: FEATURE_SCRIPTS,
       loadsScript: true,
       checkLimits: (call) => void scriptSourceArg(call, 2),
       ...onAllNodes('load', (call) => {

@@ -1,6 +1,5 @@
 /** SORT and SORT_RO. */
 import { latin1Bytes } from '@torc/base/bytes';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
 import type { CommandArgs } from '../args.ts';
@@ -31,7 +30,6 @@ function sharedTraits(mayStore: boolean): Omit<CommandTableRow, 'name' | 'since'
     categories: ['set', 'sortedset', 'list', 'dangerous'],
     complexity: 'O(N log N)',
     opensCollections: true,
-    needsFeature: FEATURE_COLLECTIONS,
     // A pipeline orders commands by their declared keys, which do not include those of patterns.
     comesAfterAll: (args) => new SortOptions(args, mayStore).patternOption !== undefined,
     patternRefusal(args) {

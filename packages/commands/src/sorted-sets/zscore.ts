@@ -1,5 +1,4 @@
 /** ZCARD, ZSCORE, ZMSCORE, ZRANK and ZREVRANK. */
-import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
@@ -65,7 +64,6 @@ function rankRow(name: string, isReverse: boolean): CommandTableRow {
     summary: `Returns a member's rank, counted from the ${isReverse ? 'highest' : 'lowest'} score.`,
     complexity: 'O(log N)',
     syntax: 'key member [WITHSCORE]',
-    needsFeature: (args) => (args.count > 3 ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS),
     run(call): void {
       const { args, reply } = call;
       const hasScore = args.count > 3;

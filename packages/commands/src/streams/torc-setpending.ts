@@ -2,7 +2,6 @@
  * TORC.SETPENDING: restores pending entries for `torc import`. XCLAIM cannot, because it ignores an entry whose message
  * has been trimmed or deleted.
  */
-import { FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import { SYNTAX_ERROR } from '../args.ts';
 import { timeSlicedCommandHandler } from '../slicing/sliced.ts';
@@ -22,7 +21,6 @@ export const torcSetPending: CommandTableRow = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'update'] }],
-  needsFeature: FEATURE_REDIS_8_COMMANDS,
   replyIfChanged: OK_REPLY,
   ...timeSlicedCommandHandler(function* (call) {
     const { args } = call;

@@ -105,19 +105,6 @@ export class TrimOptions {
   }
 }
 
-/** Whether the options of XADD or XTRIM name a policy for references. It accepts any arguments. */
-export function hasEntryDeletionPolicy(args: CommandArgs): boolean {
-  let arg = 2;
-  while (arg + 1 < args.count && !argEqualsChar(args, arg, '*')) {
-    if (isKeywordArg(args, arg, 'maxlen') || isKeywordArg(args, arg, 'minid')) {
-      arg += argEqualsChar(args, arg + 1, '~') || argEqualsChar(args, arg + 1, '=') ? 3 : 2;
-    } else if (isKeywordArg(args, arg, 'limit')) arg += 2;
-    else if (isKeywordArg(args, arg, 'nomkstream')) arg += 1;
-    else break;
-  }
-  return arg < args.count && parseEntryDeletionPolicyArg(args, arg) !== undefined;
-}
-
 /** Removes up to `maxCount` of the oldest `candidates` entries, and skips referenced ones. Returns their number. */
 function* removeUnreferenced(
   stream: Stream,

@@ -1,9 +1,8 @@
 /** XADD, XTRIM, XDEL and XSETID: the commands that change a stream's entries. */
-import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
 import { type NumberOrBigInt64, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import { type CommandArgs, SYNTAX_ERROR } from '../args.ts';
+import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argBytesWithinValueSizeLimit, newCollection, notifyCollectionChange } from '../collection-access.ts';
@@ -15,7 +14,7 @@ import { ENTRY_DELETION_POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
 import { abortCommand, parseIdArg, argEqualsChar, parseLongArg, parseIdWithWildcardSequence } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
-import { hasEntryDeletionPolicy, TrimOptions } from './trimming.ts';
+import { TrimOptions } from './trimming.ts';
 
 const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count:integer]';
 const NOT_ABOVE_LAST = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
@@ -30,7 +29,6 @@ const xadd: CommandTableRow = {
   flags: ['denyoom', 'fast'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'update'], notes: 'Trimming can remove entries, so this is more than an insertion' }],
-  needsFeature,
   run(call): void {
     const { args, reply } = call;
     const trimming = new TrimOptions();
@@ -65,10 +63,6 @@ const xadd: CommandTableRow = {
   },
 };
 
-function needsFeature(args: CommandArgs): string {
-  return hasEntryDeletionPolicy(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS;
-}
-
 function* trim(call: Call, trimming: TrimOptions, stream: Stream): TimeSlicedSteps {
   if ((yield* trimming.applyInSteps(stream)) > 0) notifyKeyspaceEvent(call, 'xtrim', 1);
 }
@@ -91,7 +85,6 @@ const xtrim: CommandTableRow = {
   writes: true,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  needsFeature,
   ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
     const trimming = new TrimOptions();
     for (let arg = 2; arg < call.args.count; ) {

@@ -1,5 +1,4 @@
 /** XDELEX and XACKDEL: delete entries by their IDs, with a policy for the groups that refer to them. */
-import { FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import type { Stream } from '@torc/collections/types/stream';
 import type { StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
@@ -28,7 +27,6 @@ const SHARED: Partial<CommandTableRow> = {
   writes: true,
   flags: ['fast'],
   isQuick: false,
-  needsFeature: FEATURE_REDIS_8_COMMANDS,
 };
 
 interface Deletion {

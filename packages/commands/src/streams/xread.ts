@@ -1,9 +1,8 @@
 /** XREAD: reads several streams from given IDs on, and can wait for new entries. */
-import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { STREAM } from '@torc/base/record/value-type';
 import { entryIdAt, Stream } from '@torc/collections/types/stream';
 import { type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import type { CommandArgs, CommandArgValues } from '../args.ts';
+import type { CommandArgValues } from '../args.ts';
 import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { Call } from '../call.ts';
 import { openCollectionOfAnyType } from '../collection-access.ts';
@@ -25,7 +24,6 @@ export const xread: CommandTableRow = {
   syntax: '[COUNT count:integer] [BLOCK milliseconds:integer] STREAMS {key ... id ...}',
   flags: ['readonly', 'blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', last: -1, limit: 2, find: streamKeys }],
-  needsFeature: (args) => (readsLastEntry(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS),
   blocking: { ...streamReadBlockingSpec(false), isReady, resolve },
   ...timeSlicedCommandHandler(read),
 };
@@ -64,11 +62,6 @@ function afterId({ args }: Call, stream: Stream | undefined, arg: number): Strea
   if (argEqualsChar(args, arg, '$')) return stream?.lastId ?? ZERO_ID;
   if (!argEqualsChar(args, arg, '+')) return parseIdArg(args, arg);
   return stream === undefined || stream.length < 2 ? ZERO_ID : entryIdAt(stream.cursorAt(stream.length - 2));
-}
-
-function readsLastEntry(args: CommandArgs): boolean {
-  const keys = streamKeys(args);
-  return keys.some((arg) => argEqualsChar(args, arg + keys.length, '+'));
 }
 
 function openIfStream(call: Call, arg: number): Stream | undefined {

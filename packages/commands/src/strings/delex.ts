@@ -1,6 +1,5 @@
 /** DELEX (Redis) and DELIFEQ (Valkey): commands that delete a key depending on its value. */
 import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
-import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
@@ -23,7 +22,6 @@ const delex: CommandTableRow = {
   since: '8.4.0',
   summary: 'Deletes a key, optionally only if its value or digest passes a comparison.',
   syntax: 'key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]',
-  needsFeature: FEATURE_CONDITIONAL_WRITES,
   isHintable: isUnconditional,
   isSeparable: isUnconditional,
   replyIfChanged: INTEGER_ONE_REPLY,
@@ -54,7 +52,6 @@ const delifeq: CommandTableRow = {
   since: '9.0.0',
   summary: 'Deletes a key if it has the given value.',
   syntax: 'key value',
-  needsFeature: FEATURE_CONDITIONAL_WRITES,
   replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     answer(call, readKey(call, 1) && deleteIf(call, 'ifeq', 2));

@@ -1,5 +1,4 @@
 /** GET and the other commands that return whole values, their length or their digest. */
-import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
@@ -125,7 +124,6 @@ const digest: CommandTableRow = {
   summary: 'Returns the XXH3 hash of a value in hexadecimal, for use with IFDEQ and IFDNE.',
   complexity: 'O(N)',
   syntax: 'key',
-  needsFeature: FEATURE_CONDITIONAL_WRITES,
   run(call): void {
     call.reply.value(lookUpString(call, 1) ? valueDigestOf(call.view) : null);
   },

@@ -2,7 +2,6 @@
  * MSET, MSETNX and MSETEX. They are atomic, except for an MSET across slots of a ring, whose error lists the failed
  * keys.
  */
-import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { argLength, type CommandArgs, hasKeywordArg, parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
@@ -99,7 +98,6 @@ const msetex: CommandTableRow = {
   complexity: 'O(N)',
   syntax:
     'numkeys:integer {key value} ... [NX | XX] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
-  needsFeature: FEATURE_CONDITIONAL_WRITES,
   // `isBlind` would imply these two traits, but also the reply OK.
   isHintable: ignoresStoredValues,
   isSeparable: ignoresStoredValues,

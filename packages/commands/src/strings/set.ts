@@ -1,5 +1,4 @@
 /** SET and its older forms: commands that replace one whole value. */
-import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION as WRITE_ACCESS } from '../acl/user.ts';
 import { hasKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR, argLength } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -36,7 +35,6 @@ const set: CommandTableRow = {
     'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   isQuick: true,
   checkLimits: (call) => requireKeyAndValueSizeLimits(call, 1, argLength(call.args, 2)),
-  needsFeature: (args) => (hasValueComparisonOption(args, 3) ? FEATURE_CONDITIONAL_WRITES : undefined),
   isBlind: (args) => !hasKeywordArg(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasValueComparisonOption(args, 3),
   replyIfChanged: (args) => (hasKeywordArg(args, 3, 'get') ? undefined : OK_REPLY),
   keyAccess: (args) => (hasKeywordArg(args, 3, 'get') ? KEY_READ_PERMISSION | WRITE_ACCESS : WRITE_ACCESS),

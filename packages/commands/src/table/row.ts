@@ -3,7 +3,6 @@
  * expands such declarations into complete commands by adding defaults and derived fields.
  */
 import { assert } from '@torc/base/assert';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { ServicesForCommands } from '../call.ts';
 import type {
   CommandSecurityTraits,
@@ -27,7 +26,7 @@ type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'hasShortReply' | '
 interface Declaration<Server extends ServicesForCommands>
   extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
     Partial<CommandHandlers<Server>>,
-    Omit<CommandRoutingTraits, CallTraits | 'replyIfChanged' | 'needsFeature'>,
+    Omit<CommandRoutingTraits, CallTraits | 'replyIfChanged'>,
     Partial<Record<CallTraits, boolean | ArgsPredicate>>,
     CommandTransactionTraits,
     CommandPubSubTraits,
@@ -36,7 +35,6 @@ interface Declaration<Server extends ServicesForCommands>
   /** The command's key specifications. One that gives no positions covers only argument 1. */
   readonly keySpecs?: readonly (Pick<KeySpec, 'flags'> & Partial<KeySpec>)[];
   readonly replyIfChanged?: string | Command['replyIfChanged'];
-  readonly needsFeature?: string | Command['needsFeature'];
   readonly isQuick?: boolean;
   readonly timesAsyncWork?: boolean;
   readonly needsConnection?: boolean;
@@ -123,7 +121,6 @@ function container(row: ContainerCommandRow, group: CommandGroup): Command {
 function command(row: CommandTableRow, group: CommandGroup, subcommands?: readonly Command[]): Command {
   const isCollectionGroup = COLLECTION_GROUPS.includes(group);
   const { name, writes = false, acrossSlots, opensCollections = isCollectionGroup } = row;
-  const needsFeature = row.needsFeature ?? (isCollectionGroup ? FEATURE_COLLECTIONS : undefined);
   const { keySpecs, keys, flags, hasOneKey } = keysOf(row);
   const isBlind = traitOf(row.isBlind ?? false);
   const byDefault = writes ? isBlind : true;
@@ -167,7 +164,6 @@ function command(row: CommandTableRow, group: CommandGroup, subcommands?: readon
     isSeparable: traitOf(row.isSeparable ?? byDefault),
     hasShortReply: traitOf(row.hasShortReply ?? (returnsData ? isBlind : true)),
     replyIfChanged: replyIfChangedOf(row, isBlind),
-    needsFeature: typeof needsFeature === 'string' ? () => needsFeature : needsFeature,
     acrossSlots,
     scansRing: row.scansRing,
     checkLimits: row.checkLimits,

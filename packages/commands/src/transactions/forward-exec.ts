@@ -14,7 +14,6 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
-import { FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
 import type { RequestBudget, RequestOutcome } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
@@ -39,7 +38,7 @@ import { copyCallArgsWithSession } from '../routing/forward.ts';
 import {
   HashRangeOfKeysFinder,
   isCrossSlotProblem,
-  canForwardWholeDatabaseCommand,
+  isUnshardedDatabase,
   mustRunOnPartitionLeaders,
   withCrossSlotAdvice,
 } from '../routing/shared-hash-range.ts';
@@ -60,7 +59,7 @@ import type { WatchedKey } from '../transaction.ts';
 const NOT_PUBLISHED = 'ERR the message was not sent, because a part of the transaction failed or may have failed';
 const NOT_SENT = 'UNAVAILABLE the command was not run, because a part of the transaction failed or may have failed';
 
-const NO_SINGLE_LEADER = `${EXEC_ABORT}ERR a queued command uses all keys of a database that has since been sharded, or a member runs an earlier release`;
+const NO_SINGLE_LEADER = `${EXEC_ABORT}ERR a queued command uses all keys of a database that has since been sharded`;
 
 /** A command of the transaction that is forwarded to the leaders of its keys. */
 interface Step extends QueuedTransactionCall {
@@ -309,7 +308,7 @@ function limitErrorOf(queue: readonly QueuedTransactionCall[]): string | undefin
 
 function runsAtLeader({ call, command }: QueuedTransactionCall): boolean {
   return command.coversDatabase === true
-    ? canForwardWholeDatabaseCommand(call, call.db)
+    ? isUnshardedDatabase(call, call.db)
     : mustRunOnPartitionLeaders(call, command);
 }
 
@@ -318,7 +317,7 @@ function lacksLeader({ call, command }: QueuedTransactionCall): boolean {
   return (
     command.coversDatabase === true &&
     routeWithAllKeys(command, 'transaction') === 'refused' &&
-    !canForwardWholeDatabaseCommand(call, call.db)
+    !isUnshardedDatabase(call, call.db)
   );
 }
 
@@ -329,14 +328,12 @@ function rangeIdsOf(steps: readonly Step[]): Set<number> {
 /** Groups the commands by hash range, keeping the order of the queue. */
 function groupsOf(steps: readonly Step[]): Map<number, TransactionCommand[]> {
   const groups = new Map<number, TransactionCommand[]>();
-  for (const { call, command, parts, indexes } of steps) {
-    const feature =
-      command.coversDatabase === true ? FEATURE_DATABASE_WIDE_COMMANDS : command.needsFeature?.(call.args);
+  for (const { call, parts, indexes } of steps) {
     for (const { rangeId, picks } of parts) {
       const group = groups.get(rangeId) ?? [];
       groups.set(rangeId, group);
       indexes.push(group.length);
-      group.push({ args: call.args, db: call.db, picks, feature });
+      group.push({ args: call.args, db: call.db, picks });
     }
   }
   return groups;

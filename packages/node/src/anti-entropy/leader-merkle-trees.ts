@@ -6,7 +6,6 @@
  * synchronous step. It commits the pending write batch, which sends that batch to the follower. It takes its snapshot.
  * It then sends the comparison request, which arrives after the batch.
  */
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { ReplicaComparisonRequest } from '@torc/cluster/replication/changes';
 import { compareTerms } from '@torc/cluster/replication/term';
 import { MerkleTreeDiffDescent } from '@torc/cluster/merkle/descent';
@@ -87,12 +86,11 @@ export class LeaderMerkleTrees {
     if (tree === undefined || leaves === undefined) return undefined;
     const partitions = this.#deps.partitions();
     const { largeBytes, rangeBytes } = this.#leafSizes;
-    const canDivide = this.#deps.peers.hasFeature(follower, FEATURE_COLLECTIONS);
     const whole = new Set(leaves);
     const parts: KeyRange[][] = [];
     const ask = (bounds: readonly Uint8Array[]): Promise<PeerReply | NoReplyReason> =>
       this.#begin(follower, { kind: 'digest-ranges', ...subject, bounds });
-    for (const leaf of leaves.filter((one) => canDivide && tree.bytesIn(one) > largeBytes)) {
+    for (const leaf of leaves.filter((one) => tree.bytesIn(one) > largeBytes)) {
       const [range] = rangesOfLeaves([leaf], partitions, partition) as [KeyRange];
       const differing = await differingKeyRangesOfLeaf(range, { digests: this.#digests, request, rangeBytes, ask });
       if (!request.isWanted()) return undefined;

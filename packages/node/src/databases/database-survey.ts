@@ -1,6 +1,5 @@
 /** Collects from all members what they store in each database, and answers their requests for the same. */
 import type { Disk } from '@torc/base/ports/disk';
-import { FEATURE_UNSHARDED_DATABASES } from '@torc/base/ports/transport';
 import { collectionPageBucketOf } from '@torc/storage/key';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import type { DatabaseStatsReply } from '@torc/wire/peer/database-messages';
@@ -25,8 +24,7 @@ export type MemberDatabaseStatsReport = Pick<
   'epoch' | 'hasStagedCopy' | 'hints' | 'stored' | 'storeId'
 >;
 
-/** With `too-old`, the member runs a release without unsharded databases. */
-export type MissingMemberReportReason = 'unreachable' | 'not-ready' | 'too-old';
+export type MissingMemberReportReason = 'unreachable' | 'not-ready';
 
 export class DatabaseSurvey {
   readonly #deps: DatabaseSurveyDeps;
@@ -51,7 +49,6 @@ export class DatabaseSurvey {
     const { clock, peers, ring } = this.#deps;
     const isPeer = actor !== ring.actor;
     if (isPeer && (!peers.isConnected(actor) || peers.isDown(actor))) return 'unreachable';
-    if (isPeer && !peers.hasFeature(actor, FEATURE_UNSHARDED_DATABASES)) return 'too-old';
     const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
     const answer = isPeer ? await peers.ask(actor, { kind: 'ask-databases' }, deadlineMs) : this.#answer();
     if (typeof answer === 'string') return 'unreachable';

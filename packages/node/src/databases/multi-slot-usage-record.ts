@@ -23,14 +23,7 @@ import {
   entryIdOf,
   usageDocumentOf,
 } from './usage-document.ts';
-import {
-  dailyPeakEntries,
-  type PeakName,
-  savedPeaks,
-  undatedPeakEntries,
-  type UsagePeaks,
-  UsagePeakTally,
-} from './usage-peaks.ts';
+import { dailyPeakEntries, type PeakName, savedPeaks, type UsagePeaks, UsagePeakTally } from './usage-peaks.ts';
 import { type MultiSlotUse, type TalliedGroup, UsageTally } from './usage-tally.ts';
 
 const USAGE_KINDS = ['fails', 'slower', 'loses-atomicity'] as const;
@@ -73,12 +66,6 @@ export const COUNT_SAVE_INTERVAL_MS = 10_000;
 export class MultiSlotUsageRecord {
   /** Called after this node has added an entry. */
   onChange: () => void = () => {};
-  /** False while a member's release cannot read counts, so that this node could still return to that release. */
-  maySaveCounts: () => boolean = () => true;
-  /** Like `maySaveCounts`, for daily peaks. */
-  maySaveDailyPeaks: () => boolean = () => true;
-  /** False while a member's release cannot run commands across slots. */
-  allRunTransactions: () => boolean = () => true;
   /** Whether this node runs with `--multi-over-slots refuse`. */
   refusesCrossSlot = false;
   readonly document: SharedDocument<readonly MultiSlotUsageEntry[]>;
@@ -180,9 +167,7 @@ export class MultiSlotUsageRecord {
       const taken = tally?.take();
       if (taken === undefined || this.#effectOf(db, 'slower') !== 'slower') return [];
       const [wallMs, clearedMs] = [this.#clock.wallMs(), this.#find(db, 'cleared')?.atMs ?? 0];
-      const next = this.#newEntry(db, 'slower', wallMs);
-      if (!this.maySaveDailyPeaks()) return undatedPeakEntries(taken, next, clearedMs);
-      return dailyPeakEntries(taken, { ...next, atMs: wallMs }, clearedMs);
+      return dailyPeakEntries(taken, { db, kind: 'slower', atMs: wallMs, example: '' }, clearedMs);
     });
     return this.document.add([...entries, ...peaks]);
   }
@@ -190,7 +175,7 @@ export class MultiSlotUsageRecord {
   #effectOf(db: number, kind: MultiSlotUsageKind): MultiSlotUsageKind {
     if (kind !== 'slower') return kind;
     const hasSiblings = this.#buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings');
-    return hasSiblings || this.refusesCrossSlot || !this.allRunTransactions() || !this.maySaveCounts() ? 'fails' : kind;
+    return hasSiblings || this.refusesCrossSlot ? 'fails' : kind;
   }
 
   #saveSoon(isUrgent: boolean): void {
@@ -209,7 +194,7 @@ export class MultiSlotUsageRecord {
       const entry = this.#newEntry(db, kind, atMs);
       const main = { ...entry, example: example.slice(0, MAX_EXAMPLE_COMMAND_CHARS) };
       const count = group.count + (counts.get(entryIdOf({ db, kind, group })) ?? 0);
-      return this.maySaveCounts() ? [main, { ...entry, group: { ...group, count } }] : [main];
+      return [main, { ...entry, group: { ...group, count } }];
     });
   }
 

@@ -9,7 +9,6 @@
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { groupBy } from '@torc/base/group-by';
-import { FEATURE_RELEASE_0_5, FEATURE_USAGE_COUNTS } from '@torc/base/ports/transport';
 import type { DocumentDefinition } from '../documents/shared-document.ts';
 import { withChecksum } from '../membership/small-file.ts';
 
@@ -80,15 +79,6 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
     empty: [],
     wire: { encode: encodeMultiSlotUsageEntries, decode: (bytes) => kept(decodeMultiSlotUsageEntries(bytes)) },
     formatVersion: 3,
-    olderWire(entries, hasFeature) {
-      if (hasFeature?.(FEATURE_USAGE_COUNTS) !== true) {
-        // The peer keeps a `fails` entry and returns it, so a peer that may be current must not get one.
-        const converted = hasFeature === undefined ? entries : entries.map(withSlowerAsFails);
-        return encodeMultiSlotUsageEntries(kept(converted.filter(isOfVersion1)));
-      }
-      if (hasFeature(FEATURE_RELEASE_0_5)) return undefined;
-      return encodeMultiSlotUsageEntries(entries.filter((entry) => !isDailyPeak(entry)));
-    },
     merge: (own, other) => kept([...own, ...other]),
     // The record only advises. `usage-gaps.ts` marks the databases as unknown, which prevents automatic sharding.
     onDamage: 'start-empty',
@@ -96,11 +86,6 @@ export function usageDocumentOf(databases?: readonly number[]): DocumentDefiniti
     peerChanges: 'at-once',
     isSilentWhileEmpty: true,
   };
-}
-
-/** A release that reads only version 1 cannot run commands across slots. */
-function withSlowerAsFails(entry: MultiSlotUsageEntry): MultiSlotUsageEntry {
-  return entry.kind === 'slower' ? { ...entry, kind: 'fails' } : entry;
 }
 
 function isOfVersion1({ kind, group }: MultiSlotUsageEntry): boolean {

@@ -86,20 +86,6 @@ export function dailyPeakEntries(peaks: Peaks, next: MultiSlotUsageEntry, cleare
   ];
 }
 
-/**
- * Like `dailyPeakEntries`, in version 2. `next` must be dated after the existing entries. Release 0.4 decides by
- * `most-uses`, so that entry gets the rate of the busiest key.
- */
-export function undatedPeakEntries(peaks: Peaks, next: MultiSlotUsageEntry, clearedMs: number): MultiSlotUsageEntry[] {
-  const entry = { ...next, atMs: clearedMs + 1 };
-  return [
-    { ...entry, kind: 'most-uses', figures: [peaks.busiestKey.perMinute] },
-    { ...entry, kind: 'most-keys', figures: [peaks.keys] },
-    { ...entry, kind: 'most-bytes', figures: [peaks.bytes] },
-    { ...next, kind: 'last-minute', figures: [Math.floor(next.atMs / MINUTE_MS), 0] },
-  ];
-}
-
 interface UnsavedPeaks {
   uses: number;
   keys: number;

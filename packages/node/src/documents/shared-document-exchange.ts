@@ -6,19 +6,13 @@
  * 2. An exchange starts whenever a connection to a peer opens. It is repeated every `RETRY_MS` until the peer is known
  *    to have this node's document. A node therefore also passes on changes that it received from others, and nothing is
  *    sent while all members have the same document.
- * 3. Nothing is sent to a peer that does not announce the document's feature.
+ * 3. If a document has a feature, nothing is sent to a peer that does not announce it.
  * 4. Only members that store the document count towards a majority. A connected member that lacks the feature, such as
  *    an embedded node, is excluded. An unreachable member is assumed to store it.
  */
 import { CodecError, DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import {
-  FEATURE_EVICTION,
-  FEATURE_LUA_FUNCTIONS,
-  FEATURE_ACL_USERS,
-  FEATURE_MULTI_SLOT_USAGE_TRACKING,
-  FEATURE_RELEASE_0_5,
-} from '@torc/base/ports/transport';
+import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS } from '@torc/base/ports/transport';
 import { isMajority, oneVoteEach, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
 import { runInBackground } from '@torc/storage/background-errors';
 import { ringVotesOf } from '../membership/ring-votes.ts';
@@ -33,7 +27,8 @@ const CATCH_UP_MS = 1000;
 
 /** The handshake feature and the message kinds of a document. */
 interface Protocol {
-  readonly feature: string;
+  /** Absent if every member stores the document. */
+  readonly feature?: string;
   readonly request: `merge-${SharedDocumentName}`;
   readonly reply: `${SharedDocumentName}-merged`;
 }
@@ -41,9 +36,9 @@ interface Protocol {
 const PROTOCOLS: Readonly<Record<SharedDocumentName, Protocol>> = {
   users: { feature: FEATURE_ACL_USERS, request: 'merge-users', reply: 'users-merged' },
   functions: { feature: FEATURE_LUA_FUNCTIONS, request: 'merge-functions', reply: 'functions-merged' },
-  uses: { feature: FEATURE_MULTI_SLOT_USAGE_TRACKING, request: 'merge-uses', reply: 'uses-merged' },
-  eviction: { feature: FEATURE_EVICTION, request: 'merge-eviction', reply: 'eviction-merged' },
-  levels: { feature: FEATURE_RELEASE_0_5, request: 'merge-levels', reply: 'levels-merged' },
+  uses: { request: 'merge-uses', reply: 'uses-merged' },
+  eviction: { request: 'merge-eviction', reply: 'eviction-merged' },
+  levels: { request: 'merge-levels', reply: 'levels-merged' },
 };
 
 export interface SharedDocumentExchangeDeps {
@@ -154,8 +149,7 @@ export class SharedDocumentExchange {
    */
   #onReached(actor: number): void {
     this.#confirmed.delete(actor);
-    if (!this.#deps.peers.hasFeature(actor, this.#protocol.feature) || this.#deps.replica.isSilent)
-      return this.#noteTried(actor);
+    if (!this.#isKeeper(actor) || this.#deps.replica.isSilent) return this.#noteTried(actor);
     this.#greetings += 1;
     void runInBackground(this.#deps.clock, this.#exchange(actor)).finally(() => (this.#greetings -= 1));
   }
@@ -164,16 +158,16 @@ export class SharedDocumentExchange {
     const problem = await this.#take(from, document);
     if (problem !== undefined)
       return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
-    const bytes = this.#bytesFor(from);
+    const bytes = this.#deps.replica.bytes;
     const kind = this.#protocol.reply;
     return isSameEncoding(bytes, document) ? { kind } : { kind, document: bytes };
   }
 
-  #bytesFor(actor: number): Uint8Array {
-    const { peers, replica } = this.#deps;
-    // A peer's request can arrive before this node's own connection to it has opened.
-    const isKnown = peers.hasFeature(actor, this.#protocol.feature);
-    return replica.bytesFor(isKnown ? (feature) => peers.hasFeature(actor, feature) : undefined);
+  /** Whether the peer is connected, and stores the document. */
+  #isKeeper(actor: number): boolean {
+    const { peers } = this.#deps;
+    const { feature } = this.#protocol;
+    return feature === undefined ? peers.isConnected(actor) : peers.hasFeature(actor, feature);
   }
 
   #noteTried(actor: number): void {
@@ -184,7 +178,7 @@ export class SharedDocumentExchange {
   /** Returns the connected peers that keep the document, and the votes of all members that may keep it. */
   #quorum(): { readonly peers: readonly number[]; readonly votes: VoteCounts } {
     const { others, peers } = this.#deps;
-    const connected = others().filter((actor) => peers.hasFeature(actor, this.#protocol.feature));
+    const connected = others().filter((actor) => this.#isKeeper(actor));
     const absent = others().filter((actor) => !connected.includes(actor) && !peers.isConnected(actor));
     const keepers = [this.#deps.actor, ...connected, ...absent];
     const votes = new Map([...this.#deps.votes()].filter(([actor]) => keepers.includes(actor)));
@@ -193,17 +187,15 @@ export class SharedDocumentExchange {
   }
 
   #behind(): number[] {
-    const { others, peers, replica } = this.#deps;
+    const { others, replica } = this.#deps;
     if (replica.isSilent) return [];
-    return others().filter(
-      (actor) => peers.hasFeature(actor, this.#protocol.feature) && this.#confirmed.get(actor) !== replica.bytes,
-    );
+    return others().filter((actor) => this.#isKeeper(actor) && this.#confirmed.get(actor) !== replica.bytes);
   }
 
   /** Resolves with whether the peer has stored this node's document, and this node the peer's. */
   async #exchange(actor: number): Promise<boolean> {
     const { clock, peers } = this.#deps;
-    const document = this.#bytesFor(actor);
+    const document = this.#deps.replica.bytes;
     const reply = await peers.ask(actor, { kind: this.#protocol.request, document }, clock.monotonicMs() + REPLY_MS);
     let isComplete = false;
     if (typeof reply !== 'string' && reply.kind === this.#protocol.reply && !this.#isClosed) {
@@ -223,7 +215,7 @@ export class SharedDocumentExchange {
     const { replica } = this.#deps;
     try {
       await replica.merge(document);
-      if (isSameEncoding(this.#bytesFor(from), document)) this.#confirmed.set(from, replica.bytes);
+      if (isSameEncoding(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
       return undefined;
     } catch (error) {
       if (!(error instanceof CodecError || error instanceof DiskError)) throw error;

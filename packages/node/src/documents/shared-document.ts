@@ -37,11 +37,6 @@ export interface DocumentDefinition<T> {
   readonly wire: DocumentCodec<T>;
   /** The newest format version, which is in a document's first line. Default: 1. */
   readonly formatVersion?: number;
-  /**
-   * Returns the encoding for a peer of an older release, without the parts that it cannot read, or `undefined` if it
-   * reads them all. `hasFeature` is undefined if the peer's features are not known yet.
-   */
-  readonly olderWire?: (value: T, hasFeature: ((feature: string) => boolean) | undefined) => Uint8Array | undefined;
   /** The file without its final checksum line. Omitted if the file is the wire encoding, which then has that line. */
   readonly fileBody?: DocumentCodec<T>;
   /** Must be commutative, associative and idempotent in the part that `wire` encodes. */
@@ -75,7 +70,7 @@ export interface DocumentStorage<T> {
 export type ChangeSource = 'here' | 'peer';
 
 /** The part of a document that the exchange with peers needs. */
-export type SharedDocumentReplica = Pick<SharedDocument<unknown>, 'name' | 'bytes' | 'bytesFor' | 'isSilent' | 'merge'>;
+export type SharedDocumentReplica = Pick<SharedDocument<unknown>, 'name' | 'bytes' | 'isSilent' | 'merge'>;
 
 interface Version<T> {
   readonly value: T;
@@ -132,11 +127,6 @@ export class SharedDocument<T> {
   /** The wire encoding. The same array is returned until the encoding changes. */
   get bytes(): Uint8Array {
     return this.#current.bytes;
-  }
-
-  /** The wire encoding that a peer can read. `hasFeature` is undefined if its features are not known yet. */
-  bytesFor(hasFeature: ((feature: string) => boolean) | undefined): Uint8Array {
-    return this.#definition.olderWire?.(this.value, hasFeature) ?? this.bytes;
   }
 
   /** Whether this node should start no exchange, unless a caller asks for a majority. */

@@ -30,16 +30,14 @@ type Deps = Pick<EvictionParts, 'ports' | 'clock' | 'engine' | 'recordStore' | '
 export class EvictionHorizons {
   readonly #deps: Deps;
   readonly #settings: EvictionSettings;
-  readonly #ring: () => EvictionRing | undefined;
   readonly #mergesLateHints: boolean;
   /** The size of the tombstones that evictions have written since the horizon last rose, by database. */
   readonly #tombstoneBytes = new Map<number, number>();
   #raisedMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(deps: Deps, settings: EvictionSettings, ring: () => EvictionRing | undefined) {
+  constructor(deps: Deps, settings: EvictionSettings) {
     this.#deps = deps;
     this.#settings = settings;
-    this.#ring = ring;
     this.#mergesLateHints = deps.ports.probe.planted('evicted-key-returns');
   }
 
@@ -97,12 +95,11 @@ export class EvictionHorizons {
   }
 
   /**
-   * The horizon discards late hints, so it may rise only if the policy may evict any key, the database keeps no
-   * siblings, and every member supports eviction.
+   * The horizon discards late hints, so it may rise only if the policy may evict any key, and the database keeps no
+   * siblings.
    */
   #mayRise(db: number): boolean {
-    if (!this.#isCache(db) || this.#deps.recordStore.keepsSiblings(db)) return false;
-    return this.#ring()?.outdatedMember() === undefined;
+    return this.#isCache(db) && !this.#deps.recordStore.keepsSiblings(db);
   }
 
   #isCache(db: number): boolean {

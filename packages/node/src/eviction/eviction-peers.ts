@@ -1,5 +1,4 @@
 /** Exchanges the eviction settings and the sizes of partitions with the other members of a ring. */
-import { FEATURE_EVICTION } from '@torc/base/ports/transport';
 import { exchangeInRing, type SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -35,11 +34,6 @@ export class EvictionPeers implements EvictionRing {
     return peers.isConnected(actor) && !peers.isDown(actor);
   }
 
-  outdatedMember(): string | undefined {
-    const { peers, ring } = this.#deps;
-    return peers.knownFeatures.lacking(FEATURE_EVICTION).map((actor) => ring.nameOf(actor))[0];
-  }
-
   expediteDrops(): void {
     this.#deps.leaders.store.expediteDrops();
   }
@@ -47,7 +41,7 @@ export class EvictionPeers implements EvictionRing {
   send(report: SizeReport): void {
     const { node, peers, ring } = this.#deps;
     const message = { kind: 'sizes', stamp: node.stamps.last, ...report } as const;
-    for (const actor of ring.others) if (peers.hasFeature(actor, FEATURE_EVICTION)) peers.send(actor, message);
+    for (const actor of ring.others) peers.send(actor, message);
   }
 
   readSettings(): Promise<boolean> {

@@ -7,8 +7,6 @@ export interface EvictionRing {
   /** False during the first exchange of settings with a peer. The peer's settings may be newer, so eviction waits. */
   readonly hasSettings: boolean;
   isUp(actor: number): boolean;
-  /** Returns the name of a member whose release does not support eviction, if there is one. */
-  outdatedMember(): string | undefined;
   /** Starts deleting the replicas that have moved away from this node, if that has been postponed. */
   expediteDrops(): void;
   /** Sends a report to all members. It may be lost. */

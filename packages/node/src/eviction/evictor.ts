@@ -102,7 +102,7 @@ export class Evictor {
   constructor(deps: EvictionParts, settings: EvictionSettings) {
     this.#deps = deps;
     this.settings = settings;
-    this.horizons = new EvictionHorizons(deps, settings, () => this.#ring);
+    this.horizons = new EvictionHorizons(deps, settings);
     this.#census = new SizeCensus(deps, this.#ledger, () => this.#state === 'closed');
     this.#disk = new DiskGuard(deps, () => this.#ring?.expediteDrops());
     this.#ignoresExemptions = deps.ports.probe.planted('database-without-policy-evicted');
@@ -167,12 +167,9 @@ export class Evictor {
     const ring = this.#ring;
     const { clock } = this.#deps.ports;
     const hasMajority = await this.readSettings();
-    const outdated = ring?.outdatedMember();
     // A change that cannot be stored still succeeds if it matches the settings, unless these may be out of date.
     const isRedundant = !this.settings.differsFrom(change) && (hasMajority || this.settings.isEmpty);
-    if (isRedundant && (!hasMajority || outdated !== undefined || this.#deps.engine.isFull)) return undefined;
-    if (outdated !== undefined)
-      return `member ${outdated} runs an older release that cannot evict: finish upgrading the ring first`;
+    if (isRedundant && (!hasMajority || this.#deps.engine.isFull)) return undefined;
     if (!hasMajority) return 'too few members can be reached: nothing was changed';
     await this.settings.change(change);
     if ((await ring?.writeSettings()) === false)

@@ -5,7 +5,6 @@
  * Giving an attempt up is always safe. A voter therefore does so for every attempt that seems to have lost its driver.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { FEATURE_SELECTIVE_SWITCHES } from '@torc/base/ports/transport';
 import { abandonedAfterMs, attemptBackoffMs } from '@torc/cluster/layout/attempt-timing';
 import {
   maySwitch,
@@ -97,11 +96,6 @@ export class ShardingLayoutChangeDriver {
     return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + timeoutMs);
   }
 
-  get #isSelective(): boolean {
-    const { peers, ring } = this.#deps;
-    return ring.others.every((actor) => peers.knownFeatures.has(actor, FEATURE_SELECTIVE_SWITCHES));
-  }
-
   async #advance(): Promise<void> {
     const { changes, clock, ring } = this.#deps;
     const attempt = pendingShardingLayoutSwitchOf(ring.topology);
@@ -116,7 +110,7 @@ export class ShardingLayoutChangeDriver {
     }
     if (clock.monotonicMs() < this.#nextAttemptMs) return;
     const { epoch, topology } = ring;
-    const direct = this.#isSelective ? switchOfEmptyDatabase(topology) : undefined;
+    const direct = switchOfEmptyDatabase(topology);
     const skipsStaging = direct !== undefined && (await this.#contentsOf(step.db)) === undefined;
     const change = skipsStaging ? direct : step;
     const askedMs = clock.monotonicMs();
@@ -162,7 +156,7 @@ export class ShardingLayoutChangeDriver {
     }
     const contents = mustBeEmpty ? await this.#contentsOf(db) : undefined;
     if (contents !== undefined) return contents;
-    const conditions = { isEmpty: mustBeEmpty, isSelective: this.#isSelective };
+    const conditions = { isEmpty: mustBeEmpty };
     await this.#propose((now) => (now.epoch === epoch ? completeShardingLayoutSwitch(now, conditions) : undefined));
     return lastShardingLayoutSwitchOf(ring.topology)?.epoch === epoch ? undefined : 'the voters did not agree in time';
   }

@@ -1,12 +1,13 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
-import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { canChangeShardingLayoutWithoutCopying, withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import {
+  databasesClosedForShardingChange,
   hasUnshardedPlacementClass,
   type ShardingLayout,
   shardingLayoutOf,
+  withDatabasesReopened,
 } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import {
@@ -20,7 +21,6 @@ import type { TopologyChange } from '../membership/topology-change-proposer.ts';
 import { type DatabaseStatus, databaseStatus } from '../status/database-status.ts';
 import { sleep } from '../time/sleep.ts';
 import { type RefusedTopologyChange, type TopologyEditApi, catchTopologyError } from '../membership/change-results.ts';
-import { EmptyDatabaseShardingLayoutChange, DatabaseNotEmpty } from './empty-database-change.ts';
 import { unfinishedShardingLayoutChanges, type MemberDiskSpace, requireDiskSpace } from './requests.ts';
 import { withLayoutRequestsForUses } from './sharding-safety.ts';
 
@@ -77,8 +77,7 @@ export class DatabaseApi {
     return catchTopologyError(async () => {
       const changing = this.#withOtherLayout(databases, layout);
       const empty = (await this.#areEmpty(changing)) ? changing : [];
-      const mustClose = this.#hasMemberWithoutSwitches && !this.#isPending(databases);
-      await this.#changeByClosing(mustClose ? empty : [], layout);
+      await this.#reopen();
       await this.#request(databases, layout);
       await this.#pin(databases);
       const { topology } = this.#member.ring;
@@ -132,10 +131,6 @@ export class DatabaseApi {
     });
   }
 
-  get #hasMemberWithoutSwitches(): boolean {
-    return this.#member.peers.knownFeatures.lacking(FEATURE_SHARDING_LAYOUT_CHANGES).length > 0;
-  }
-
   /** Whether no member reports a key. If so, it waits for missing reports, and for the last pages to be freed. */
   async #areEmpty(databases: readonly number[]): Promise<boolean> {
     const { peers, ring } = this.#member;
@@ -145,21 +140,29 @@ export class DatabaseApi {
       const stored = reports.flatMap((report) => report.stored).filter(({ db }) => databases.includes(db));
       if (stored.some(({ keys }) => keys > 0)) return false;
       const isReady = reports.length === ring.topology.members.length && stored.every(({ pages }) => pages === 0);
-      if (isReady || databases.length === 0 || this.#hasMemberWithoutSwitches) return true;
+      if (isReady || databases.length === 0) return true;
       if (peers.isClosed || this.#clock.monotonicMs() >= deadlineMs) return true;
     }
   }
 
   /**
-   * Runs the protocol of release 0.2, which keeps the layouts if a database has keys. Even without `databases`, it
-   * reopens those that an interrupted change has left closed.
+   * Reopens the databases that an interrupted layout change of release 0.2 has left closed. Every member must have the
+   * current layouts, and no staged copy of a partition, which could still cover those databases and erase new keys.
    */
-  async #changeByClosing(databases: readonly number[], layout: ShardingLayout): Promise<void> {
-    try {
-      await new EmptyDatabaseShardingLayoutChange(this.#member, this.#edits, this.#clock, databases, layout).run();
-    } catch (error) {
-      if (!(error instanceof DatabaseNotEmpty)) throw error;
-    }
+  async #reopen(): Promise<void> {
+    const { topology } = this.#member.ring;
+    if (databasesClosedForShardingChange(topology) === undefined) return;
+    // A leader with the old layout may start a copy during the first survey.
+    const reports = [...(await this.#reports()).values(), ...(await this.#reports()).values()];
+    const ready = reports.filter(({ epoch, hasStagedCopy }) => epoch >= topology.epoch && !hasStagedCopy);
+    await this.#edit((now) => {
+      if (databasesClosedForShardingChange(now) === undefined) return undefined;
+      if (now.epoch === topology.epoch && ready.length === 2 * now.members.length) return withDatabasesReopened(now);
+      throw new MemberChangeRefusal(
+        'unavailable',
+        'the closed databases can reopen only when every member is up and in sync: run torc converge, and try again',
+      );
+    });
   }
 
   /** An operator's choice for database 0 replaces the rule that shards it when the ring grows. */

@@ -1,5 +1,4 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
-import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type MemberChangePlan, planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { joinersOf } from '@torc/cluster/moves/requests';
 import { shardingLayoutOf, unshardedDatabases, withShardingLayout } from '@torc/cluster/topology/database-layout';
@@ -46,24 +45,15 @@ export async function decideShardOnGrowth(member: RingMember, added: Joiners): P
   return { shards: false, notes: [stays, ...warnings] };
 }
 
-/** Whether the addition of these members may shard database 0. */
-export function mayShardDatabaseOnNextJoin(topology: Topology, added: Joiners): boolean {
-  return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, added);
-}
-
-/** Whether sharding database 0 on growth would enable commands across slots. A new member must then support them. */
-export function growthNeedsTransactions({ uses }: Pick<TorcNode, 'uses'>): boolean {
+/** Whether sharding database 0 on growth would enable commands across slots. */
+function growthNeedsTransactions({ uses }: Pick<TorcNode, 'uses'>): boolean {
   const use = uses.of(DB);
   return use.verdict === 'slower' && obstacleToSharding(use) === undefined;
 }
 
 /** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
-function obstacleOf({ node, peers, ring }: RingMember): string | undefined {
+function obstacleOf({ node, ring }: RingMember): string | undefined {
   if (!isShardOnGrowthEnabled(ring.topology)) return 'its layout is pinned';
-  const old = ring.others.find(
-    (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_SHARDING_LAYOUT_CHANGES),
-  );
-  if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
   const obstacle = obstacleToSharding(node.uses.of(DB));
   return obstacle && `sharding it may ${obstacle === 'slower' ? 'slow down' : 'break'} its programs`;
 }

@@ -8,7 +8,6 @@
  * - `confirm`: every replica has acknowledged an append that its leader sent during this step. No write can follow, so
  *   all replicas have the same records of the database for as long as the attempt lasts.
  */
-import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import type { PartitionHintStats } from '@torc/cluster/hints/hinted-handoff';
 import { ATTEMPT_TIMEOUT_MS, replyMarginMs } from '@torc/cluster/layout/attempt-timing';
 import { maySwitch } from '@torc/cluster/layout/steps';
@@ -69,10 +68,8 @@ export class ShardingLayoutSwitchParticipant {
 
   #unavailableReasonOf(actor: number): string | undefined {
     const { peers, ring } = this.#deps;
-    if (!peers.isConnected(actor) || peers.isDown(actor))
-      return `${ring.nameOf(actor)} is unreachable, and a layout change needs every member: start it, or remove it from the ring`;
-    if (peers.hasFeature(actor, FEATURE_SHARDING_LAYOUT_CHANGES)) return undefined;
-    return `${ring.nameOf(actor)} runs a release that can change the layout only of empty databases: upgrade every member first`;
+    if (peers.isConnected(actor) && !peers.isDown(actor)) return undefined;
+    return `${ring.nameOf(actor)} is unreachable, and a layout change needs every member: start it, or remove it from the ring`;
   }
 
   /** Resolves to the first obstacle as soon as it is known, because waiting for the others would prolong the pause. */

@@ -4,7 +4,6 @@
  * The levels are not part of the topology, so a new level and a concurrent reduction of the replicas can both be
  * accepted. Commands whose level cannot be met then fail with `LEVEL`: they never run at a weaker level.
  */
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { exchangeInRing, type SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { RefusedTopologyChange } from '../membership/change-results.ts';
@@ -78,10 +77,7 @@ export class RingLevels {
   }
 
   #obstacleTo(requirements: readonly ReplicaRequirement[]): string | undefined {
-    const { peers, ring } = this.#deps;
-    const [outdated] = peers.knownFeatures.lacking(FEATURE_RELEASE_0_5);
-    if (outdated !== undefined && requirements.length > 0)
-      return `member ${ring.nameOf(outdated)} runs an older release that ignores default levels: finish upgrading the ring first`;
+    const { ring } = this.#deps;
     const count = Math.min(votingReplicaCountOf(ring.topology), targetReplicaCountOf(ring.topology));
     const unmet = unmetRequirement(requirements, count);
     return unmet && `${unmet}, but the ring has ${count}: choose a lower level, or add replicas first`;
@@ -91,7 +87,6 @@ export class RingLevels {
     const { clock, peers, ring } = this.#deps;
     const setting = `--read-level or --write-level of ${ring.nameOf(actor)}`;
     if (actor === ring.actor) return [{ setting, count: this.#minReplicas }];
-    if (!peers.hasFeature(actor, FEATURE_RELEASE_0_5)) return [];
     const reply = await peers.ask(actor, { kind: 'ask-min-replicas' }, clock.monotonicMs() + REPLY_MS);
     return typeof reply !== 'string' && reply.kind === 'min-replicas' ? [{ setting, count: reply.count }] : [];
   }

@@ -4,7 +4,7 @@
  * preferred proposer) carries it out. Rejections are returned, not thrown.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { FEATURE_REPLICATION_CHANGES } from '@torc/base/ports/transport';
+import { MIN_PROTOCOL } from '@torc/base/protocol';
 import { planWithinFreeSpace, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { replicationSummaryOf } from '@torc/cluster/placement/fault-tolerance';
 import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
@@ -158,8 +158,6 @@ export class MembershipApi {
       });
       await this.#proposeWithRetries(
         asked.idempotent((now) => {
-          // A node of an older release may have joined since the plan.
-          if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, now);
           const refusal = options.refusalIn?.(now);
           if (refusal !== undefined) throw new MemberChangeRefusal(refusal.refused, refusal.message);
           this.#warnOfPlanning();
@@ -456,16 +454,11 @@ function withAddresses(topology: Topology, { addresses = {} }: MembershipChangeO
 function requireReplicationChangeSupport({ peers, ring }: RingMember, { formatNumber, members }: Topology): void {
   if (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES) return;
   for (const { actor, id } of members) {
-    if (actor === ring.actor || peers.knownFeatures.has(actor, FEATURE_REPLICATION_CHANGES)) continue;
-    throw peers.knownFeatures.lacking(FEATURE_REPLICATION_CHANGES).includes(actor)
-      ? new MemberChangeRefusal(
-          'invalid',
-          `${id} runs an older release, which cannot change the replication factor: upgrade it first`,
-        )
-      : new MemberChangeRefusal(
-          'unavailable',
-          `${id} is unreachable and may run an older release: start it, or remove it`,
-        );
+    if (actor === ring.actor || peers.protocols.has(actor, MIN_PROTOCOL)) continue;
+    throw new MemberChangeRefusal(
+      'unavailable',
+      `${id} is unreachable and may run an older release: start it, or remove it`,
+    );
   }
 }
 

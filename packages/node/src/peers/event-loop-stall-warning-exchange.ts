@@ -9,7 +9,7 @@
  *    the usual speed.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { FEATURE_EVENT_LOOP_STALL_WARNINGS, type Connection } from '@torc/base/ports/transport';
+import type { Connection } from '@torc/base/ports/transport';
 import {
   type StallWarningTracker,
   estimateEventLoopStallMs,
@@ -34,7 +34,7 @@ export interface EventLoopStallWarningExchangeDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'others'>;
   readonly stamps: Pick<HybridTimestampSource, 'last'>;
-  readonly peers: Pick<Peers, 'handlers' | 'connectionsTo' | 'connectBulk' | 'hasFeature'>;
+  readonly peers: Pick<Peers, 'handlers' | 'connectionsTo' | 'connectBulk'>;
   readonly busy: StallWarningTracker;
 }
 
@@ -123,7 +123,7 @@ export class EventLoopStallWarningExchange {
       // A withdrawal is not urgent, and must not occupy the connection that the next warning needs.
       const dedicated = durationMs > 0 ? this.#dedicated.get(peer) : undefined;
       for (const connection of [dedicated, ...peers.connectionsTo(peer)]) {
-        if (connection?.peer?.features.includes(FEATURE_EVENT_LOOP_STALL_WARNINGS) !== true) continue;
+        if (connection?.peer === undefined) continue;
         connection.send(bytes, 0, bytes.length, true);
         connection.push?.(true);
       }
@@ -133,7 +133,7 @@ export class EventLoopStallWarningExchange {
   /** Opens the dedicated connection to a peer, if one is needed and missing. */
   #connect(peer: number): void {
     const { peers } = this.#deps;
-    if (this.#dedicated.has(peer) || !peers.hasFeature(peer, FEATURE_EVENT_LOOP_STALL_WARNINGS)) return;
+    if (this.#dedicated.has(peer)) return;
     if (!peers.connectionsTo(peer).some(({ writesOncePerTurn }) => writesOncePerTurn === true)) return;
     const connection = peers.connectBulk(peer, () => this.#dedicated.delete(peer));
     if (connection !== undefined) this.#dedicated.set(peer, connection);

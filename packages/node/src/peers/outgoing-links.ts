@@ -1,11 +1,10 @@
 /** Keeps one connection open to each other member, reconnects with a backoff, and receives the replies on it. */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import { FEATURE_COLLECTIONS, FEATURE_TRANSACTIONS, type Connection, type Transport } from '@torc/base/ports/transport';
+import type { Connection, PeerIdentity, Transport } from '@torc/base/ports/transport';
 import { protocolOf } from '@torc/base/protocol';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
-import type { Topology } from '@torc/cluster/topology/topology';
-import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
+import { minProtocolOf } from '@torc/cluster/format-upgrades';
 import type { PeerHandlers } from './peer-handlers.ts';
 import { PeerProtocols } from './peer-protocols.ts';
 import type { PendingRequest, NoReplyReason } from './peer-request.ts';
@@ -15,8 +14,6 @@ import type { MessageIo } from './message-io.ts';
 
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
-
-export const DATA_FEATURES: readonly string[] = [FEATURE_COLLECTIONS, FEATURE_TRANSACTIONS];
 
 /** The state of this node's outgoing connection to a peer. The object persists across reconnects. */
 export interface Link {
@@ -55,9 +52,10 @@ export interface OutgoingLinksDeps {
 export class OutgoingLinks {
   readonly links: Map<number, Link> = new Map();
   readonly protocols: PeerProtocols = new PeerProtocols();
-  readonly knownFeatures: KnownPeerFeatures = new KnownPeerFeatures();
-  /** Members that run an older release without leader-based replication. The handshake with them fails. */
-  readonly incompatible: Set<number> = new Set();
+  /** The members whose release was refused at the latest attempt to connect, with their protocol numbers. */
+  readonly incompatible: Map<number, number> = new Map();
+  /** The lowest protocol number that the formats of the ring allow. */
+  minProtocol = 0;
   isClosed = false;
   readonly #deps: OutgoingLinksDeps;
   /** Caches the result of `areAllUp`: until this time, all peers count as reachable without another check. */
@@ -81,7 +79,7 @@ export class OutgoingLinks {
     for (const [actor, link] of this.links) {
       if (members.has(actor)) continue;
       this.links.delete(actor);
-      this.knownFeatures.forget(actor);
+      this.incompatible.delete(actor);
       this.#drop(link, 'lost');
       this.#deps.onRemoved(actor);
       this.#deps.handlers.emit('lost', actor);
@@ -141,15 +139,15 @@ export class OutgoingLinks {
   }
 
   /**
-   * Records the features of a member that has connected, in either direction. Returns false instead if its release
-   * is too old for the data that the ring may have.
+   * Records the protocol of a member that has connected, in either direction. Returns false if its release is too old
+   * for the formats of the ring.
    */
   admit(actor: number, { peer }: Connection): boolean {
     if (peer === undefined) return true;
-    if (requiredFeaturesOf(this.#deps.ring.topology).some((feature) => !peer.features.includes(feature))) return false;
-    if (!this.links.has(actor)) return true;
-    this.knownFeatures.note(actor, peer.features);
-    this.protocols.note(actor, protocolOf(peer.features));
+    const protocol = protocolOf(peer.features);
+    this.protocols.note(actor, protocol);
+    if (protocol < this.minProtocol) return false;
+    this.incompatible.delete(actor);
     return true;
   }
 
@@ -160,14 +158,23 @@ export class OutgoingLinks {
     this.links.clear();
   }
 
-  /** Disconnects the members that were downgraded while the voters were allowing new kinds of data. */
+  /** Disconnects the members that were downgraded while the voters were agreeing on a new format. */
   #refuseOldMembers(): void {
-    const required = requiredFeaturesOf(this.#deps.ring.topology);
-    for (const actor of new Set(required.flatMap((feature) => this.knownFeatures.lacking(feature)))) {
-      this.knownFeatures.forget(actor);
+    this.minProtocol = minProtocolOf(this.#deps.ring.topology);
+    for (const actor of this.protocols.lacking(this.minProtocol)) {
+      if (this.protocols.of(actor) === undefined) continue;
       this.links.get(actor)?.connection?.close();
       this.#deps.onTooOld(actor);
     }
+  }
+
+  /** A refused node of another name has merely taken the member's address. */
+  #noteRefusal({ actor }: Link, peer: PeerIdentity | undefined): void {
+    this.incompatible.delete(actor);
+    if (peer === undefined || peer.node !== this.#deps.ring.member(actor)?.id) return;
+    const protocol = protocolOf(peer.features);
+    this.incompatible.set(actor, protocol);
+    this.protocols.note(actor, protocol);
   }
 
   #connect(link: Link): void {
@@ -177,18 +184,18 @@ export class OutgoingLinks {
         if (memberActorIdOf(this.#deps.ring.topology, connection.peer) !== link.actor) return connection.close();
         if (!this.admit(link.actor, connection)) return connection.close();
         link.isOpen = true;
-        this.incompatible.delete(link.actor);
         this.#deps.detector.recordMessage(link.actor, this.#deps.clock.monotonicMs());
         this.#deps.onOpened(link);
         this.#deps.handlers.emit('reached', link.actor);
       },
       received: (bytes, start, end) => this.#received(link, bytes, start, end),
       drained: () => {},
-      closed: (reason) => {
+      closed: (reason, refusedPeer) => {
         if (link.connection !== connection) return;
-        if (reason === 'leaders-differ') this.incompatible.add(link.actor);
-        else this.incompatible.delete(link.actor);
-        if (reason === 'refused') this.#deps.detector.recordRefusal(link.actor, clock.monotonicMs());
+        const { peer } = connection;
+        this.#noteRefusal(link, peer && protocolOf(peer.features) < this.minProtocol ? peer : refusedPeer);
+        if (reason === 'refused' || reason === 'incompatible')
+          this.#deps.detector.recordRefusal(link.actor, clock.monotonicMs());
         this.#drop(link, 'lost');
         this.#connectLater(link);
         this.#deps.handlers.emit('lost', link.actor);
@@ -226,47 +233,5 @@ export class OutgoingLinks {
     link.backoffMs = FIRST_BACKOFF_MS;
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
     else if (!this.#deps.handlers.deliver(link.actor, message)) link.connection?.close();
-  }
-}
-
-/** The features without which a member would ignore or damage the data that this topology allows. */
-export function requiredFeaturesOf(topology: Topology): readonly string[] {
-  if (allowsTransactions(topology)) return DATA_FEATURES;
-  return topology.allowsCollections === true ? [FEATURE_COLLECTIONS] : [];
-}
-
-/**
- * The features that each member announced in its latest handshake with this node. They are remembered while the member
- * is down, so that the failure of a member neither enables nor disables a feature.
- */
-export class KnownPeerFeatures {
-  readonly #announced = new Map<number, readonly string[]>();
-  /** Caches the results of `lacking`, which is called for every command that needs a feature. */
-  readonly #lacking = new Map<string, readonly number[]>();
-
-  note(actor: number, features: readonly string[]): void {
-    this.#announced.set(actor, features);
-    this.#lacking.clear();
-  }
-
-  /** Call when a member has left the ring. */
-  forget(actor: number): void {
-    this.#announced.delete(actor);
-    this.#lacking.clear();
-  }
-
-  /** Whether the member is known to have a feature. */
-  has(actor: number, feature: string): boolean {
-    return this.#announced.get(actor)?.includes(feature) === true;
-  }
-
-  /** Returns the members that lack a feature. A member that has not been connected since the start is not listed. */
-  lacking(feature: string): readonly number[] {
-    let actors = this.#lacking.get(feature);
-    if (actors === undefined) {
-      actors = [...this.#announced].filter(([, features]) => !features.includes(feature)).map(([actor]) => actor);
-      this.#lacking.set(feature, actors);
-    }
-    return actors;
   }
 }

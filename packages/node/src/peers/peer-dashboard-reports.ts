@@ -8,7 +8,7 @@ import type { Peers } from './peers.ts';
 
 const TIMEOUT_MS = 2000;
 
-/** With `unsupported`, the member runs an older release or is an embedded node. */
+/** With `unsupported`, the member is an embedded node. */
 export type MissingDashboardReportReason = 'unreachable' | 'timed-out' | 'starting' | 'unsupported';
 
 export class PeerDashboardReports {

@@ -1,6 +1,7 @@
 /** Handles the connections that peers open to this node: delivers their messages, and serves their requests. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Connection, ConnectionHandler } from '@torc/base/ports/transport';
+import { protocolOf } from '@torc/base/protocol';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
@@ -11,7 +12,7 @@ import { InboundConnections } from './inbound-connections.ts';
 import { memberActorIdOf, unknownPeerHandler } from './unknown-peers.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { MessageIo } from './message-io.ts';
-import { DATA_FEATURES, type OutgoingLinks, requiredFeaturesOf } from './outgoing-links.ts';
+import type { OutgoingLinks } from './outgoing-links.ts';
 
 /** Maximum number of one peer's requests that are in progress on this node. */
 const MAX_SERVED = 4096;
@@ -46,8 +47,7 @@ export class PeerListener {
     const from = memberActorIdOf(ring.topology, connection.peer);
     if (from === undefined)
       return unknownPeerHandler(connection, this.#deps, (reply) => void io.send(connection, reply));
-    const lacking = DATA_FEATURES.filter((feature) => connection.peer?.features.includes(feature) === false);
-    const isTooOld = (): boolean => lacking.some((feature) => requiredFeaturesOf(ring.topology).includes(feature));
+    const protocol = protocolOf(connection.peer?.features ?? []);
     return {
       opened: () => {
         if (outgoing.admit(from, connection)) outgoing.dialBack(from);
@@ -56,7 +56,7 @@ export class PeerListener {
       received: (bytes, start, end) => {
         // Ignore the message and close the connection if the sender has no link. That happens only if the sender
         // or this node has been removed from the cluster. A member that is too old is treated alike.
-        const isWelcome = outgoing.links.has(from) && (lacking.length === 0 || !isTooOld());
+        const isWelcome = outgoing.links.has(from) && protocol >= outgoing.minProtocol;
         const message = isWelcome ? io.decode(bytes, start, end) : undefined;
         if (message === undefined) {
           connection.close();

@@ -5,6 +5,8 @@
  * 1. A number is remembered while its member is down, so that a failure neither enables nor disables anything.
  * 2. A member that has not been seen since this node started has no number, and satisfies no minimum.
  */
+export { minProtocolOf } from '@torc/cluster/format-upgrades';
+
 export class PeerProtocols {
   #numbers = new Map<number, number | undefined>();
   /** The lowest number of any other member, where one that has not been seen counts as 0. */

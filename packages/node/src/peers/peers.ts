@@ -16,7 +16,7 @@ import type { Deadlines } from '../time/deadlines.ts';
 import { EventLoopStallWarningExchange } from './event-loop-stall-warning-exchange.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { MessageIo } from './message-io.ts';
-import { type KnownPeerFeatures, type Link, OutgoingLinks } from './outgoing-links.ts';
+import { type Link, OutgoingLinks } from './outgoing-links.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { PeerListener } from './peer-listener.ts';
 import type { PeerProtocols } from './peer-protocols.ts';
@@ -61,9 +61,8 @@ export class Peers {
   readonly busy: StallWarningTracker;
   readonly stallWarnings: EventLoopStallWarningExchange;
   readonly protocols: PeerProtocols;
-  readonly knownFeatures: KnownPeerFeatures;
   /** See `OutgoingLinks.incompatible`. */
-  readonly incompatible: ReadonlySet<number>;
+  readonly incompatible: ReadonlyMap<number, number>;
   #lastId = 0;
 
   constructor(ports: PeersPorts, deps: PeersDeps) {
@@ -87,7 +86,6 @@ export class Peers {
     });
     this.#links = this.#outgoing.links;
     this.protocols = this.#outgoing.protocols;
-    this.knownFeatures = this.#outgoing.knownFeatures;
     this.incompatible = this.#outgoing.incompatible;
     this.#heartbeats = new Heartbeats({ ...parts, links: this.#links });
     this.#listener = new PeerListener({ ...parts, outgoing: this.#outgoing, heartbeats: this.#heartbeats });
@@ -183,7 +181,7 @@ export class Peers {
     return [link.isOpen ? link.connection : undefined, this.inbound.of(actor)].filter((one) => one !== undefined);
   }
 
-  /** Whether the peer supports a feature. Returns false while there is no connection to it. */
+  /** Whether the peer has a role, such as storing users. Returns false while there is no connection to it. */
   hasFeature(actor: number, feature: string): boolean {
     return this.#links.get(actor)?.connection?.peer?.features.includes(feature) === true;
   }

@@ -20,8 +20,6 @@ export const MAX_UNCOMMITTED_KEYSPACE_EVENT_BYTES: number = 64 * 1024 * 1024;
 
 /** The broker's interface to the other members of a ring. */
 export interface CrossNodePubSubBroker {
-  /** The name of a member whose release has no pub/sub, if one is known. */
-  readonly outdatedMember: string | undefined;
   send(message: Message): void;
   /** Collects the subscriber counts of the other reachable members. */
   ask(query: SubscribedTopicFilter): Promise<SubscriberCount[]>;
@@ -72,12 +70,6 @@ export class Broker {
   constructor(probe: TestInstrumentationProbe, eventClasses = 0) {
     this.eventClasses = eventClasses;
     this.#skipsCommit = probe.planted('event-leaves-before-commit');
-  }
-
-  /** The reason why pub/sub cannot be used yet, or `undefined` if it can. */
-  get refusal(): string | undefined {
-    const member = this.ring?.outdatedMember;
-    return member && `pub/sub needs Torc 0.2 on every member, but ${member} runs an older release: upgrade it`;
   }
 
   /** Sends a message to its subscribers in the whole ring. The caller must first wait for any commit that it needs. */

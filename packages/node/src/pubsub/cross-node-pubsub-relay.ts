@@ -7,7 +7,6 @@
  * 3. The setting with the highest version wins. It is kept in memory, and sent to every peer that connects.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { FEATURE_PUBSUB } from '@torc/base/ports/transport';
 import { runInBackground } from '@torc/storage/background-errors';
 import {
   type SubscriberCountsRequest,
@@ -53,15 +52,6 @@ export class CrossNodePubSubRelay implements CrossNodePubSubBroker {
     handlers.on('publisher-left', (peer) => this.#forgetCounts(peer));
     ring.onChange(() => this.#forgetRemoved());
     broker.ring = this;
-  }
-
-  /**
-   * The name of a member whose release lacks pub/sub, if there is one. Members that this node has not been connected to
-   * since it started are ignored, because no message could reach their subscribers anyway.
-   */
-  get outdatedMember(): string | undefined {
-    const actor = this.#deps.peers.knownFeatures.lacking(FEATURE_PUBSUB)[0];
-    return actor === undefined ? undefined : this.#deps.ring.nameOf(actor);
   }
 
   send(message: Message): void {
@@ -141,9 +131,8 @@ export class CrossNodePubSubRelay implements CrossNodePubSubBroker {
   }
 
   #onReached(peer: number): void {
-    const { broker, clock, peers } = this.#deps;
-    if (broker.eventClassesVersion > 0 && peers.hasFeature(peer, FEATURE_PUBSUB))
-      void runInBackground(clock, this.#sendSetting([peer]));
+    const { broker, clock } = this.#deps;
+    if (broker.eventClassesVersion > 0) void runInBackground(clock, this.#sendSetting([peer]));
   }
 
   #sendSetting(to: readonly number[]): Promise<unknown> {
@@ -153,7 +142,7 @@ export class CrossNodePubSubRelay implements CrossNodePubSubBroker {
 
   #reachable(): number[] {
     const { peers, ring } = this.#deps;
-    return ring.others.filter((peer) => peers.hasFeature(peer, FEATURE_PUBSUB) && !peers.isDown(peer));
+    return ring.others.filter((peer) => peers.isConnected(peer) && !peers.isDown(peer));
   }
 
   /** Returns the replies that arrive in time. */

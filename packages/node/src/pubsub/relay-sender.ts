@@ -7,7 +7,7 @@
  * 3. Counts are never dropped: a connection begins with all counts and then carries every change, or it is closed.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { type Connection, FEATURE_PUBSUB } from '@torc/base/ports/transport';
+import type { Connection } from '@torc/base/ports/transport';
 import { encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import { TOPIC_KINDS, type TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -130,7 +130,7 @@ export class RelaySender {
   #connectionTo(peer: number): Connection | undefined {
     const { broker, peers } = this.#deps;
     if (this.#isClosed) return undefined;
-    if (!this.#connections.has(peer) && !this.#failed.has(peer) && peers.hasFeature(peer, FEATURE_PUBSUB)) {
+    if (!this.#connections.has(peer) && !this.#failed.has(peer)) {
       const connection = peers.connectBulk(peer, () => {
         if (this.#connections.get(peer) === connection) this.#disconnect(peer);
       });

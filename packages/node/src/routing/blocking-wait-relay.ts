@@ -4,7 +4,6 @@
  * behind.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
@@ -189,8 +188,6 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
     const outgoing = this.#outgoing.get(peer);
     if (outgoing === undefined) return;
     this.#outgoing.delete(peer);
-    // A client can block before this node knows that a member runs an older release, which may then become the leader.
-    if (!peers.hasFeature(peer, FEATURE_COLLECTIONS)) return;
     const { waits, ended, woken, refused } = outgoing;
     const stamp = node.stamps.last;
     if (woken.length + refused.length > 0) peers.send(peer, { kind: 'wake', stamp, woken, refused });

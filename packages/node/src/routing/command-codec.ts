@@ -54,10 +54,7 @@ export interface ForwardedCommand {
    * replica's records.
    */
   readonly isFetch?: boolean;
-  /**
-   * If positive, the command runs only after the one that is this many places before it in the message. It needs the
-   * feature `pipelines`.
-   */
+  /** If positive, the command runs only after the one that is this many places before it in the message. */
   readonly gap: number;
   readonly body: Uint8Array;
   /** Default: `command`. */

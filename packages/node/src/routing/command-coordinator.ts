@@ -66,7 +66,6 @@ import {
   BEHIND_HINTS,
   KEY_IN_DOUBT,
   lostInFailover,
-  MEMBER_TOO_OLD,
   NO_LEADER,
   NO_MAJORITY,
   PARTITIONS_SPLIT_ERROR_MESSAGE,
@@ -129,12 +128,6 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
   readonly patience: ClientPatience;
   /** The distance from the command at `place` to the next one for the node, or 0 if they cannot share a message. */
   gapAfter(node: number, place: number): number;
-  /** Whether the node is known to have the feature `pipelines`. */
-  keepsOrder(node: number): boolean;
-  /** Whether no member is known to lack that feature. */
-  allKeepOrder(): boolean;
-  /** See `RouterApi.allowsTransactions`. */
-  allRunTransactions(): boolean;
   /** Schedules a call of `endTurn`. */
   wake(): void;
   /**
@@ -286,7 +279,7 @@ export class CommandCoordinator {
 
   /** See `RouterApi.mayFollow`. */
   mayFollow(request: RoutedRequest): boolean {
-    if (request.isFinished || request.next !== undefined || !this.#deps.allKeepOrder()) return false;
+    if (request.isFinished || request.next !== undefined) return false;
     return request.attempt === 0 || this.#gapAfter(request) > 0;
   }
 
@@ -583,26 +576,13 @@ export class CommandCoordinator {
 
   /** The `gap` of a command that follows this request now, or 0 if they cannot be sent together. */
   #gapAfter({ at, isFinished, place }: RoutedRequest): number {
-    const deps = this.#deps;
-    return at === undefined || isFinished || !deps.keepsOrder(at) || !deps.allKeepOrder()
-      ? 0
-      : deps.gapAfter(at, place);
+    return at === undefined || isFinished ? 0 : this.#deps.gapAfter(at, place);
   }
 
   /** Sends a request to the leader. Returns false if it must keep waiting, as when no leader is known or reachable. */
   #sendToLeader(request: RoutedRequest): boolean {
     const to = this.#destinationOf(request);
     if (to === undefined) return false;
-    if (request.isRetry && !this.#deps.keepsOrder(to) && sendTimestampOfNextWriteInChain(request) > 0) {
-      // A leader of an earlier release could run the command again, after the later write.
-      this.#end(request, lostInFailover(request));
-      return true;
-    }
-    if (request.role !== 'command' && !this.#deps.allRunTransactions()) {
-      // A member of an earlier release has connected since the request was made, and could not decode it.
-      this.#end(request, request.mayHaveWritten ? lostInFailover(request) : unavailable(request, MEMBER_TOO_OLD));
-      return true;
-    }
     request.batch = undefined;
     this.#send(request, to, 0);
     if (request.next !== undefined) this.#startSuccessors(request);

@@ -46,11 +46,6 @@ export interface LeaderExecutorDeps {
   runner(): CommandRunner;
   transactions(): TransactionHandler;
   /**
-   * Whether all members are known to support scripts. They then accept the result `running`, and a kept reply that is
-   * longer than `REPLICATION_LIMITS.shortReplyBytes`.
-   */
-  allSupportScripts(): boolean;
-  /**
    * The replication protocol. Undefined, so that no command runs, from the rollback of a log batch until the protocol
    * restarts.
    */
@@ -180,7 +175,7 @@ export class LeaderExecutor implements TransactionExecutor {
     if (previous.progress === 'unchanged') unlogged?.add(previous, previous.reply.view());
     request.unlogged = unlogged;
     if (unlogged === undefined || !request.writes) return true;
-    return !unlogged.areTooLarge && this.#mayKeep(unlogged.longestBytes);
+    return !unlogged.areTooLarge;
   }
 
   #mayStart(request: ForwardedRequest, nowMs: number): boolean {
@@ -390,13 +385,8 @@ export class LeaderExecutor implements TransactionExecutor {
   /** Returns the reply to replicate with a command's changes, if a retry needs it and it is not too long. */
   #keptReply({ isReplyDerivable: isForeseen, keepsLongReply, reply }: CommandResult): Uint8Array | undefined {
     if (isForeseen) return undefined;
-    const fits = keepsLongReply ? this.#mayKeep(reply.length) : reply.length <= REPLICATION_LIMITS.shortReplyBytes;
+    const fits = keepsLongReply || reply.length <= REPLICATION_LIMITS.shortReplyBytes;
     return fits ? reply.view() : undefined;
-  }
-
-  /** Whether all followers accept a replicated reply of this size. */
-  #mayKeep(replyBytes: number): boolean {
-    return replyBytes <= REPLICATION_LIMITS.shortReplyBytes || this.#deps.allSupportScripts();
   }
 
   /** Whether enough followers are caught up for the request's level. If not, the request ends. */

@@ -2,7 +2,6 @@
  * The scope of background writes on a ring (`store/background-writer.ts`). A node writes in the partitions that it
  * leads, and followers receive the changes through ordinary replication. A node whose disk is not trusted leads none.
  */
-import { FEATURE_WALL_TIME_REQUESTS } from '@torc/base/ports/transport';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { PartitionLayout, WritableScope } from '../store/background-writer.ts';
@@ -55,9 +54,7 @@ export class LeaderWriteScope implements WritableScope {
     const { clock, peers, ring } = this.#deps;
     const { others } = ring;
     if (others.length === 0) return ownMs;
-    const asked = others
-      .filter((actor) => peers.hasFeature(actor, FEATURE_WALL_TIME_REQUESTS) && !peers.isDown(actor))
-      .slice(0, PEERS_ASKED);
+    const asked = others.filter((actor) => peers.isConnected(actor) && !peers.isDown(actor)).slice(0, PEERS_ASKED);
     const deadlineMs = clock.monotonicMs() + ASK_TIMEOUT_MS;
     const replies = await Promise.all(asked.map((actor) => peers.ask(actor, { kind: 'ask-time' }, deadlineMs)));
     const remoteMs = replies.map((reply) => (typeof reply !== 'string' && reply.kind === 'time' ? reply.wallMs : 0));

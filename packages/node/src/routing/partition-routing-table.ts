@@ -1,4 +1,5 @@
 /** Tracks where to send each partition's commands: its last known leader, and which replicas are reachable. */
+import { incompatibilityText, PROTOCOL } from '@torc/base/protocol';
 import type { Leadership } from '@torc/cluster/leadership';
 import {
   type QuorumRequirements,
@@ -144,20 +145,22 @@ export class PartitionRoutingTable {
     return others.find((node) => this.#nowMs - (this.#returnedMs.get(node) ?? -Infinity) >= RETURNING_MS) ?? others[0];
   }
 
-  /**
-   * Returns an error with upgrade advice if no leader can be elected because too many replicas run a release that
-   * predates leader-based replication.
-   */
+  /** Returns an error with upgrade advice if no leader can be elected because too many replicas are refused. */
   refusal(partition: number): RejectedOutcome | undefined {
     const { peers, ring } = this.#deps;
     if (peers.incompatible.size === 0) return undefined;
     const replicas = this.#deps.partitions().countedOf(partition);
     const others = replicas.filter((actor) => peers.incompatible.has(actor));
     if (others.length === 0 || replicas.length - others.length > replicas.length / 2) return undefined;
-    const names = others.map((actor) => ring.nameOf(actor));
+    const [first = 0] = others;
+    const name = others
+      .map((actor) => ring.nameOf(actor))
+      .sort()
+      .join(', ');
+    const peer = { name, protocol: peers.incompatible.get(first) ?? 0 };
     return rejectedOutcome(
       'unavailable',
-      `${names.sort().join(', ')} run an incompatible release without leader-based replication: stop all nodes of the ring, then start them all on the same release`,
+      incompatibilityText(peer, { name: ring.nameOf(ring.actor), protocol: PROTOCOL }),
     );
   }
 

@@ -14,16 +14,10 @@ const UNCHANGED: number = 2 ** 30;
 export class ReadRepliesAwaitingReplication {
   readonly replies: ReplyWithRequestId[] = [];
   #sizeBytes = 0;
-  #longestBytes = 0;
 
   add(request: RequestId, reply: Uint8Array): void {
     this.replies.push({ id: requestLogIdOfReadReply(request), reply });
     this.#sizeBytes += reply.length;
-    this.#longestBytes = Math.max(this.#longestBytes, reply.length);
-  }
-
-  get longestBytes(): number {
-    return this.#longestBytes;
   }
 
   get areTooLarge(): boolean {

@@ -12,7 +12,6 @@ import { EMPTY_RANGE } from '@torc/base/byte-range';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { largeBuffers } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
-import { FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { MemoryHolding } from '../memory/stage-memory.ts';
 import type { WorkMemory } from '../memory/work-memory.ts';
@@ -30,7 +29,7 @@ const RETRY_MS = 2;
 export interface ReplyOffersDeps {
   readonly clock: Clock;
   readonly workMemory: WorkMemory;
-  readonly peers: Pick<Peers, 'send' | 'inbound' | 'knownFeatures'>;
+  readonly peers: Pick<Peers, 'send' | 'inbound'>;
   readonly stamps: Pick<HybridTimestampSource, 'last'>;
   /** Queues a result for the peer. */
   answer(to: number, result: ForwardedResult): void;
@@ -57,18 +56,21 @@ export class WithheldReplies {
     this.#deps = deps;
   }
 
-  /** A peer of an earlier release gets the reply without an offer. */
   add(to: number, { count, attempt, kind, leader, reply, role }: ForwardedRequest): void {
-    const { peers, workMemory } = this.#deps;
+    const { workMemory } = this.#deps;
     const replies = this.#byPeer.get(to) ?? new Map<string, WithheldReply>();
     const result = { count, attempt, kind, leader, reply };
-    const isAccepted = !peers.knownFeatures.has(to, FEATURE_TRANSACTIONS);
     // Shorter replies, and those of commands across slots, may be kept for a retry.
     const isLastUse = role === 'command' && reply.length > 2 * REPLICATION_LIMITS.replyBytes;
     this.#byPeer.set(to, replies);
     replies.get(textOf(result))?.holding.release();
-    replies.set(textOf(result), { result, holding: workMemory.execution.hold(reply.length), isAccepted, isLastUse });
-    if (!isAccepted) this.#deps.answer(to, { ...result, kind: 'offered', leader: reply.length, reply: EMPTY_RANGE });
+    replies.set(textOf(result), {
+      result,
+      holding: workMemory.execution.hold(reply.length),
+      isAccepted: false,
+      isLastUse,
+    });
+    this.#deps.answer(to, { ...result, kind: 'offered', leader: reply.length, reply: EMPTY_RANGE });
   }
 
   onAccepted(from: number, attempts: readonly AttemptId[]): void {

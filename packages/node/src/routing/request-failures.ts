@@ -13,7 +13,6 @@ export const NO_MAJORITY = "no majority of the key's replicas can be reached";
 export const PARTITIONS_SPLIT_ERROR_MESSAGE = 'partitions were split while the command was waiting';
 const LEADER_CHANGED = 'the leader changed while the command was in progress';
 export const NO_LEADER = "no leader of the key's partition could be reached before the deadline";
-export const MEMBER_TOO_OLD = 'a member runs an older release, which cannot run commands across slots: upgrade it';
 export const BEHIND_HINTS = "this node's earlier writes to a slot of the command have not reached that slot's leader";
 export const STUCK_SLOTS = 'a large command on the same slots has just timed out while others waited for memory';
 export const KEY_IN_DOUBT = 'the key is locked by a command across slots whose outcome is in doubt';

@@ -9,7 +9,6 @@
  */
 import { assert } from '@torc/base/assert';
 import { EMPTY_RANGE } from '@torc/base/byte-range';
-import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { ReplicationNoticeToLocalNode } from '@torc/cluster/replication/outbox';
@@ -115,11 +114,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#deps = deps;
     this.routes = routes;
     this.#pause = new ShardingLayoutSwitchCommandGate(clock);
-    this.#executor = new LeaderExecutor({
-      ...deps,
-      routes,
-      allSupportScripts: () => deps.ring.others.every((peer) => peers.knownFeatures.has(peer, FEATURE_SCRIPTS)),
-    });
+    this.#executor = new LeaderExecutor({ ...deps, routes });
     this.#forwarding = new ForwardingQueues({ ...deps, clock, stamps });
     [this.#withheld, this.#offers] = this.#makeReplyOffers();
     this.#throttle = this.#makeThrottle();
@@ -143,9 +138,6 @@ export class Router implements RouterApi, ReplicationObserver {
       withdraw: (to, request, scope) => this.#withdraw(to, request, scope),
       patience: deps.node.scheduler.patience,
       gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
-      keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINED_FORWARDING),
-      allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINED_FORWARDING).length === 0,
-      allRunTransactions: () => this.allowsTransactions,
       prepareLeaderless: (request, onLeaderlessEnd) => this.#leaderless.prepare(request, onLeaderlessEnd),
       suspect: (partition) => deps.leadership()?.suspect(partition, clock.monotonicMs()),
     });
@@ -159,10 +151,6 @@ export class Router implements RouterApi, ReplicationObserver {
 
   get withoutMajority(): NoMajorityPolicy {
     return this.#deps.withoutMajority;
-  }
-
-  get allowsTransactions(): boolean {
-    return this.#deps.peers.knownFeatures.lacking(FEATURE_TRANSACTIONS).length === 0;
   }
 
   /** Commands that needed a leader but were served without one. */
@@ -486,8 +474,6 @@ export class Router implements RouterApi, ReplicationObserver {
     if (known !== undefined) return known;
     const onEnd = (end: ForwardedResult): void => {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
-      // A member of release 0.1 cannot decode this report.
-      if (end.kind === 'running' && !this.#deps.peers.knownFeatures.has(node, FEATURE_SCRIPTS)) return;
       if (this.#isLargeClientReply(end)) this.#withheld.add(node, end);
       else this.#forwarding.answer(node, end);
       this.#deps.wake();
@@ -526,10 +512,10 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #makeThrottle(): LargeWriteThrottle {
-    const { node, peers } = this.#deps;
+    const { node } = this.#deps;
     const pause = (peer: number, durationMs: number): void => {
       const notice = { count: 0, attempt: 0, kind: 'pause-writes', reply: EMPTY_RANGE, leader: durationMs } as const;
-      if (peers.knownFeatures.has(peer, FEATURE_TRANSACTIONS)) this.#callers.get(peer)?.onEnd(notice);
+      this.#callers.get(peer)?.onEnd(notice);
     };
     const intervalMs = (): number => node.engine.largeWriteIntervalMs;
     return new LargeWriteThrottle({ clock: node.ports.clock, intervalMs, pause });

@@ -1,5 +1,4 @@
 /** Repeats SCRIPT LOAD, SCRIPT FLUSH and SCRIPT KILL on all members that can be reached. */
-import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import type { CommandRunner } from '../request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -27,7 +26,7 @@ export class ScriptBroadcast {
   async send(action: ScriptSubcommand, source: Uint8Array): Promise<boolean> {
     const { clock, peers, ring } = this.#parts;
     const deadlineMs = clock.monotonicMs() + REPLY_MS;
-    const reachable = ring.others.filter((peer) => peers.hasFeature(peer, FEATURE_SCRIPTS) && !peers.isDown(peer));
+    const reachable = ring.others.filter((peer) => peers.isConnected(peer) && !peers.isDown(peer));
     const ask = { kind: 'manage-scripts', action, source } as const;
     const replies = await Promise.all(reachable.map((peer) => peers.ask(peer, ask, deadlineMs)));
     return replies.some((reply) => typeof reply !== 'string' && reply.kind === 'scripts-managed' && reply.hasKilled);

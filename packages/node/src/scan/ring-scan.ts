@@ -8,8 +8,7 @@
  * The cursor is the entire state of a scan, so any node can serve any page.
  */
 import type { Level } from '@torc/base/consistency-level';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import { STRING, type ValueType } from '@torc/base/record/value-type';
+import type { ValueType } from '@torc/base/record/value-type';
 import { isQuorumMet } from '@torc/cluster/quorum/requirements';
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import { EngineKey } from '@torc/storage/key';
@@ -219,16 +218,7 @@ export class RingScan {
 
   #listOfType(actor: number, ask: ListKeysRequest, operation: ScanPageRequest): Promise<Page> {
     const { type, deadlineMs } = operation;
-    const { peers, ring } = this.#deps;
-    if (type === undefined) return this.#list(actor, ask, deadlineMs);
-    if (actor === ring.actor || peers.hasFeature(actor, FEATURE_COLLECTIONS)) {
-      return this.#list(actor, { ...ask, kind: 'list-typed-keys', type }, deadlineMs);
-    }
-    // A release without collections has only strings. A node that is not connected yet may turn out to have them.
-    return this.#list(actor, ask, deadlineMs).then((page) => {
-      if (peers.hasFeature(actor, FEATURE_COLLECTIONS)) return this.#listOfType(actor, ask, operation);
-      return type === STRING ? page : { ...page, keys: [] };
-    });
+    return this.#list(actor, type === undefined ? ask : { ...ask, kind: 'list-typed-keys', type }, deadlineMs);
   }
 
   /** If the node does not reply, the result is an empty page that ends where it began. */

@@ -7,7 +7,6 @@
  * 2. Each member sends this state to each peer once per connection, so a restarted member learns it again.
  * 3. Nothing is stored. If all members restart together, the next query restores the state.
  */
-import { FEATURE_SENTINEL, FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
 /** Reply timeout. A hung member delays each list of replicas by this much until it is detected as down. */
@@ -39,11 +38,9 @@ export class SentinelClients {
     return this.#exist;
   }
 
-  /** Whether a client may have the list of replicas. A member of 0.4 gives it out without telling the others. */
-  get mayKnowReplicas(): boolean {
-    const { peers } = this.#deps;
-    const older = peers.knownFeatures.lacking(FEATURE_RELEASE_0_5);
-    return this.#knowReplicas || older.some((peer) => peers.hasFeature(peer, FEATURE_SENTINEL));
+  /** Whether a client may have the list of replicas. */
+  get knowReplicas(): boolean {
+    return this.#knowReplicas;
   }
 
   noteMasterQuery(): void {
@@ -68,7 +65,7 @@ export class SentinelClients {
     const { peers, ring } = this.#deps;
     if (!this.#exist) return [];
     return ring.topology.members
-      .filter(({ actor }) => peers.hasFeature(actor, FEATURE_RELEASE_0_5) && !peers.isDown(actor))
+      .filter(({ actor }) => peers.isConnected(actor) && !peers.isDown(actor))
       .map(({ actor }) => this.#requests.get(actor) ?? this.#tell(actor));
   }
 

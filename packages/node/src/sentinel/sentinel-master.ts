@@ -1,11 +1,8 @@
 /**
  * Connects the election of Sentinel's master (`@torc/cluster/sentinel/master-election`) to the peers and the topology.
  *
- * 1. A report is sent until the peer has confirmed it on the current connection. A stable ring sends nothing.
- * 2. Members of 0.3 do not vote, and each chooses a master by itself. While an older member is reachable, this node
- *    uses their rule, so that clients usually get the same answer from all nodes.
+ * A report is sent until the peer has confirmed it on the current connection. A stable ring sends nothing.
  */
-import { FEATURE_SENTINEL } from '@torc/base/ports/transport';
 import { isMajority, smallestMajorityOf, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
 import { type Fitness, MasterElection, type MasterReport, NO_ACTOR } from '@torc/cluster/sentinel/master-election';
 import { lastResortLeadersOf, membersInService } from '@torc/cluster/topology/out-of-service';
@@ -32,8 +29,6 @@ export class SentinelMaster {
   readonly #sent = new Map<number, MasterReport>();
   #reachable: ReadonlySet<number> = new Set();
   #mayOthersElect = false;
-  /** The master by the rule of 0.3, while that rule applies. */
-  #legacyMaster: number | undefined;
   /** Present while this node accepts clients. */
   #onChange: (() => void) | undefined;
 
@@ -56,16 +51,11 @@ export class SentinelMaster {
 
   /** The last agreed master, or `NO_ACTOR` if this node has heard of none since its start. */
   get actor(): number {
-    return this.#legacyMaster ?? this.#election.report.master;
+    return this.#election.report.master;
   }
 
   get epoch(): number {
     return this.#election.report.epoch;
-  }
-
-  /** Whether members of an older release may name another master. */
-  get usesLegacyRule(): boolean {
-    return this.#legacyMaster !== undefined;
   }
 
   get hasMajority(): boolean {
@@ -99,8 +89,7 @@ export class SentinelMaster {
 
   fitnessOf(actor: number): Fitness {
     if (!this.hasMajority || !this.#reachable.has(actor)) return 'unavailable';
-    const report = this.usesLegacyRule ? undefined : this.#election.reportOf(actor);
-    return report?.fitness ?? this.#fitnessInTopology(actor);
+    return this.#election.reportOf(actor)?.fitness ?? this.#fitnessInTopology(actor);
   }
 
   /**
@@ -124,9 +113,8 @@ export class SentinelMaster {
     const { actor: previous, hasMajority: hadMajority, mayOthersElect: couldOthersElect, members } = this;
     const election = this.#election;
     if (received !== undefined) election.receive(received.from, received.message.bootId, received.message);
-    const older = peers.knownFeatures.lacking(FEATURE_SENTINEL);
     // The failure detector alone is not enough: after a start, it takes all peers to be up.
-    const isKnown = (peer: number): boolean => election.reportOf(peer) !== undefined || older.includes(peer);
+    const isKnown = (peer: number): boolean => election.reportOf(peer) !== undefined;
     const isReachable = (actor: number): boolean => actor === ring.actor || (isKnown(actor) && !peers.isDown(actor));
     const reachable = new Set(ring.self === undefined ? [] : members.filter(isReachable));
     this.#reachable = reachable;
@@ -134,7 +122,6 @@ export class SentinelMaster {
     const votes = this.#votes();
     this.#mayOthersElect = isMajority(votes, (actor) => !reachable.has(actor));
     election.update({ members, votes, reachable, fitness, wallMs: clock.wallMs() });
-    if (this.hasMajority) this.#legacyMaster = older.some(isReachable) ? this.localChoice : undefined;
     for (const peer of members) this.#sendReport(peer);
     if (this.actor !== previous || this.hasMajority !== hadMajority || this.#mayOthersElect !== couldOthersElect)
       this.#onChange?.();
@@ -147,7 +134,7 @@ export class SentinelMaster {
   #sendReport(peer: number): void {
     const { bootId, clock, peers } = this.#deps;
     const { report } = this.#election;
-    if (this.#sent.get(peer) === report || !peers.hasFeature(peer, FEATURE_SENTINEL)) return;
+    if (this.#sent.get(peer) === report || !peers.isConnected(peer)) return;
     this.#sent.set(peer, report);
     peers.request(peer, { kind: 'report-master', bootId, ...report }, clock.monotonicMs() + REPLY_MS, (reply) => {
       if (typeof reply !== 'string' && reply.kind === 'master-reported') this.#update({ from: peer, message: reply });

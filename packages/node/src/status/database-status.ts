@@ -16,12 +16,7 @@ import type { TorcNode } from '../node.ts';
 
 export { SHARDING_LAYOUTS, type ShardingLayout } from '@torc/cluster/topology/database-layout';
 export { placementClassIndexOf, indexInPlacementClass } from '@torc/cluster/ring/partition-number';
-export {
-  MIN_FORMAT_FOR_REPLICATION_CHANGES,
-  MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
-  MIN_FORMAT_FOR_TRANSACTIONS,
-  UNSHARDED_PLACEMENT_CLASS,
-} from '@torc/cluster/topology/topology';
+export { UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
 
 export interface DatabaseStatus {
   readonly db: number;

@@ -12,8 +12,8 @@ export function canServeCommands(member: RingMember): boolean {
   // Until the replicas are open, any other replica counts as a route, even if the partition has no leader yet.
   if (leaders.trusted === undefined) return false;
   // A partition without a majority does not make this member unready. Its reads can still use any replica, and its
-  // writes can be stored as hints for later delivery. The exception is when a peer runs an old release with leaderless
-  // replication, because such a peer does not support this fallback.
+  // writes can be stored as hints for later delivery. The exception is when a peer's release is refused, because
+  // the hints could not be delivered.
   return everyPartition(member, (partition, replicas) =>
     canElectLeader(member, replicas) ? router.routes.to(partition) !== undefined : peers.incompatible.size === 0,
   );

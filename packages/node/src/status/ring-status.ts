@@ -2,6 +2,7 @@
  * One member's view of the cluster, as plain data. The field names are public, and some use older terms: `seats` are
  * replicas, `filling` is rebuilding, `exchanges` are catch-ups, and `standing` is the recovery status.
  */
+import { PROTOCOL } from '@torc/base/protocol';
 import { ELECTION_CAUSES } from '@torc/cluster/replication/election/election-cause';
 import { type DcOutOfServiceState, outOfServiceDcs, quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
@@ -119,6 +120,10 @@ export interface RingStatus {
   readonly contendedKeys?: readonly ContendedKey[];
   /** Absent in replies from release 0.5 and earlier. */
   readonly unmetLevels?: readonly UnmetLevel[];
+  /** The node's protocol number. Absent in replies from release 0.5 and earlier. */
+  readonly protocol?: number;
+  /** The members that this node refuses because of their release. Absent if there are none. */
+  readonly refusedPeers?: readonly { readonly node: string; readonly protocol: number }[];
   /** Present from the loss of a partition's only replica until the operator accepts it. */
   readonly dataLoss?: DataLoss;
 }
@@ -133,6 +138,10 @@ export function ringStatus(member: RingMember): RingStatus {
   };
   const crossSlot = crossSlotStatus(member);
   const contendedKeys = contendedKeysOf(member);
+  const refusedPeers = Array.from(member.peers.incompatible, ([actor, protocol]) => ({
+    node: ring.nameOf(actor),
+    protocol,
+  }));
   const dataLoss = dataLossOf(member.node.engine);
   return {
     clusterId,
@@ -157,6 +166,8 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(hasCrossSlotActivity(crossSlot) && { crossSlot }),
     ...(contendedKeys.length > 0 && { contendedKeys }),
     unmetLevels: unmetLevels(member),
+    protocol: PROTOCOL,
+    ...(refusedPeers.length > 0 && { refusedPeers }),
     ...(dataLoss && { dataLoss }),
   };
 }

@@ -7,7 +7,6 @@
  * the past, the listener is reset. `docs/internals/tracking.md` has the proof.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { FEATURE_TRACKING } from '@torc/base/ports/transport';
 import type { ConfirmedLeadership, KeyChangesMessage, LeadershipsMessage } from '@torc/wire/peer/tracking-messages';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
@@ -112,7 +111,6 @@ export class KeyChangeSubscription {
 
   #renew(peer: number): void {
     const { bootId, clock, node, peers } = this.#deps;
-    if (!peers.hasFeature(peer, FEATURE_TRACKING)) return;
     const sentMs = Math.floor(clock.monotonicMs());
     peers.send(peer, { kind: 'subscribe-keys', stamp: node.stamps.last, bootId, sentMs });
   }
@@ -153,7 +151,7 @@ export class KeyChangeSubscription {
     if (this.#onStarted === undefined) return;
     const { clock, peers, ring } = this.#deps;
     const isAwaited = (peer: number): boolean =>
-      !this.#streaming.has(peer) && peers.hasFeature(peer, FEATURE_TRACKING) && !peers.isDown(peer);
+      !this.#streaming.has(peer) && peers.isConnected(peer) && !peers.isDown(peer);
     if (clock.monotonicMs() >= this.#startDeadlineMs || !ring.others.some(isAwaited)) this.#endStart();
   }
 

@@ -105,15 +105,6 @@ export class AcquiredPages {
     return { numbers, maxBytes };
   }
 
-  /**
-   * The `Wanted.collectionBytes` for a leader of release 0.4, which returns one page or all. It is nonzero only at the
-   * 1st, 2nd, 4th … fetch, and grows with the number of misses.
-   */
-  get wholeBytes(): number {
-    const misses = Number.isInteger(Math.log2(this.#fetchCount)) ? this.#fetchCount + this.missed.size - 1 : 0;
-    return Math.min(misses * 2 * MIN_READ_AHEAD_BYTES, MAX_SLOT_BYTES);
-  }
-
   #updatedTree(): PageTree {
     const collection = this.#openHead();
     const tree = (this.#tree ??= new PageTree(childrenOfHead(collection)));

@@ -35,7 +35,7 @@ import { CollectionReadAhead } from './collection-read-ahead.ts';
 import { MAX_UNREQUESTED_BYTES, openAcquiredHead } from './grant.ts';
 import { MAX_SLOT_BYTES, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_KEYS } from '../limits.ts';
 import { limitExceeded } from './limits.ts';
-import { type ExtraPages, PageFetch, type WantedPages } from './page-fetch.ts';
+import { PageFetch, type WantedPages } from './page-fetch.ts';
 
 /** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */
 export const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
@@ -60,8 +60,6 @@ export interface AcquiredRecordsDeps {
   readonly node: NodeParts;
   /** The layouts at the start of the transaction. A leader with another layout ends it. */
   readonly partitions: Partitions;
-  /** Whether all members understand `Wanted.optionalPages`. */
-  listsPages(): boolean;
   /** Sets the memory that the transaction needs. Throws `TRANSACTION_ABORTED` if it must wait for that. */
   reserve(bytes: number): void;
   /** Called before keys are locked. Throws `TRANSACTION_ABORTED` if the command must wait for its turn on one. */
@@ -213,7 +211,7 @@ export class AcquiredRecords implements WriteSetSource {
   }
 
   #nextRound(pageFetch: PageFetch): Map<SlotId, Wanted> {
-    const pagesBySlot = pageFetch.nextRound(this.#extraPages());
+    const pagesBySlot = pageFetch.nextRound(this.#wantsExtraPages());
     for (const slot of pagesBySlot.keys()) this.#missingIn(slot);
     // Values that the command may not need get at most half of what the limit leaves.
     const valueBytes = Math.floor(Math.max(0, MAX_TRANSACTION_BYTES - this.sizeBytes) / 2 / this.#missing.size);
@@ -229,9 +227,8 @@ export class AcquiredRecords implements WriteSetSource {
     return wanted;
   }
 
-  #extraPages(): ExtraPages {
-    if (this.sizeBytes > MAX_TRANSACTION_BYTES || this.#node.ports.probe.cruel('single-pages')) return 'none';
-    return this.#deps.listsPages() ? 'listed' : 'whole-collection';
+  #wantsExtraPages(): boolean {
+    return this.sizeBytes <= MAX_TRANSACTION_BYTES && !this.#node.ports.probe.cruel('single-pages');
   }
 
   #add(db: number, { keys, pages }: Granted): void {
@@ -245,7 +242,7 @@ export class AcquiredRecords implements WriteSetSource {
       const collection = new AcquiredPages(db, id, () => openAcquiredHead(this.#node, db, key, value));
       this.#collections.set(collectionName(db, id), collection);
       // A script finds its missing pages with a trial.
-      if (!this.#isForScript && this.#deps.listsPages()) this.#readAhead.add(collection);
+      if (!this.#isForScript) this.#readAhead.add(collection);
     }
     for (const page of pages) {
       this.#collections.get(collectionName(db, page.collection))?.add(page);

@@ -38,7 +38,7 @@ import { blob, booleanField, type FieldCodec, oneOf, optional, struct, text, u32
 /** The first byte of every encoding. No RESP reply begins with it, so a `CommandOutcome` can be told from one. */
 const VERSION = 1;
 
-/** The first byte of a batch and of its response. Release 0.4 refuses such a request without serving any step. */
+/** The first byte of a batch and of its response. */
 const BATCH_VERSION = 2;
 
 export interface AddressedRequest {

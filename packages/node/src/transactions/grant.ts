@@ -7,12 +7,11 @@ import {
   winningSiblingValueLength,
   winningSiblingValueOffset,
 } from '@torc/base/record/encoded-record';
-import { LIST, SORTED_SET, STREAM, STRING } from '@torc/base/record/value-type';
+import { LIST, SORTED_SET, STREAM } from '@torc/base/record/value-type';
 import type { AcquiredKey, Page, PageAddress, Value, Wanted } from '@torc/cluster/transactions/messages';
 import type { Collection } from '@torc/collections/collection';
 import { pagesAtEnds } from '@torc/collections/page-references';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
@@ -72,12 +71,9 @@ export function openAcquiredHead({ recordStore }: NodeParts, db: number, name: s
 
 function readWantedPages(node: NodeParts, db: number, { page, optionalPages, collectionBytes }: Wanted): Page[] {
   const required = page === undefined ? [] : [readPage(node, db, page)];
-  if (optionalPages !== undefined) {
-    node.recordStore.warnOfStall(collectionBytes);
-    return [...required, ...readOptionalPages(node, db, optionalPages, collectionBytes)];
-  }
-  const leftBytes = collectionBytes - (required[0]?.content?.length ?? 0);
-  return page !== undefined && leftBytes > 0 ? [...required, ...readOtherPages(node, db, page, leftBytes)] : required;
+  if (optionalPages === undefined) return required;
+  node.recordStore.warnOfStall(collectionBytes);
+  return [...required, ...readOptionalPages(node, db, optionalPages, collectionBytes)];
 }
 
 /** Stops at the first page that does not fit or is damaged. If the command needs that page, it asks again. */
@@ -130,24 +126,4 @@ function readKey({ engine, recordStore }: NodeParts, key: EngineKey, maxBytes: n
 
 function readPage({ recordStore }: NodeParts, db: number, { collection, number }: PageAddress): Page {
   return { collection, number, content: recordStore.pages.read(db, collection, number, true)?.view() };
-}
-
-/** Used only while a member runs release 0.4. Returns no pages if they exceed `maxBytes`. */
-function readOtherPages(node: NodeParts, db: number, { collection, number }: PageAddress, maxBytes: number): Page[] {
-  const owner = readPage(node, db, { collection, number: COLLECTION_OWNER_KEY_PAGE_NUMBER });
-  if (owner.content === undefined) return [];
-  const key = new EngineKey().pointAt(db, owner.content, 1, owner.content.length);
-  const { value } = readKey(node, key, Infinity);
-  if (value === undefined || value.type === STRING) return [];
-  node.recordStore.warnOfStall(maxBytes);
-  const pages = [owner];
-  let sizeBytes = 0;
-  for (const other of openAcquiredHead(node, db, keyNameOf(key), value).pages()) {
-    if (other === number) continue;
-    const page = readPage(node, db, { collection, number: other });
-    sizeBytes += PAGE_ADDRESS_BYTES + (page.content?.length ?? 0);
-    if (sizeBytes > maxBytes) return [];
-    pages.push(page);
-  }
-  return pages;
 }

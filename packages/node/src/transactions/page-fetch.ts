@@ -13,9 +13,6 @@ const COLLECTIONS_PER_ROUND: number = ROUND_BYTES / MIN_READ_AHEAD_BYTES;
 
 export type WantedPages = Pick<Wanted, 'page' | 'optionalPages' | 'collectionBytes'>;
 
-/** The pages to request besides the required one. Release 0.4 does not support `listed`. */
-export type ExtraPages = 'listed' | 'whole-collection' | 'none';
-
 export class PageFetch {
   readonly #slotOf: (pages: AcquiredPages) => SlotId;
   readonly #queue: AcquiredPages[];
@@ -31,16 +28,15 @@ export class PageFetch {
   }
 
   /** The result is empty when the fetch is complete. Throws a `DamagedCollectionError`. */
-  nextRound(extra: ExtraPages): Map<SlotId, WantedPages> {
+  nextRound(wantsExtraPages: boolean): Map<SlotId, WantedPages> {
     const round = new Map<SlotId, WantedPages>();
     const first = this.#isFirstRound ? this.#queue[0] : undefined;
     this.#isFirstRound = false;
     if (first !== undefined) {
       const [number = 0] = first.missed;
-      const collectionBytes = extra === 'whole-collection' ? first.wholeBytes : 0;
-      round.set(this.#slotOf(first), { page: { collection: first.id, number }, collectionBytes });
+      round.set(this.#slotOf(first), { page: { collection: first.id, number }, collectionBytes: 0 });
     }
-    if (extra === 'listed') this.#addLists(round);
+    if (wantsExtraPages) this.#addLists(round);
     return round;
   }
 

@@ -16,7 +16,6 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { databaseOfSlot, type Refused, type SlotId } from '@torc/cluster/transactions/messages';
 import { type SendToSlot, Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
 import type { NodeParts } from '../node-parts.ts';
@@ -65,7 +64,7 @@ export interface PrimaryRunDeps {
   /** The ids of the transactions that have been started here, and have not ended. */
   readonly open: Map<string, Transaction>;
   readonly admission: AdmissionQueue;
-  readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown' | 'knownFeatures'>;
+  readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown'>;
   partitions(): Partitions;
   pauseOf(db: number): Promise<undefined> | undefined;
   uniqueId(): string;
@@ -324,7 +323,6 @@ export class PrimaryRun {
     const deps: AcquiredRecordsDeps = {
       node: this.#deps.node,
       partitions,
-      listsPages: () => this.#deps.peers.knownFeatures.lacking(FEATURE_RELEASE_0_5).length === 0,
       reserve: (bytes) => this.#reserve(transaction, bytes),
       admitKeys: (slot, names) => this.#admitKeys(transaction, slot, names),
       wouldWaitFor: (slot, name) =>

@@ -5,11 +5,9 @@
  *    to each leader, so a transaction on many slots fills neither the leader's turns nor this node's request window.
  * 2. A slice is one request, which is routed by its first slot. The receiver returns the steps that it cannot serve.
  *    They are queued by hash range, so that routing finds each leader, and a leaderless range delays no other.
- * 3. A member of release 0.4 gets one request for each step.
  */
 import type { Level } from '@torc/base/consistency-level';
 import { groupBy } from '@torc/base/group-by';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import {
   databaseOfSlot,
   firstPositionOfSlot,
@@ -20,7 +18,6 @@ import {
 import type { SendToSlot } from '@torc/cluster/transactions/transaction';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
-import type { Peers } from '../peers/peers.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { type RequestOutcome, type RoutedRequest, RoutedRequestWithCallback } from '../request.ts';
@@ -57,7 +54,6 @@ export interface SendOptions {
 
 interface SlotMessengerDeps extends Pick<TransactionHandlerDeps, 'destinationOf' | 'run'> {
   readonly node: Pick<NodeParts, 'ports'>;
-  readonly peers: Pick<Peers, 'knownFeatures'>;
   partitions(): Partitions;
 }
 
@@ -99,7 +95,6 @@ class StepSender {
   readonly #options: SendOptions;
   readonly #added: Step[] = [];
   readonly #lanes = new Map<string, Lane>();
-  #wasBatchRefused = false;
 
   constructor(deps: SlotMessengerDeps, options: SendOptions) {
     this.#deps = deps;
@@ -145,10 +140,7 @@ class StepSender {
         takeSlice(unsent, unsent.length > 2 && probe.cruel('short-slices') ? 2 : MAX_SLICE_STEPS),
       );
       lane.hasSeveralSlices ||= unsent.length > 0;
-      const returned =
-        slice.length > 1 && this.#mayBatch(lane)
-          ? await this.#request(lane, slice)
-          : (await Promise.all(slice.map((step) => this.#request(lane, [step])))).flat();
+      const returned = slice.length === 0 ? [] : await this.#request(lane, slice);
       if (returned.length + unsent.length === 0) break;
       // Yield, because this node answers its own requests within the turn, and a response may abort the transaction.
       await sleep(clock, 0);
@@ -169,11 +161,6 @@ class StepSender {
       else routed.push({ rangeId, slot, request, respond });
     }
     return routed;
-  }
-
-  #mayBatch({ destination }: Lane): boolean {
-    const older = this.#deps.peers.knownFeatures.lacking(FEATURE_RELEASE_0_5);
-    return !this.#wasBatchRefused && (destination === undefined ? older.length === 0 : !older.includes(destination));
   }
 
   /** Resolves to the steps that must be routed again. */
@@ -214,9 +201,8 @@ class StepSender {
         ? { responses: [tryDecode(() => RESPONSE_ENCODING.decode(reply)) ?? NO_ANSWER], isFull: false }
         : tryDecode(() => BATCH_RESPONSE_ENCODING.decode(reply));
     if (decoded?.responses.length !== steps.length) {
-      // After a failover, routing has taken the batch to a member of release 0.4, which refuses its version.
-      this.#wasBatchRefused = true;
-      return steps;
+      respondToAll(steps, NO_ANSWER);
+      return [];
     }
     const returned: Step[] = [];
     let servedCount = 0;

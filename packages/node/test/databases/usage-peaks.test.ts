@@ -4,7 +4,6 @@ import { ByteRange } from '@torc/base/byte-range';
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import { DEFAULT_BUCKETS } from '../../src/bucket.ts';
 import { keyIdOf } from '../../src/contention/busiest-key.ts';
 import { MultiSlotUsageRecord } from '../../src/databases/multi-slot-usage-record.ts';
@@ -45,11 +44,19 @@ test('after the maximum is exceeded, sampling still estimates the rate of the bu
 for (const version of [2, 3]) {
   test(`peaks of version ${version} age out although lower ones follow, and the record stays bounded`, async () => {
     const { time, record, write } = open();
-    record.maySaveDailyPeaks = () => version === 3;
-    record.noteSize(0, MAX_PEAKS.keys + 1, 0);
-    await write(TOO_MANY);
+    if (version === 3) {
+      record.noteSize(0, MAX_PEAKS.keys + 1, 0);
+      await write(TOO_MANY);
+    } else {
+      const entry = { db: 0, atMs: time.day * DAY_MS, example: '' };
+      await record.document.add([
+        { ...entry, kind: 'slower' },
+        { ...entry, kind: 'most-uses', atMs: 1, figures: [TOO_MANY] },
+        { ...entry, kind: 'most-keys', atMs: 1, figures: [MAX_PEAKS.keys + 1] },
+        { ...entry, kind: 'last-minute', figures: [entry.atMs / 60_000, 0] },
+      ]);
+    }
     assert.ok(latin1Text(record.document.bytes).startsWith(`torc uses ${version}\n`));
-    record.maySaveDailyPeaks = () => true;
     for (let age = 1; age < 3 * PEAK_DAYS; age += 1) {
       time.day += 1;
       await write(2);
@@ -60,12 +67,3 @@ for (const version of [2, 3]) {
     assert.equal(record.document.value.filter(({ kind }) => kind === 'day-locks').length, 1 + PEAK_DAYS);
   });
 }
-
-test('a member of release 0.4 is sent version 2', async () => {
-  const { record, write } = open();
-  await write(1);
-  assert.match(
-    latin1Text(record.document.bytesFor((feature) => feature !== FEATURE_RELEASE_0_5)),
-    /^torc uses 2\n0 slower/,
-  );
-});

@@ -1,7 +1,7 @@
 /** Tests when stall warnings are sent and withdrawn, and on which connections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_EVENT_LOOP_STALL_WARNINGS, type Connection, type SendResult } from '@torc/base/ports/transport';
+import type { Connection, SendResult } from '@torc/base/ports/transport';
 import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -20,8 +20,8 @@ class FakeConnection implements Connection {
   readonly durations: number[] = [];
   readonly #queued: number[] = [];
 
-  constructor(features: readonly string[], isTls: boolean) {
-    this.peer = { clusterId: 'c', node: 'n2', boot: 1, formatNumber: 1, features };
+  constructor(isTls: boolean) {
+    this.peer = { clusterId: 'c', node: 'n2', boot: 1, formatNumber: 1, features: [] };
     this.writesOncePerTurn = isTls;
   }
 
@@ -46,10 +46,10 @@ interface World {
   readonly pass: (ms: number) => Promise<unknown>;
 }
 
-function world({ features = [FEATURE_EVENT_LOOP_STALL_WARNINGS], isTls = false } = {}): World {
+function world({ isTls = false } = {}): World {
   const scheduler = new Scheduler();
   const handlers = new PeerHandlers();
-  const link = new FakeConnection(features, isTls);
+  const link = new FakeConnection(isTls);
   const dedicated: FakeConnection[] = [];
   const warnings = new EventLoopStallWarningExchange({
     clock: new SimClock(scheduler),
@@ -59,8 +59,7 @@ function world({ features = [FEATURE_EVENT_LOOP_STALL_WARNINGS], isTls = false }
     peers: {
       handlers,
       connectionsTo: () => [link],
-      connectBulk: () => dedicated[dedicated.push(new FakeConnection(features, isTls)) - 1],
-      hasFeature: (_, feature) => features.includes(feature),
+      connectBulk: () => dedicated[dedicated.push(new FakeConnection(isTls)) - 1],
     },
   });
   handlers.emit('reached', 2);
@@ -94,12 +93,6 @@ test('a node withdraws its stall warning once its large message has been sent', 
   link.queuedBytes = 0;
   await pass(250);
   assert.deepEqual(link.durations, [4000, 0]);
-});
-
-test("a node does not warn a peer that its event loop will stall if the peer's release lacks that feature", () => {
-  const { warnings, link, dedicated } = world({ features: [], isTls: true });
-  warnings.announce(4000 * KIB);
-  assert.deepEqual([link.durations, dedicated], [[], []]);
 });
 
 test('over TLS, a node sends one maximum-length stall warning on both the existing and a new connection', async () => {

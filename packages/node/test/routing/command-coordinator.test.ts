@@ -90,9 +90,6 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
       send: (to, { body, count, isRetry, withinMs }) =>
         void (to === 1 ? here : sent).push({ body, count, isRetry, withinMs }),
       gapAfter: () => 0,
-      keepsOrder: () => true,
-      allRunTransactions: () => true,
-      allKeepOrder: () => true,
       wake: () => {},
       prepareLeaderless: () => 'never',
       suspect: () => {},

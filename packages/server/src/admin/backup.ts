@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Level } from '@torc/base/consistency-level';
 import { CodecError, Refusal } from '@torc/base/errors';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '@torc/commands/acl/user';
 import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
@@ -47,7 +46,6 @@ export const torcBackupCommand: ServerContainerCommand = {
     flags: ['admin', 'no_multi'],
     everyKeyAccess: KEY_READ_PERMISSION,
     databases: () => 'all',
-    needsFeature: FEATURE_COLLECTIONS,
   },
   subcommands: {
     plan: {

@@ -12,6 +12,7 @@ import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems }
 import { differingFlagWarnings } from './differing-flags.ts';
 import { diskSpaceWarnings, fullDiskRemedy } from './disk-space-text.ts';
 import { domainOutages, domainOutageText } from './failure-domains.ts';
+import { refusedReleaseProblems, refuseEachOther } from './refused-releases.ts';
 import { saveProblems, saveWarnings } from './save-findings.ts';
 import { sharedMachineWarnings } from './shared-machines.ts';
 
@@ -22,7 +23,7 @@ const SLOW_DISK_REMEDY = 'look for other users of the disk with iostat -x 1, or 
 export function ringProblems(view: ClusterView): string[] {
   const { ring, answers } = view;
   const outages = domainOutages(ring.failureDomains, (node) => answers.get(node) instanceof AskError);
-  const problems = outages.map(domainOutageText);
+  const problems = [...refusedReleaseProblems(view), ...outages.map(domainOutageText)];
   const others = ring.members.filter(({ node }) => !outages.some(({ members }) => members.includes(node)));
   for (const { node, isUp, fillingSeats } of others) {
     const answer = answers.get(node);
@@ -34,7 +35,7 @@ export function ringProblems(view: ClusterView): string[] {
       );
       continue;
     }
-    if (!isUp)
+    if (!isUp && !refuseEachOther(view, node, ring.node))
       problems.push(
         `${node} responds to clients, but ${ring.node} considers it down: its peer port is unreachable, or it has only just started`,
       );

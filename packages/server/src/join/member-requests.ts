@@ -3,7 +3,7 @@
  * the client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
  */
 import type { Endpoint, MemberAddress } from '@torc/base/address';
-import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
+import { areCompatible, incompatibilityText, PROTOCOL, protocolFeatures } from '@torc/base/protocol';
 import { sendOneRespCommand, AskError } from '../net/ask-server.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { JoinRefusal, parsePeerPortRedirect } from './join-answer.ts';
@@ -13,6 +13,7 @@ import {
   parseAddressExchangeReply,
   type AddressExchangeReply,
   parseMemberAddressesFromStatus,
+  parseProtocolFromStatus,
   type JoinerDescription,
   type PeerRequest,
 } from './peer-requests.ts';
@@ -67,6 +68,7 @@ export async function sendJoinRequest(
     : '';
   const toldPort = parsePeerPortRedirect(reply);
   if (reply !== '' && toldPort === undefined) return reply;
+  if (toldPort !== undefined) await requireCompatibleRing({ host, port: respPort });
   const port = toldPort ?? usualPort;
   if (!isPort(port))
     throw new AskError(
@@ -77,7 +79,7 @@ export async function sendJoinRequest(
       ...own,
       kind: 'join',
       member,
-      features: DEFAULT_PEER_PROTOCOL_FEATURES,
+      features: protocolFeatures(),
     } satisfies PeerRequest);
     return (await withRequestTimeout(signal, (limit) => dialer.ask({ host, port }, question, limit))).answer;
   } catch (error) {
@@ -88,6 +90,15 @@ export async function sendJoinRequest(
       `${host}:${respPort} runs a release that cannot add members: upgrade the ring first`,
     );
   }
+}
+
+/** A ring before release 0.5 would admit this node, and then wait for a member that refuses all its peers. */
+async function requireCompatibleRing(endpoint: Endpoint): Promise<void> {
+  const status = await sendOneRespCommand(endpoint, ['TORC.STATUS'], { waitMs: REQUEST_TIMEOUT_MS });
+  const protocol = parseProtocolFromStatus(status);
+  if (protocol === undefined || areCompatible(protocol, PROTOCOL)) return;
+  const own = { name: 'this node', protocol: PROTOCOL };
+  throw new JoinRefusal('refused', incompatibilityText({ name: 'the ring', protocol }, own));
 }
 
 /** Sends TORC.JOIN to the client port. Returns the reply, or an empty string if the port requires a password or TLS. */

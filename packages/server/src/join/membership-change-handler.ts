@@ -4,7 +4,7 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { LevelError, minReplicasFor, parseLevel } from '@torc/base/consistency-level';
-import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
+import { areCompatible, incompatibilityText, MIN_PROTOCOL, PROTOCOL, protocolOf } from '@torc/base/protocol';
 import type { ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
   MemberChangeRequest,
@@ -40,17 +40,17 @@ export function soleFounderNote(founder: string): string {
   return `if ${founder} loses its disk, start it with --node ${founder} --join HOST:PORT of another member, without --bootstrap, --expect and --peers. With its original flags it would serve alone, and lose the writes that it acknowledges`;
 }
 
-/** Refuses a new member for a ring that may have collections, if its release cannot store them. */
-export function joinRefusalIfReleaseTooOld(
+/** Refuses a new member that this node would not accept as a peer. */
+export function joinRefusalIfIncompatible(
   node: string,
-  { features = [] }: SupportedPeerFeatures,
+  { features }: SupportedPeerFeatures,
+  minProtocol: number = MIN_PROTOCOL,
 ): RefusedTopologyChange | undefined {
-  if (features.includes(FEATURE_COLLECTIONS)) return undefined;
-  return { refused: 'invalid', message: `${node} runs an older release that stores only strings: upgrade it first` };
-}
-
-export function outdatedJoinerRefusal(node: string): RefusedTopologyChange {
-  return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
+  // Release 0.1 sends no features, and release 0.0 cannot be added to a ring.
+  const protocol = Math.max(1, protocolOf(features ?? []));
+  if (protocol >= minProtocol && areCompatible(protocol, PROTOCOL)) return undefined;
+  const problem = incompatibilityText({ name: node, protocol }, { name: 'the ring', protocol: PROTOCOL });
+  return { refused: 'invalid', message: `${problem}. A new node only needs to start with the release of the ring` };
 }
 
 /** Refuses a node whose default level needs more than N replicas. It would exit as soon as it became a member. */

@@ -3,7 +3,7 @@
  * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
+import { protocolFeatures } from '@torc/base/protocol';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
@@ -68,7 +68,7 @@ export function parsePeerRequest(line: string): PeerRequest | undefined {
 export function encodeJoinCandidate({
   member,
   freeBytes,
-  features = DEFAULT_PEER_PROTOCOL_FEATURES,
+  features = protocolFeatures(),
   settings,
 }: JoinCandidate): string {
   return JSON.stringify({ member: memberText(member), freeBytes, features, settings });
@@ -104,6 +104,15 @@ export function parseMemberAddressesFromStatus(
   const { node, clusterId } = fieldsOf(status['ring']);
   const presence = addressReplyOf({ ...status, clusterId });
   return presence && typeof node === 'string' ? { ...presence, node } : undefined;
+}
+
+/** A member's protocol number according to its `TORC.STATUS`. Releases up to 0.5 report only their version. */
+export function parseProtocolFromStatus(text: string): number | undefined {
+  const { ring, version } = fieldsOf(jsonOf(text));
+  const { protocol } = fieldsOf(ring);
+  if (typeof protocol === 'number') return protocol;
+  const minor = ring === undefined ? undefined : /^0\.([0-5])\./.exec(String(version))?.[1];
+  return minor === undefined ? undefined : Number(minor);
 }
 
 function addressReplyOf({ clusterId, processId, timeMs, hasKeys, places }: Fields): AddressExchangeReply | undefined {

@@ -6,11 +6,6 @@
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
 import type { MemberAddress } from '@torc/base/address';
-import {
-  FEATURE_REPLICATION_CHANGES,
-  FEATURE_SHARDING_LAYOUT_CHANGES,
-  FEATURE_TRANSACTIONS,
-} from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import {
   additionOf,
@@ -19,16 +14,10 @@ import {
   type RefusedTopologyChange,
   type StartedMembershipChange,
 } from '@torc/node/membership/change-results';
-import {
-  MIN_FORMAT_FOR_REPLICATION_CHANGES,
-  MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
-  MIN_FORMAT_FOR_TRANSACTIONS,
-} from '@torc/node/status/database-status';
+import { minProtocolOf } from '@torc/node/peers/peer-protocols';
 import type { RingApi } from '@torc/node/ring-api';
-import { growthNeedsTransactions, mayShardDatabaseOnNextJoin } from '@torc/node/layout/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
 import { isDefaultReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
-import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {
@@ -44,8 +33,7 @@ import {
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfLevelTooHigh,
-  joinRefusalIfReleaseTooOld,
-  outdatedJoinerRefusal,
+  joinRefusalIfIncompatible,
   soleFounderNote,
 } from './membership-change-handler.ts';
 import { addressText } from '../settings/node-address.ts';
@@ -139,6 +127,8 @@ export class RingMembershipHandler implements MembershipChangeHandler {
         'refused',
         `${asker.node} is not a member and has not been added to the ring with "torc add"`,
       );
+    const incompatible = joinRefusalIfIncompatible(asker.node, description);
+    if (incompatible !== undefined) throw new JoinRefusal('refused', incompatible.message);
     if (!this.#deps.mayJoin(asker.node)) return this.#waitForAdd(asker);
     const joiners = [{ ...description, member: asker, freeBytes }];
     const options = this.#joinOptions(joiners);
@@ -178,7 +168,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const soleFounders = founders.length === 1 ? founders.filter((founder) => this.#isMember(founder.node)) : [];
     const staying = addressExchange.members.filter(({ node }) => node !== replaced);
     const all = [...staying, ...joiners.map(({ member }) => member)];
-    const details = joiners.map(({ member, freeBytes, settings: own }) => {
+    const details = joiners.map(({ member, freeBytes, settings: own = {} }) => {
       const notes = [...joinSettingNotes(member.node, own, settings), ...hostLabelNotes(member, all)];
       return [member.node, { freeBytes, notes }] as const;
     });
@@ -194,24 +184,10 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     joiners: readonly JoinCandidate[],
     topology = this.#deps.view.topology,
   ): RefusedTopologyChange | undefined {
-    const { allowsCollections, formatNumber } = topology;
-    const members = joiners.map(({ member }) => member);
-    const mayShard = mayShardDatabaseOnNextJoin(topology, members);
-    const changesLayouts = formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShard;
-    const crossesSlots =
-      formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS || (mayShard && growthNeedsTransactions(this.#deps.settings.node));
-    // A founder can have the new forms before the ring has their format number.
-    const hasNewForms = this.#deps.settings.node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
     for (const joiner of joiners) {
-      const lacks = (feature: string): boolean => joiner.features?.includes(feature) !== true;
-      if (
-        (changesLayouts && lacks(FEATURE_SHARDING_LAYOUT_CHANGES)) ||
-        (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES && lacks(FEATURE_REPLICATION_CHANGES)) ||
-        ((crossesSlots || hasNewForms) && lacks(FEATURE_TRANSACTIONS))
-      )
-        return outdatedJoinerRefusal(joiner.member.node);
-      const tooOld = allowsCollections === true ? joinRefusalIfReleaseTooOld(joiner.member.node, joiner) : undefined;
-      const refusal = tooOld ?? joinRefusalIfLevelTooHigh(joiner, replicationFactorOf(topology));
+      const refusal =
+        joinRefusalIfIncompatible(joiner.member.node, joiner, minProtocolOf(topology)) ??
+        joinRefusalIfLevelTooHigh(joiner, replicationFactorOf(topology));
       if (refusal !== undefined) return refusal;
     }
     return undefined;

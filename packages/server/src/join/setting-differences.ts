@@ -50,10 +50,8 @@ export function settingDifferences(name: string, own: JoinSettings, { node, user
   return differences.map((text) => `${name} has ${text}`);
 }
 
-/** Like `settingDifferences`, for the plan of an addition. Releases before 0.4 report no settings. */
-export function joinSettingNotes(name: string, own: JoinSettings | undefined, ring: RingSettingsSource): string[] {
-  if (own === undefined)
-    return [`${name} runs an older release, whose eviction flags and users can change those of the ring: compare them`];
+/** Like `settingDifferences`, for the plan of an addition. */
+export function joinSettingNotes(name: string, own: JoinSettings, ring: RingSettingsSource): string[] {
   const autoscaler = `${name} has --autoscale: it scales the ring by its own policy whenever no other member does`;
   const topology = memberOf(ring.node)?.ring.topology;
   return [

@@ -3,7 +3,6 @@
  * first added. The conversion is irreversible, so the request is fully validated beforehand.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURE_SHARDING_LAYOUT_CHANGES, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import { wasMember } from '@torc/node/replication/replica-store/state-records';
 import { planAddingNodesToStandalone } from '@torc/node/moves/first-addition';
@@ -13,7 +12,6 @@ import type {
   StartedMembershipChange,
 } from '@torc/node/membership/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
-import { growthNeedsTransactions } from '@torc/node/layout/sharding-on-growth';
 import {
   type InitialShardingLayouts,
   initialShardingLayouts,
@@ -27,7 +25,6 @@ import {
   type ReplicationFactor,
   unknownDcProblem,
 } from '@torc/node/membership/initial-replicas';
-import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from '../settings/database-list.ts';
@@ -38,8 +35,7 @@ import {
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   joinRefusalIfLevelTooHigh,
-  joinRefusalIfReleaseTooOld,
-  outdatedJoinerRefusal,
+  joinRefusalIfIncompatible,
   soleFounderNote,
 } from './membership-change-handler.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
@@ -104,8 +100,8 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const warnings = [
       ...conversionWarnings(this.#deps.node, checked),
       ...replicasWarnings(ring.replicas, plan),
-      ...joiners.flatMap(({ member, settings }) => [
-        ...replicaDifferences(member.node, settings ?? {}, ring.replicas),
+      ...joiners.flatMap(({ member, settings = {} }) => [
+        ...replicaDifferences(member.node, settings, ring.replicas),
         ...joinSettingNotes(member.node, settings, this.#deps),
         ...hostLabelNotes(member, added),
       ]),
@@ -184,12 +180,11 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
       initialShardingLayouts({ ...pins, replicas }, members, node.buckets);
     const ring = { ...layoutsOf(own), replicas };
     const mayShard = ring.shardsOnGrowth && !layoutsOf(own, ...joiners.map(({ member }) => member)).shardsOnGrowth;
-    const hasNewForms = node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
-    const needed =
-      hasNewForms || growthNeedsTransactions(node) ? FEATURE_TRANSACTIONS : FEATURE_SHARDING_LAYOUT_CHANGES;
-    const features = mayShard || hasNewForms ? [needed] : [];
     for (const joiner of joiners) {
-      const refusal = joinerRefusal(own, joiner, features) ?? joinRefusalIfLevelTooHigh(joiner, replicas);
+      const refusal =
+        joinRefusalIfIncompatible(joiner.member.node, joiner) ??
+        joinerRefusal(own, joiner) ??
+        joinRefusalIfLevelTooHigh(joiner, replicas);
       if (refusal !== undefined) return refusal;
     }
     const { tableBytes, memtableUsedBytes } = node.figures().engine;
@@ -201,14 +196,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
   }
 }
 
-function joinerRefusal(
-  own: PeerListEntry,
-  { member, features = [] }: JoinCandidate,
-  neededFeatures: readonly string[],
-): RefusedTopologyChange | undefined {
-  const tooOld = joinRefusalIfReleaseTooOld(member.node, { features });
-  if (tooOld !== undefined) return tooOld;
-  if (!neededFeatures.every((feature) => features.includes(feature))) return outdatedJoinerRefusal(member.node);
+function joinerRefusal(own: PeerListEntry, { member }: JoinCandidate): RefusedTopologyChange | undefined {
   if (member.node === own.node || member.hostLabel === own.node) {
     return {
       refused: 'invalid',

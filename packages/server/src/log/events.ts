@@ -269,6 +269,15 @@ export const EVENTS = {
       untold: 'repeats suppressed since this event was last logged',
     },
   },
+  'release-refused': {
+    level: 'error',
+    text: 'rejected a peer whose release is too old or too new',
+    fields: {
+      peer: 'member name',
+      problem: 'both releases, and the ways to upgrade',
+      untold: 'repeats suppressed since this event was last logged',
+    },
+  },
   'leaders-differ': {
     level: 'error',
     text: 'a member runs an incompatible release without leader-based replication: stop all nodes of the ring, then start them all with this release',

@@ -13,15 +13,16 @@ import { totalBytesOf } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import {
+  areIncompatible,
   type CloseReason,
   type Connection,
   type ConnectionHandler,
   type ConnectionKind,
-  isReplicationModeMismatch,
   type PeerIdentity,
   type SendResult,
   type TransportLimits,
 } from '@torc/base/ports/transport';
+import { announcesProtocol } from '@torc/base/protocol';
 import { decodeBye, encodeBye, type ByeReason } from '@torc/wire/frame/bye';
 import {
   FRAME_KIND_BYE,
@@ -83,6 +84,7 @@ export class PeerConnection implements Connection, LinkEvents {
   #state: 'opening' | 'open' | 'closing' | 'ended' = 'opening';
   #kind: ConnectionKind;
   #peer: PeerIdentity | undefined;
+  #incompatiblePeer: PeerIdentity | undefined;
   #isClosedHere = false;
   #isWriting = false;
   #isFlushSet = false;
@@ -262,7 +264,19 @@ export class PeerConnection implements Connection, LinkEvents {
       return;
     }
     this.#owner.refused(hello.identity, fault);
-    this.#reject(fault);
+    if (fault === 'incompatible') this.#rejectIncompatible(hello);
+    else this.#reject(fault);
+  }
+
+  /**
+   * A dialler that announces a protocol number gets this node's hello, from which it learns the release, and then
+   * refuses too. An earlier release must not get it, because it would open the connection and count this node as up.
+   */
+  #rejectIncompatible({ kind, identity }: Hello): void {
+    this.#incompatiblePeer = identity;
+    if (this.#dialing !== undefined || !announcesProtocol(identity.features)) return this.#reject('incompatible');
+    this.#write(FRAME_KIND_HELLO, 0, encodeHello({ kind, identity: this.#owner.identity }));
+    this.#end('incompatible', () => this.#link.finish());
   }
 
   #faultOf({ identity }: Hello): ByeReason | undefined {
@@ -270,7 +284,7 @@ export class PeerConnection implements Connection, LinkEvents {
     if (identity.clusterId !== mine.clusterId) return 'another-cluster';
     if (identity.node === mine.node) return 'same-name';
     if (identity.node !== (this.#link.authenticatedNode ?? identity.node)) return 'another-node';
-    if (isReplicationModeMismatch(identity, mine)) return 'leaders-differ';
+    if (areIncompatible(identity, mine)) return 'incompatible';
     if (this.#dialing === undefined) return this.#owner.accept === undefined ? 'refused' : undefined;
     return this.#dialing.node !== undefined && identity.node !== this.#dialing.node ? 'another-node' : undefined;
   }
@@ -368,7 +382,7 @@ export class PeerConnection implements Connection, LinkEvents {
       this.#owner.forget(this);
       const heard = this.#isClosedHere ? 'closed' : reason;
       this.#isClosedHere = true;
-      this.#handler?.closed(heard);
+      this.#handler?.closed(heard, this.#incompatiblePeer);
     });
   }
 }
@@ -378,8 +392,9 @@ function reasonOf(bye: ByeReason | undefined): CloseReason {
   switch (bye) {
     case 'closed':
     case 'refused':
-    case 'leaders-differ':
+    case 'incompatible':
       return bye;
+    case 'leaders-differ':
     case 'another-cluster':
     case 'same-name':
     case 'another-node':

@@ -313,8 +313,7 @@ const doublingRing: BugDetector = {
 const changingLayout: BugDetector = {
   name: 'layouts change: no write is lost',
   cost: 10,
-  run: async (seed, planted) =>
-    (await runEmptyDbShardingWorkload({ seed, planted, hasFaults: true, lacksSwitches: true })).violations,
+  run: async (seed, planted) => (await runEmptyDbShardingWorkload({ seed, planted, hasFaults: true })).violations,
 };
 
 const switchingRing: BugDetector = {
@@ -447,7 +446,6 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   },
   'doubling-leaves-hints': doublingRing,
   'leader-ignores-database-layout': changingLayout,
-  'layout-change-trusts-first-check': changingLayout,
   'switch-trusts-majority': switchingRing,
   'switch-without-freeze': {
     name: 'writes just before a switch: on every replica',

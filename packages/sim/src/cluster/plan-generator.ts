@@ -194,12 +194,10 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
 function generateTransactions(random: SimRandom, each: number): TransactionWorkloadPlan {
   const secondDatabase = random.pick([undefined, 'sharded', 'unsharded'] as const);
   const keys = random.pick([4, 8, 16, 64, 256]);
-  const hasMixedReleases = random.fork('releases').chance(0.3);
   return {
     clients: 4,
     operations: Math.ceil(each / 2),
     keys,
-    hasMixedReleases,
     ...(secondDatabase && { secondDatabase }),
   };
 }

@@ -109,8 +109,6 @@ export interface TransactionWorkloadPlan {
   readonly keys: number;
   /** The layout of a second database, which then has a third of the keys. */
   readonly secondDatabase?: 'sharded' | 'unsharded';
-  /** Whether every second member announces only the features of release 0.4, and so gets its steps one by one. */
-  readonly hasMixedReleases?: boolean;
   /**
    * Whether clients also read in a MULTI that is split among the leaders. That is not atomic, and tests the checker.
    */

@@ -2,6 +2,7 @@
  * One member of a simulated cluster. The object holds the state that outlives restarts of the node: its disk, the skew
  * of its clock, and its location in the network.
  */
+import { PROTOCOL, protocolFeatures } from '@torc/base/protocol';
 import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
@@ -94,8 +95,8 @@ export class SimMember {
    * corruption can cause a loss at any later time.
    */
   lostAtMs = -1;
-  /** Features that this member stops advertising when it next starts, to imitate an earlier release. */
-  lacks: readonly string[] = [];
+  /** The protocol number that this member announces when it next starts, to imitate another release. */
+  protocol: number = PROTOCOL;
   /** Overrides for the randomly chosen engine options. They take effect when the node next starts. */
   engineOptions: Partial<NodeOptions['engine']> = {};
   readonly #options: SimMemberOptions;
@@ -319,7 +320,7 @@ export class SimMember {
       partitionsPerMember,
       drainMs: DRAIN_MS,
       transport: (identity) => {
-        const features = identity.features.filter((feature) => !this.lacks.includes(feature));
+        const features = [...protocolFeatures(this.protocol), ...identity.features.slice(protocolFeatures().length)];
         const opened = network.open({ host, clock, identity: { ...identity, features } });
         const charged = overrides.cpu === undefined ? opened : chargeMessages(opened, clock, overrides.cpu);
         return overrides.wrapTransport?.(charged, this.id) ?? charged;

@@ -218,12 +218,12 @@ export class SimConnection implements Connection {
   }
 
   /** Closes this end without notifying the other. */
-  end(reason: CloseReason): void {
+  end(reason: CloseReason, refusedPeer?: PeerIdentity): void {
     if (this.#state === 'ended') return;
     this.#leave();
     const heard = this.#isClosedHere ? 'closed' : reason;
     this.#parts.owner.trace(() => `${this.name} closed ${heard}`);
-    this.#notifyClosed(heard);
+    this.#notifyClosed(heard, refusedPeer);
   }
 
   /** Closes this end, and sends the other a reset, which may be lost. */
@@ -321,11 +321,11 @@ export class SimConnection implements Connection {
     this.#pipe.sever();
   }
 
-  #notifyClosed(reason: CloseReason): void {
+  #notifyClosed(reason: CloseReason, refusedPeer?: PeerIdentity): void {
     this.#inbox.push(() => {
       this.#isClosedHere = true;
       this.#parts.owner.forget(this);
-      this.#handler?.closed(reason);
+      this.#handler?.closed(reason, refusedPeer);
     });
   }
 

@@ -3,7 +3,7 @@
  *
  * The accepting side rejects with `wrong-peer` a node that belongs to another cluster or has the same name as itself.
  */
-import { isReplicationModeMismatch } from '@torc/base/ports/transport';
+import { areIncompatible, type CloseReason, type PeerIdentity } from '@torc/base/ports/transport';
 import type { SimConnection } from './connection.ts';
 import type { NetworkPath } from './path.ts';
 import type { SimTransport } from './transport.ts';
@@ -39,8 +39,9 @@ export function answerHandshake(
   const { end, back, target } = dialed;
   const there = target();
   const accept = there?.accept;
-  const reply = (reason: 'refused' | 'wrong-peer' | 'leaders-differ'): void => {
-    back.transmit({ isWanted: () => !end.hasEnded, isRetransmitted: () => !end.hasEnded, land: () => end.end(reason) });
+  const reply = (reason: CloseReason, peer?: PeerIdentity): void => {
+    const isDialing = (): boolean => !end.hasEnded;
+    back.transmit({ isWanted: isDialing, isRetransmitted: isDialing, land: () => end.end(reason, peer) });
   };
   if (there === undefined || accept === undefined) {
     reply('refused');
@@ -51,8 +52,8 @@ export function answerHandshake(
     reply('wrong-peer');
     return undefined;
   }
-  if (isReplicationModeMismatch(mine, theirs)) {
-    reply('leaders-differ');
+  if (areIncompatible(mine, theirs)) {
+    reply('incompatible', theirs);
     return undefined;
   }
   const taken = makeTaken(there);

@@ -6,12 +6,7 @@
  * An acknowledged write must be readable until it is deleted, and no member may keep a key after its deletion.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
-import {
-  databasesClosedForShardingChange,
-  type ShardingLayout,
-  shardingLayoutOf,
-} from '@torc/cluster/topology/database-layout';
+import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/layout/database-api';
 import { MembershipApi } from '@torc/node/moves/membership-api';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
@@ -31,8 +26,6 @@ export interface EmptyDbShardingOptions {
   readonly seed: number;
   readonly planted?: readonly PlantedBug[];
   readonly hasFaults: boolean;
-  /** Whether the members seem to run release 0.2, so that the database is closed for each change. */
-  readonly lacksSwitches: boolean;
 }
 
 export interface EmptyDbShardingResult {
@@ -57,10 +50,9 @@ class EmptyShardingWorkload {
   #keys = 0;
   #isOver = false;
 
-  constructor({ lacksSwitches, planted = [], seed }: EmptyDbShardingOptions) {
+  constructor({ planted = [], seed }: EmptyDbShardingOptions) {
     const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
     const { random, world, violations } = createSmallRingFixture(seed, 'changing layout', { ...shape, planted });
-    if (lacksSwitches) for (const member of world.members) member.lacks = [FEATURE_SHARDING_LAYOUT_CHANGES];
     this.#random = random;
     this.#world = world;
     this.#violations = violations;
@@ -76,7 +68,7 @@ class EmptyShardingWorkload {
       if (hasFaults) await this.#injectFault();
     }
     this.#isOver = true;
-    await world.settle(this.#reopen(Promise.all(actors)));
+    await world.settle(Promise.all(actors));
     for (const key of this.#unknownOutcomeKeys.splice(0)) {
       await world.settle(this.#remove(key));
       if (this.#unknownOutcomeKeys.length > 0)
@@ -111,19 +103,6 @@ class EmptyShardingWorkload {
     for (; !this.#isOver; await this.#world.sleep(this.#random.below(400))) {
       const wanted = shardingLayoutOf(this.#world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
       if (await this.#setLayout(wanted)) this.#counts.changes += 1;
-    }
-  }
-
-  /** Completes an interrupted change, as an operator would, until all clients have finished. */
-  async #reopen(actors: Promise<unknown>): Promise<void> {
-    const world = this.#world;
-    const state = { areDone: false };
-    void actors.then(() => Object.assign(state, { areDone: true }));
-    const deadlineMs = world.scheduler.nowMs() + WITHIN_MS;
-    while (!state.areDone || databasesClosedForShardingChange(world.topology) !== undefined) {
-      if (world.scheduler.nowMs() > deadlineMs) return void this.#violations.push('the database stays closed');
-      await this.#setLayout(shardingLayoutOf(world.topology, DB));
-      await world.sleep(500);
     }
   }
 

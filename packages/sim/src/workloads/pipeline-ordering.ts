@@ -35,8 +35,6 @@ const REPLY_WITHIN_MS = 60_000;
 export interface PipelineOrderOptions {
   readonly seed: number;
   readonly planted?: readonly PlantedBug[];
-  /** Features that the first member does not announce, like a node of an earlier release. */
-  readonly lacks?: readonly string[];
 }
 
 export interface PipelineOrderResult {
@@ -58,7 +56,7 @@ interface Trial {
 }
 
 export function runPipelineOrderWorkload(options: PipelineOrderOptions): Promise<PipelineOrderResult> {
-  const { seed, planted = [], lacks = [] } = options;
+  const { seed, planted = [] } = options;
   const racks = ['r', 'r', 'r', 'r'].slice(seed % 2);
   // A high `cruelty` ends turns early and so splits pipelines. Half of the seeds use a low one, to test long batches.
   const cruelty = seed % 4 < 2 ? 0.01 : 0.1;
@@ -69,7 +67,6 @@ export function runPipelineOrderWorkload(options: PipelineOrderOptions): Promise
     partitionBits: 1,
     ...SHARDED_AND_UNSHARDED_DBS,
   });
-  Object.assign(ring.world.members[0] as SimMember, { lacks });
   return new PipelineOrderWorkload(ring).run();
 }
 

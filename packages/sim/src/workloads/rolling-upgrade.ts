@@ -2,44 +2,35 @@
  * Checks the upgrades to collections and to commands across slots. The last member with an older release is down while
  * the others restart, so they know nothing of its release. It then returns, is upgraded, and is downgraded again.
  */
-import { FEATURE_COLLECTIONS, FEATURE_TRANSACTIONS } from '@torc/base/ports/transport';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { PROTOCOL, protocolFeature } from '@torc/base/protocol';
+import { MIN_PROTOCOL, PROTOCOL } from '@torc/base/protocol';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { sendPipeline } from './list-client.ts';
 import { createSmallRingFixture } from './small-ring.ts';
 
 interface Upgrade {
-  readonly feature: string;
-  /** A command that needs the feature, and that creates the key `new`. */
+  readonly predatesCollections: boolean;
+  /** A command that needs the format, and that creates the key `new`. */
   readonly command: string;
-  /** Its error while the old member is away, and beside that member. */
-  readonly errors: { readonly away: RegExp; readonly old: RegExp };
 }
 
 export function runRollingUpgradeWorkload(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
-  const errors = {
-    away: /member a3 is unreachable and may run an older release/,
-    old: /member a3 runs an older release/,
-  };
-  return runUpgrade(seed, planted, { feature: FEATURE_COLLECTIONS, command: 'SADD new a', errors });
+  return runUpgrade(seed, planted, { predatesCollections: true, command: 'SADD new a' });
 }
 
 export function runTransactionUpgradeWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {
-  const errors = { away: /^UNAVAILABLE .* member a3 is unreachable/, old: /^CROSSSLOT .* or upgrade member a3/ };
-  return runUpgrade(seed, planted, { feature: FEATURE_TRANSACTIONS, command: 'COPY string new', errors });
+  return runUpgrade(seed, planted, { predatesCollections: false, command: 'COPY string new' });
 }
 
 async function runUpgrade(
   seed: number,
   planted: readonly PlantedBug[],
-  { feature, command, errors }: Upgrade,
+  { predatesCollections, command }: Upgrade,
 ): Promise<readonly string[]> {
-  const oldRelease = [protocolFeature(PROTOCOL), 'roles', FEATURE_TRANSACTIONS, feature];
-  const predatesCollections = feature === FEATURE_COLLECTIONS;
+  const oldRelease = MIN_PROTOCOL - 1;
   // The unsharded database gives the ring a format that allows moves, so that only the member's release is unknown.
   const layout = predatesCollections ? {} : { buckets: ['default', 'other'], unsharded: [1] };
   const shape = { planted, racks: ['r', 'r', 'r'], partitionBits: 1, predatesCollections, ...layout };
@@ -49,9 +40,9 @@ async function runUpgrade(
     const [reply = 'nothing'] = await sendPipeline(world, random.pick([first, second]), line);
     if (!wanted.test(reply)) violations.push(`${when}, ${line} answered ${reply}`);
   };
-  const restartLast = async (lacks: readonly string[]): Promise<void> => {
+  const restartLast = async (protocol: number): Promise<void> => {
     await world.settle(last.stop());
-    last.lacks = lacks;
+    last.protocol = protocol;
     await world.settle(last.start());
     await world.pass(3000);
   };
@@ -59,11 +50,11 @@ async function runUpgrade(
   await world.start([last.id]);
   await world.pass(4000);
   await expect('while an old member is away', 'SET string a', /^OK$/);
-  await expect('while an old member is away', command, errors.away);
+  await expect('while an old member is away', command, /member a3 is unreachable and may run an older release/);
   await restartLast(oldRelease);
-  await expect('beside an old member', command, errors.old);
+  await expect('beside an old member', command, /member a3 runs an older release/);
   await expect('beside an old member', 'EXISTS new', /^0$/);
-  await restartLast([]);
+  await restartLast(PROTOCOL);
   await expect('after the upgrade', command, /^1$/);
   await restartLast(oldRelease);
   await expect('after a downgrade', 'DEL new', /^1$/);

@@ -4,7 +4,7 @@
  * connections at random.
  */
 import { InvariantError } from '@torc/base/assert';
-import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
+import { protocolFeatures } from '@torc/base/protocol';
 import { type ConformanceCase, expectEqual, expectListsEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
 import {
   type RecordingEndpoint,
@@ -45,17 +45,20 @@ const PEER_CASES: readonly ConformanceCase<TransportFixture>[] = [
     expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
     expectEqual(there.connection.peer?.node, undefined, 'the peer of a connection that never was');
   }),
-  defineTransportTestCase('peers refuse each other if only one supports leader-based replication', async (world) => {
-    const [a, b] = [
-      world.fixture.open('a', { features: DEFAULT_PEER_PROTOCOL_FEATURES }),
-      world.fixture.open('b', { features: ['more'] }),
-    ];
-    const [takenA, takenB] = [world.listen(a), world.listen(b)];
-    const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
-    await world.expectSoon(() => there.isClosed && back.isClosed, 'both were refused');
-    expectListsEqual([...there.reasons, ...back.reasons], ['leaders-differ', 'leaders-differ'], 'reasons');
-    expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
-  }),
+  defineTransportTestCase(
+    'peers refuse each other if their protocol numbers differ by more than one',
+    async (world) => {
+      const [a, b] = [
+        world.fixture.open('a', { features: protocolFeatures(6) }),
+        world.fixture.open('b', { features: protocolFeatures(8) }),
+      ];
+      const [takenA, takenB] = [world.listen(a), world.listen(b)];
+      const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
+      await world.expectSoon(() => there.isClosed && back.isClosed, 'both were refused');
+      expectListsEqual([...there.reasons, ...back.reasons], ['incompatible', 'incompatible'], 'reasons');
+      expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
+    },
+  ),
   defineTransportTestCase('a peer that claims the same name is refused', async (world) => {
     const [a, twin] = [world.fixture.open('a'), world.fixture.open('a', { address: 'elsewhere', boot: 9 })];
     const taken = world.listen(twin);

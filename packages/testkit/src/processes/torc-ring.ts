@@ -218,6 +218,14 @@ export class TorcRing implements AsyncDisposable {
     }).catch((error: unknown) => assert.fail(`${String(error)}: ${held.join(' + ')} is not ${wanted}`));
   }
 
+  /** Stops all nodes, and starts them again with the current release. */
+  async upgradeAfterFullStop(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.stop()));
+    await Promise.all(this.nodes.map((node) => node.upgrade()));
+    await Promise.all(this.nodes.map(waitUntilJoined));
+    await waitUntilReplicasCaughtUp(this.nodes);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#started.map((node) => node.remove()));
     await this.place.remove();

@@ -17,7 +17,7 @@ export const REPLICATION_LIMITS = {
   replyBytes: 1_048_576,
   /**
    * The same limit for all other commands. It is small because each replica keeps thousands of replies, but counters
-   * and short values fit. Release 0.1 rejects a message with a longer reply.
+   * and short values fit.
    */
   shortReplyBytes: 256,
   /** Maximum total size of the replies in one partition's catch-up. It leaves room for a full load of changes. */

@@ -1,7 +1,6 @@
 /** The subcommands of CLIENT for client-side caching: TRACKING, CACHING, GETREDIR and TRACKINGINFO. */
 import { latin1Bytes } from '@torc/base/bytes';
-import { FEATURE_TRACKING } from '@torc/base/ports/transport';
-import { argText, isKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
+import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import type { Session, TrackingOptions } from '../../session.ts';
 import type { AdminCall, AdminSubcommand } from '../admin-server.ts';
 
@@ -25,7 +24,6 @@ const tracking: AdminSubcommand = {
   summary: 'Turns the invalidation messages for client-side caching on or off.',
   syntax: '<ON | OFF> [REDIRECT client-id:integer] [PREFIX prefix]... [BCAST] [OPTIN] [OPTOUT] [NOLOOP]',
   comesAfterAll: true,
-  needsFeature: (args) => (isKeywordArg(args, 2, 'on') ? FEATURE_TRACKING : undefined),
   mayQueue: () => true,
   begin: (call) => (call.isWord(2, 'on') ? call.server.tracker.prepare().then(() => true) : undefined),
   run(call): void {

@@ -50,7 +50,7 @@ function subscribe(call: AdminCall, kind: TopicKind, word: string): void {
   const { node, reply, server, session } = call;
   const { subscriptions } = node.broker;
   const names = namesOf(call);
-  const refusal = node.broker.refusal ?? subscriptions.refusal(session.subscriber, kind, names);
+  const refusal = subscriptions.refusal(session.subscriber, kind, names);
   if (refusal !== undefined) return reply.error(`ERR ${refusal}`);
   const subscriber = (session.subscriber ??= server.newSubscriber(session.id));
   for (const name of names) {

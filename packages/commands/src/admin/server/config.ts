@@ -165,7 +165,7 @@ function plan(call: AdminCall, setting: Setting, arg: number, planned: Planned):
     return undefined;
   }
   if (name === 'notify-keyspace-events') {
-    const classes = call.node.broker.refusal ?? parseEventClasses(argText(call.args, arg));
+    const classes = parseEventClasses(argText(call.args, arg));
     if (typeof classes === 'string') return classes;
     planned.eventClasses = classes;
     return undefined;

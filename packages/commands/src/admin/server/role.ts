@@ -28,9 +28,7 @@ export const role: AdminCommandRow = {
 function followsSentinel({ server, session }: AdminCall, { ring: { sentinelMaster } }: AdminRingAccess): boolean {
   // Lettuce sends ROLE only without Sentinel settings, and cannot write unless one of its addresses is a master.
   if (session.libraryName.startsWith('Lettuce')) return false;
-  // A member of 0.3 may name any node as the master.
-  if (sentinelMaster.usesLegacyRule) return false;
   return server.sentinelReplicaRole === 'auto'
-    ? sentinelMaster.clients.mayKnowReplicas
+    ? sentinelMaster.clients.knowReplicas
     : server.sentinelReplicaRole === 'slave';
 }

@@ -33,8 +33,7 @@ export class FormerMasterDisconnector {
     const { actor, sentinelMaster } = ringHost.ring;
     const isMaster = sentinelMaster.actor === actor && (!sentinelMaster.mayOthersElect || sentinelMinority === 'serve');
     if (isMaster) this.cancel();
-    // Under the rule of release 0.3, the master follows a partition leader and changes too often to disconnect clients.
-    else if (this.#wasMaster && sentinelMaster.clients.exist && !sentinelMaster.usesLegacyRule)
+    else if (this.#wasMaster && sentinelMaster.clients.exist)
       this.#timer = clock.setTimer(DELAY_MS, () => this.#disconnect());
     this.#wasMaster = isMaster;
   }

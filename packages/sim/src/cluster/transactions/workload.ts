@@ -8,7 +8,6 @@
  * Meanwhile an operator takes joint snapshots, as a backup does. Each is checked as a read of all keys.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { FEATURE_RELEASE_0_5 } from '@torc/base/ports/transport';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { transactionBucketOf } from '@torc/storage/key';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -79,9 +78,6 @@ export class TransactionWorkload {
     this.#plan = plan;
     this.#world = world;
     this.#random = random;
-    if (plan.hasMixedReleases === true) {
-      for (const member of world.members.filter((_, at) => at % 2 === 1)) member.lacks = [FEATURE_RELEASE_0_5];
-    }
     // Some keys share a slot, so that a lock can grow.
     this.#keys = Array.from({ length: plan.keys }, (_, n) => {
       const db = plan.secondDatabase !== undefined && n % 3 === 2 ? SECOND_TRANSACTION_DB : LWW_DB;
