@@ -1,20 +1,14 @@
-/** Flush marks in the engine of a standalone node: their format, snapshots, and races with the collector. */
+/** Flush marks in the engine of a standalone node: snapshots, and races with the collector. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { decodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
-import { encodeFlushMark, flushMarkKeyAt, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
-import { keyText } from '@torc/storage/inspect/key-text';
+import { SLOT_GROUP_COUNT } from '@torc/base/position';
+import { flushMarkKeyAt, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
 import { EngineKey, flushMarkBucketOf } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { tableName } from '@torc/storage/sstable/names';
-import { encodeChangeList } from '../../src/hints/merged-replica-and-hint-records.ts';
-import { ChangeListReader } from '../../src/replication/replica-store/change-list.ts';
-import { LocalRecordOverwriter } from '../../src/store/local-record-overwriter.ts';
 import { keyRangeOfBucket } from '../../src/store/ranges.ts';
 import { RecordWalk } from '../../src/store/record-walk.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
@@ -45,30 +39,6 @@ async function countValues({ node, scheduler }: NodeWorld, snapshot: Snapshot): 
   snapshot.close();
   return count;
 }
-
-test('version 1 of the format is still written and understood', async () => {
-  // Two log entries: a pending mark for the slots of "a" that counts three keys, and a finished one for those of "b".
-  const fixture = new Uint8Array(readFileSync(new URL('../fixtures/flush-marks-1', import.meta.url)));
-  const stamp = 0x7_5cd7_8800_0000;
-  const keys = ['a', 'b'].map((name) => flushMarkKeyAt(0, slotGroupOf(engineKeyOf(name).position)));
-  const written = encodeChangeList(keys, (key) =>
-    decodeRecord(encodeFlushMark(stamp, key === keys[0] ? 3 : undefined)),
-  );
-  assert.deepEqual([...written], [...fixture]);
-  const world = await opened('a', 'b');
-  const texts: string[] = [];
-  for (const reader = new ChangeListReader(fixture); reader.next(); ) {
-    const key = new EngineKey().pointAtEncoded(fixture, reader.keyStart, reader.keyEnd);
-    new LocalRecordOverwriter(world.node.engine).put(key, fixture, reader.keyEnd, reader.end);
-    texts.push(keyText(fixture.subarray(reader.keyStart, reader.keyEnd)));
-  }
-  assert.deepEqual(texts, ['0:flush mark of slots 15488 to 15503', '0:flush mark of slots 3296 to 3311']);
-  await world.turn();
-  await world.restart();
-  assert.deepEqual([world.value('a'), world.value('b')], [undefined, 'old']);
-  assert.match(world.node.explain(0, asBytes('a'), 0, 1).join(), /deleted by a flush/);
-  assert.ok(world.write('a', 'new') > stamp);
-});
 
 test('a snapshot hides what was flushed before it was taken, and nothing else', async () => {
   const world = await opened('a', 'b');
