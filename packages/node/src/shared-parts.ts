@@ -4,7 +4,6 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import type { Engine } from '@torc/storage/engine';
 import type { RingView } from './membership/ring-view.ts';
-import type { NodeParts } from './node-parts.ts';
 import type { Peers } from './peers/peers.ts';
 import type { RecoveryStatus } from './store/recovery-status.ts';
 import type { Deadlines } from './time/deadlines.ts';
@@ -14,7 +13,6 @@ interface SharedParts {
   readonly clock: Clock;
   readonly probe: TestInstrumentationProbe;
   readonly random: Random;
-  readonly node: NodeParts;
   readonly engine: Engine;
   readonly stamps: HybridTimestampSource;
   readonly deadlines: Deadlines;

@@ -21,6 +21,8 @@ import type { BackgroundWorkKind } from '../pacing/shares.ts';
 import { enclosingKeyRangeOf, isCursorKeyBelowUpperBound } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
+type LocalParts = Pick<NodeParts, 'engine' | 'evictor' | 'pacer' | 'ports'>;
+
 /**
  * While hashing records, check whether the time slice is used up after every this many bytes. Each record counts as its
  * size plus a fixed `STEP_BYTES`.
@@ -57,11 +59,11 @@ export interface DigestRequest extends DigestOptions {
 type Visit = (walk: RecordWalk, digest: Digest) => boolean;
 
 export class DigestReader {
-  readonly #node: NodeParts;
+  readonly #node: LocalParts;
   readonly #ignoresRecords: boolean;
   #isClosed = false;
 
-  constructor(node: NodeParts) {
+  constructor(node: LocalParts) {
     this.#node = node;
     this.#ignoresRecords = node.ports.probe.planted('tree-of-keys-only');
   }

@@ -14,6 +14,7 @@ import type { MerkleTree } from '@torc/cluster/merkle/tree';
 import { compareKeys, type KeyRange } from '@torc/storage/key';
 import type { MerkleTreeScope } from '@torc/wire/peer/merkle-messages';
 import type { RequestBody, NoReplyReason, PeerReply } from '../peers/peer-request.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { DigestReader, DigestRequest } from './digests.ts';
 import {
@@ -34,7 +35,10 @@ const OPEN_MS = 10_000;
 /** Maximum number of mismatched Merkle tree leaves for which the individual differing keys are listed. */
 const NAMED_LEAVES = 64;
 
-export type LeaderMerkleTreesDeps = ReplicaComparisonDeps & PickNodeDependencies<'node' | 'peers' | 'random'>;
+export type LeaderMerkleTreesDeps = ReplicaComparisonDeps &
+  PickNodeDependencies<'peers' | 'random'> & {
+    readonly node: Pick<NodeParts, 'engine' | 'evictor' | 'identity' | 'pacer' | 'ports'>;
+  };
 
 /** A comparison is `urgent` if an operator is waiting for it. */
 export type ReplicaComparisonUrgency = 'urgent' | 'background';

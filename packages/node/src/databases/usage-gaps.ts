@@ -9,7 +9,10 @@ import type { NodeParts } from '../node-parts.ts';
  * Marks the unsharded databases as unknown if an earlier release has run on this directory, or if the record was
  * damaged. `topology` is undefined on a standalone node.
  */
-export async function markUsageUnknownIfIncomplete(parts: NodeParts, topology: Topology | undefined): Promise<void> {
+export async function markUsageUnknownIfIncomplete(
+  parts: Pick<NodeParts, 'buckets' | 'engine' | 'identity' | 'uses'>,
+  topology: Topology | undefined,
+): Promise<void> {
   const { buckets, engine, identity, uses } = parts;
   if (engine.state(STATE_LAST_BOOT_THAT_RECORDED_DB_USE) === identity.boot && !uses.document.wasDamaged) return;
   try {

@@ -1,10 +1,12 @@
 /** Exchanges the eviction settings and the sizes of partitions with the other members of a ring. */
 import { exchangeInRing, type SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { EvictionRing, SizeReport } from './eviction-ring.ts';
 
-interface Deps extends PickNodeDependencies<'node' | 'ring' | 'peers'> {
+interface Deps extends PickNodeDependencies<'ring' | 'peers'> {
+  readonly node: Pick<NodeParts, 'evictor' | 'ports' | 'stamps'>;
   readonly leaders: ReplicationHost;
 }
 

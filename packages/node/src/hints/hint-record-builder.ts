@@ -34,6 +34,11 @@ import { engineKeyToString } from '../replication/replica-store/hint-records.ts'
 import { requireWithinSiblingLimits } from '../store/sibling-limits.ts';
 import type { ValueVersionToWrite } from '../store/views.ts';
 
+type LocalParts = Pick<
+  NodeParts,
+  'advice' | 'buckets' | 'engine' | 'identity' | 'limits' | 'ports' | 'recordStore' | 'stamps'
+>;
+
 /**
  * Maximum size of the cache that maps a key to the timestamp of this node's last hinted write of it. The cache holds
  * only keys for which this node has no replica.
@@ -53,13 +58,13 @@ export interface HintedWrite {
 }
 
 export class HintRecordBuilder {
-  readonly #node: NodeParts;
+  readonly #node: LocalParts;
   readonly #isFull: () => boolean;
   readonly #carriesHeads: boolean;
   readonly #lastStamps = new Map<string, number>();
 
   /** `isFull` returns whether this node's hints have reached their memory limit. */
-  constructor(node: NodeParts, isFull: () => boolean) {
+  constructor(node: LocalParts, isFull: () => boolean) {
     this.#node = node;
     this.#isFull = isFull;
     this.#carriesHeads = node.ports.probe.planted('hint-carries-head');

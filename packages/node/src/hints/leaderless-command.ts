@@ -43,7 +43,7 @@ import type { ReplicaSelector } from './replica-selector.ts';
 const PEER_WAIT_MS = 500;
 
 export interface LeaderlessCommandHost {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'advice' | 'identity' | 'ports' | 'recordStore' | 'stamps'>;
   readonly localReader: LocalReplicaAndHintReader;
   readonly selector: ReplicaSelector;
   readonly maker: HintRecordBuilder;

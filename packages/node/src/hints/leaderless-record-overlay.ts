@@ -12,17 +12,19 @@ import type { ValueVersionToWrite, KeyReadResultView } from '../store/views.ts';
 import { type MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
 import type { HintedWrite } from './hint-record-builder.ts';
 
+type LocalParts = Pick<NodeParts, 'recordStore' | 'stamps'>;
+
 type Make = (write: Pick<HintedWrite, 'key' | 'next' | 'context' | 'base'>) => TorcRecord;
 
 export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
   readonly mayBeStale = true;
   /** The command's writes, each encoded as a separate list of changes. */
   readonly written: Uint8Array[] = [];
-  readonly #node: NodeParts;
+  readonly #node: LocalParts;
   readonly #merged: MergedReplicaAndHintRecords;
   readonly #make: Make;
 
-  constructor(node: NodeParts, merged: MergedReplicaAndHintRecords, make: Make) {
+  constructor(node: LocalParts, merged: MergedReplicaAndHintRecords, make: Make) {
     this.#node = node;
     this.#merged = merged;
     this.#make = make;

@@ -24,7 +24,7 @@ import type { MergedReplicaAndHintRecords } from './merged-replica-and-hint-reco
 const MAX_LOADS = 3;
 
 export interface LocalReplicaAndHintReaderDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'engine' | 'ports' | 'recordStore'>;
   hinted(): HintRecords;
   /** Whether this node has a complete replica of the key's partition. */
   hasCompleteReplica(key: EngineKey): boolean;

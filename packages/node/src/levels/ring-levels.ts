@@ -7,13 +7,14 @@
 import type { Topology } from '@torc/cluster/topology/topology';
 import { exchangeInRing, type SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { RefusedTopologyChange } from '../membership/change-results.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { type LevelsChange, type ReplicaRequirement, requirementsOf, unmetRequirement } from './default-levels.ts';
 
 const REPLY_MS = 2000;
 const STARTUP_READ_MS = 1000;
 
-type Deps = PickNodeDependencies<'clock' | 'node' | 'peers' | 'ring'>;
+type Deps = PickNodeDependencies<'clock' | 'peers' | 'ring'> & { readonly node: Pick<NodeParts, 'levels'> };
 
 export class RingLevels {
   readonly #deps: Deps;

@@ -91,7 +91,10 @@ export class ReplicaMover {
   constructor(deps: ReplicaMoverDeps) {
     this.#deps = deps;
     this.queries = new MemberQueries(deps);
-    this.#voterRepair = deps.repairsVoters ? new VoterRepair({ ...deps, queries: this.queries }) : undefined;
+    const { changes, clock, ring } = deps;
+    this.#voterRepair = deps.repairsVoters
+      ? new VoterRepair({ clock, ring, changes, queries: this.queries })
+      : undefined;
     this.#watch = new MemberAvailabilityTracker(deps.spareAfterMs);
     this.#plantedBugs = {
       countsUnfilled: deps.probe.planted('move-counted-unfilled'),

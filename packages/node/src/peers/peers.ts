@@ -69,17 +69,19 @@ export class Peers {
     this.#ports = ports;
     this.#deps = deps;
     this.busy = deps.detector.busy;
-    this.stallWarnings = new EventLoopStallWarningExchange({
-      ...deps,
-      clock: ports.clock,
-      peers: this,
-      busy: this.busy,
-    });
-    this.#io = new MessageIo(deps.stamps, this.stallWarnings);
     const { clock, random, transport } = ports;
-    const parts = { ...deps, clock, random, transport, handlers: this.handlers, io: this.#io };
+    const { boot, detector, ring, stamps } = deps;
+    const { busy, handlers } = this;
+    this.stallWarnings = new EventLoopStallWarningExchange({ clock, ring, stamps, peers: this, busy });
+    const io = (this.#io = new MessageIo(stamps, this.stallWarnings));
     this.#outgoing = new OutgoingLinks({
-      ...parts,
+      clock,
+      random,
+      transport,
+      ring,
+      detector,
+      handlers,
+      io,
       onOpened: (link) => this.#heartbeats.send(link),
       onRemoved: (actor) => this.#listener.forget(actor),
       onTooOld: (actor) => this.inbound.of(actor)?.close(),
@@ -87,10 +89,19 @@ export class Peers {
     this.#links = this.#outgoing.links;
     this.protocols = this.#outgoing.protocols;
     this.incompatible = this.#outgoing.incompatible;
-    this.#heartbeats = new Heartbeats({ ...parts, links: this.#links });
-    this.#listener = new PeerListener({ ...parts, outgoing: this.#outgoing, heartbeats: this.#heartbeats });
+    this.#heartbeats = new Heartbeats({ clock, ring, stamps, detector, boot, handlers, io, links: this.#links });
+    this.#listener = new PeerListener({
+      clock,
+      ring,
+      stamps,
+      detector,
+      handlers,
+      io,
+      outgoing: this.#outgoing,
+      heartbeats: this.#heartbeats,
+    });
     this.inbound = this.#listener.inbound;
-    deps.ring.onChange(() => this.#outgoing.sync());
+    ring.onChange(() => this.#outgoing.sync());
   }
 
   begin(): void {

@@ -62,6 +62,11 @@ import { UncommittedKeyArchive, RecoveredUncommittedChanges } from './replica-st
 import { UncommittedBatches } from './replica-store/uncommitted-keys.ts';
 import type { Partitions } from './partitions.ts';
 
+type LocalParts = Pick<
+  NodeParts,
+  'engine' | 'evictor' | 'identity' | 'keyLocks' | 'pacer' | 'ports' | 'recordStore' | 'stamps'
+>;
+
 /**
  * Maximum delay before an idle leader saves its commit position to disk. A busy leader saves the position with its next
  * write.
@@ -82,7 +87,7 @@ export class EngineReplicaStore implements ReplicaStore {
   readonly failedPartitions: number[] = [];
   /** Whether the persisted replication state could not be read because of a damaged block. */
   isStateLost = false;
-  readonly #parts: NodeParts;
+  readonly #parts: LocalParts;
   readonly #partitions: () => Partitions;
   readonly #putter: LocalRecordOverwriter;
   readonly #patches: FollowerPatchApplier;
@@ -103,7 +108,7 @@ export class EngineReplicaStore implements ReplicaStore {
   #commitDueMs = 0;
 
   /** `onLoaded` is called when a read that had to wait for the disk can be repeated. */
-  constructor(parts: NodeParts, partitions: () => Partitions, onLoaded: () => void = () => {}) {
+  constructor(parts: LocalParts, partitions: () => Partitions, onLoaded: () => void = () => {}) {
     const { engine, ports } = parts;
     this.#parts = parts;
     this.#partitions = partitions;

@@ -23,11 +23,12 @@ import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluste
 import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
-import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
+import { AntiEntropy } from '../anti-entropy/anti-entropy.ts';
 import { PeerWorkBudget } from '../scheduling/peer-work-budget.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/message-io.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
 import { tryDecode } from '../peers/receive-message.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { Ticker } from '../time/ticker.ts';
 import { hintWithRecomputedPartition } from './replica-store/hint-records.ts';
@@ -37,7 +38,7 @@ import { ReplicationLifecycle } from './replication-lifecycle.ts';
 import type { Partitions } from './partitions.ts';
 import { ReplicaPlacementApplier } from './replica-placement-applier.ts';
 import { ReplicaRecovery } from './recovery/replica-recovery.ts';
-import { SstableTransfers, type SstableTransfersDeps } from './transfer/sstable-transfers.ts';
+import { SstableTransfers } from './transfer/sstable-transfers.ts';
 
 /** Delay before a retry, after the disk or a peer's send queue was full. */
 const RETRY_MS = 100;
@@ -56,7 +57,11 @@ const BOOTS_PER_EPOCH = 2 ** 20;
 const SHORT_BACKLOGS: Partial<LeaderOptions> = { backlogBytes: 64, backlogReviewMs: 200, missedKeysBytes: 40 * 1024 };
 
 export interface ReplicationHostDeps
-  extends PickNodeDependencies<'node' | 'clock' | 'probe' | 'random' | 'ring' | 'peers' | 'recoveryStatus'> {
+  extends PickNodeDependencies<'clock' | 'probe' | 'random' | 'ring' | 'peers' | 'recoveryStatus'> {
+  readonly node: Pick<
+    NodeParts,
+    'engine' | 'evictor' | 'identity' | 'keyLocks' | 'pacer' | 'ports' | 'recordStore' | 'stamps'
+  >;
   readonly requests: ReplicaStateChangeRequester;
   /** Called when all batches up to this one are committed, so that their writes can be acknowledged. */
   onCommitted(batch: number): void;
@@ -150,34 +155,44 @@ export class ReplicationHost {
   };
 
   constructor(deps: ReplicationHostDeps) {
-    const { node, peers, recoveryStatus, ring } = deps;
+    const { clock, node, peers, probe, random, recoveryStatus, requests, ring } = deps;
     const { engine } = node;
     const partitions = (): Partitions => this.partitions;
+    const wake = (): void => this.wake();
     this.#deps = deps;
-    this.peerWork = new PeerWorkBudget(deps.clock, deps.probe);
-    this.#ticker = new Ticker(deps.clock, {
+    this.peerWork = new PeerWorkBudget(clock, probe);
+    this.#ticker = new Ticker(clock, {
       tick: (nowMs, sleptMs) => this.#tick(nowMs, sleptMs),
       isIdle: (nowMs) => this.#isIdle(nowMs),
     });
     this.#placing = new ReplicaPlacementApplier({
-      ...deps,
+      clock,
+      probe,
+      ring,
+      recoveryStatus,
       engine,
       split: (renumbering, renumber) => this.#split(renumbering, renumber),
       onLayoutChange: () => this.#onLayoutChange(),
     });
-    this.store = new EngineReplicaStore(node, partitions, () => this.wake());
+    this.store = new EngineReplicaStore(node, partitions, wake);
     this.appends = new LogBatchToReplicationAppendMap(engine.durableBatch);
     this.store.onMerged = (number) => this.appends.wrote(engine.openBatch, number);
-    const placed = { ...deps, store: this.store, placing: this.#placing, partitions };
-    this.recovery = new ReplicaRecovery({ ...placed, leadership: () => this.leadership });
-    const background: AntiEntropyDeps & SstableTransfersDeps = {
-      ...placed,
-      leadership: () => this.#active(),
-      mayLoseRecords: (partition) => this.recovery.damage.has(partition) || this.store.isDropping(partition),
-      wake: () => this.wake(),
-    };
-    this.antiEntropy = new AntiEntropy(background);
-    this.transfers = new SstableTransfers(background);
+    this.recovery = new ReplicaRecovery({
+      clock,
+      probe,
+      node,
+      ring,
+      recoveryStatus,
+      requests,
+      store: this.store,
+      placing: this.#placing,
+      partitions,
+      leadership: () => this.leadership,
+    });
+    const leadership = (): Leadership | undefined => this.#active();
+    const mayLoseRecords = (one: number): boolean => this.recovery.damage.has(one) || this.store.isDropping(one);
+    this.antiEntropy = new AntiEntropy({ node, peers, random, partitions, leadership, mayLoseRecords, wake });
+    this.transfers = new SstableTransfers({ node, peers, partitions, leadership, mayLoseRecords, wake });
     this.#protocol = this.#createProtocol();
     ring.onChange(() => this.wake());
     recoveryStatus.onDoubt(() => this.#restart());

@@ -31,7 +31,7 @@ const STEP_MS = { min: 500, max: 60_000 };
 export type TombstoneHorizonGossip = Pick<GossipedMemberStatus, 'oldestStamp' | 'horizon'>;
 
 export interface TombstoneHorizonDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'clock' | 'engine' | 'evictor' | 'ports' | 'stamps'>;
   readonly graceMs: number;
   /**
    * Returns the replication protocol instance, or `undefined` until this node has verified that its disk is current and

@@ -21,6 +21,7 @@ import {
 } from '../blocking/waits.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { CommandRunner } from '../request.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { Router } from './router.ts';
 
@@ -29,7 +30,8 @@ const LAPSE_MS: number = 3 * WAIT_RENEWAL_INTERVAL_MS;
 /** No further wait is added to a message once its commands reach this size. */
 const MESSAGE_BYTES: number = 512 * 1024;
 
-export interface BlockingWaitRelayDeps extends PickNodeDependencies<'clock' | 'node' | 'peers'> {
+export interface BlockingWaitRelayDeps extends PickNodeDependencies<'clock' | 'peers'> {
+  readonly node: Pick<NodeParts, 'identity' | 'stamps' | 'waiters' | 'waits'>;
   readonly router: Pick<Router, 'partitionAt' | 'routes'>;
   readonly bootId: number;
 }

@@ -16,6 +16,8 @@ import type { NodeParts } from '../node-parts.ts';
 import { ExpiredHashFields } from '../store/expired-hash-fields.ts';
 import { KeyReadResultView } from '../store/views.ts';
 
+type LocalParts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'keyLocks' | 'ports' | 'recordStore'>;
+
 /** The number of keys and fields in one slice, which is one log entry. */
 const SLICE_ITEMS = 128;
 const SLICE_INTERVAL_MS = 1;
@@ -38,13 +40,13 @@ interface Job {
 }
 
 export class ExpiredKeyDeleter {
-  readonly #node: NodeParts;
+  readonly #node: LocalParts;
   readonly #write: RunAndReplicateWrites;
   readonly #head = new KeyReadResultView();
   #jobs: Job[] = [];
   #timer: Timer | undefined;
 
-  constructor(node: NodeParts, write: RunAndReplicateWrites) {
+  constructor(node: LocalParts, write: RunAndReplicateWrites) {
     this.#node = node;
     this.#write = write;
   }

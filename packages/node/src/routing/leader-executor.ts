@@ -38,7 +38,20 @@ import { SuspendedRequests } from './suspended-requests.ts';
 import type { ReplyCondition, TransactionExecutor, TransactionHandler } from './transaction-handler.ts';
 
 export interface LeaderExecutorDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<
+    NodeParts,
+    | 'broker'
+    | 'clock'
+    | 'engine'
+    | 'expirer'
+    | 'identity'
+    | 'keyLocks'
+    | 'ports'
+    | 'recordStore'
+    | 'scheduler'
+    | 'stamps'
+    | 'workMemory'
+  >;
   readonly store: Pick<EngineReplicaStore, 'batch' | 'begin' | 'written'>;
   readonly appends: LogBatchToReplicationAppendMap;
   readonly peerWork: PeerWorkBudget;

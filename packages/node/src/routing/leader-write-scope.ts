@@ -3,6 +3,7 @@
  * leads, and followers receive the changes through ordinary replication. A node whose disk is not trusted leads none.
  */
 import type { ReplicationHost } from '../replication/replication-host.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { PartitionLayout, WritableScope } from '../store/background-writer.ts';
 import type { Router } from './router.ts';
@@ -11,7 +12,8 @@ import type { Router } from './router.ts';
 const PEERS_ASKED = 2;
 const ASK_TIMEOUT_MS = 1000;
 
-interface Deps extends PickNodeDependencies<'clock' | 'node' | 'ring' | 'peers'> {
+interface Deps extends PickNodeDependencies<'clock' | 'ring' | 'peers'> {
+  readonly node: Pick<NodeParts, 'clock'>;
   readonly leaders: ReplicationHost;
   readonly router: Router;
 }

@@ -15,6 +15,7 @@ import type { HintPolicy } from '../hints/hint-policy.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { CommandRunner, NoMajorityPolicy, RequestId, RequestOutcome, RoutedRequest } from '../request.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { ForwardingQueues } from './forwarding-queues.ts';
@@ -22,8 +23,21 @@ import type { PartitionRoutingTable } from './partition-routing-table.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LeaderlessServiceDeps
-  extends PickNodeDependencies<'node' | 'ring' | 'recoveryStatus'>,
+  extends PickNodeDependencies<'ring' | 'recoveryStatus'>,
     Pick<ReplicationHost, 'store' | 'wake'> {
+  readonly node: Pick<
+    NodeParts,
+    | 'advice'
+    | 'buckets'
+    | 'engine'
+    | 'evictor'
+    | 'identity'
+    | 'keyChanges'
+    | 'limits'
+    | 'ports'
+    | 'recordStore'
+    | 'stamps'
+  >;
   readonly bootId: number;
   readonly withoutMajority: NoMajorityPolicy;
   readonly policy: HintPolicy;
@@ -120,7 +134,11 @@ export class LeaderlessService {
       return partition !== undefined && trusted()?.hasCompleteReplica(partition) === true;
     };
     return {
-      ...deps,
+      node,
+      policy: deps.policy,
+      runner: () => deps.runner(),
+      nextId: () => deps.nextId(),
+      wake: () => deps.wake(),
       localReader: new LocalReplicaAndHintReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
       selector: new ReplicaSelector(deps.ring, deps.counts.replicaReads),
       maker: new HintRecordBuilder(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes),

@@ -25,6 +25,7 @@ import {
 } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { rejectedOutcome } from '../outcome.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
@@ -50,21 +51,33 @@ import { LocalCommandFastPath } from './local-command-fast-path.ts';
 import { PartitionRoutingTable } from './partition-routing-table.ts';
 import type { TransactionHandler, TransactionHandlerDeps } from './transaction-handler.ts';
 
-export interface RouterDeps extends PickNodeDependencies<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
+export interface RouterDeps extends PickNodeDependencies<'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
+  readonly node: Pick<
+    NodeParts,
+    | 'advice'
+    | 'broker'
+    | 'buckets'
+    | 'clock'
+    | 'collector'
+    | 'engine'
+    | 'evictor'
+    | 'expirer'
+    | 'identity'
+    | 'keyChanges'
+    | 'keyLocks'
+    | 'limits'
+    | 'ports'
+    | 'recordStore'
+    | 'scheduler'
+    | 'stamps'
+    | 'workMemory'
+  >;
   readonly leaders: ReplicationHost;
   readonly affinity: LeaderToClientAffinity;
   /** A random id of this run of the process. The boot counter is not unique: it restarts from 1 on a new disk. */
   readonly bootId: number;
   readonly withoutMajority: NoMajorityPolicy;
   readonly policy: HintPolicy;
-}
-
-/** The dependencies that the router's components share. */
-interface Shared extends RouterDeps, Pick<ReplicationHost, 'store' | 'appends' | 'peerWork' | 'wake'> {
-  runner(): CommandRunner;
-  transactions(): TransactionHandler;
-  partitions(): Partitions;
-  leadership(): Leadership | undefined;
 }
 
 /** The connection on which a peer's commands arrive. */
@@ -84,7 +97,7 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly local: LocalCommandFastPath;
   /** Request counters. A client's command that was split among several leaders counts once per leader. */
   readonly counts: RequestCounts = new RequestCounts();
-  readonly #deps: Shared;
+  readonly #deps: RouterDeps;
   readonly #coordinator: CommandCoordinator;
   readonly #executor: LeaderExecutor;
   readonly #forwarding: ForwardingQueues;
@@ -102,45 +115,36 @@ export class Router implements RouterApi, ReplicationObserver {
   #transactions: TransactionHandler | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#coordinator.unsent(to, counts);
   readonly #partitionOf = (named: number): number =>
-    isHashRangeId(named) ? (this.#deps.partitions().ofRange(named) ?? NO_PARTITION) : named;
+    isHashRangeId(named) ? (this.#deps.leaders.partitions.ofRange(named) ?? NO_PARTITION) : named;
+  readonly #wake = (): void => this.#deps.leaders.wake();
+  readonly #partitions = (): Partitions => this.#deps.leaders.partitions;
+  readonly #leadership = (): Leadership | undefined => this.#deps.leaders.leadership;
+  readonly #requireRunner = (): CommandRunner => {
+    assert(this.#runner !== undefined, 'the router must be started before a command runs');
+    return this.#runner;
+  };
+  readonly #requireTransactions = (): TransactionHandler => {
+    assert(this.#transactions !== undefined, 'the router must have a handler for transactions');
+    return this.#transactions;
+  };
 
-  constructor(given: RouterDeps) {
-    const { leaders, peers } = given;
-    const deps = this.#share(given);
-    const { identity, ports, stamps } = deps.node;
-    const { clock } = ports;
-    const [routes, node] = [new PartitionRoutingTable(deps), identity.actor];
-    const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(node, end);
+  constructor(deps: RouterDeps) {
+    const { bootId, leaders, node, peers, ring } = deps;
+    const { clock } = node.ports;
     this.#deps = deps;
-    this.routes = routes;
+    this.routes = new PartitionRoutingTable({
+      ring,
+      peers,
+      partitions: this.#partitions,
+      leadership: this.#leadership,
+    });
     this.#pause = new ShardingLayoutSwitchCommandGate(clock);
-    this.#executor = new LeaderExecutor({ ...deps, routes });
-    this.#forwarding = new ForwardingQueues({ ...deps, clock, stamps });
+    this.#executor = this.#makeExecutor();
+    this.#forwarding = new ForwardingQueues({ clock, peers, stamps: node.stamps, bootId, wake: this.#wake });
     [this.#withheld, this.#offers] = this.#makeReplyOffers();
     this.#throttle = this.#makeThrottle();
     this.#leaderless = this.#makeLeaderlessService();
-    this.#coordinator = new CommandCoordinator({
-      ...deps,
-      clock,
-      node,
-      routes,
-      counts: this.counts,
-      busy: peers.busy,
-      stamp: () => stamps.advance(),
-      hints: new HintBarrier(deps),
-      probe: ports.probe,
-      memory: deps.node.workMemory.forwarding,
-      sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
-      send: (to, request, sentMs) => {
-        if (to !== node) request.place = this.#forwarding.send(to, request);
-        else this.#runOwn({ node, bootId: deps.bootId, sentMs, onEnd }, request);
-      },
-      withdraw: (to, request, scope) => this.#withdraw(to, request, scope),
-      patience: deps.node.scheduler.patience,
-      gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
-      prepareLeaderless: (request, onLeaderlessEnd) => this.#leaderless.prepare(request, onLeaderlessEnd),
-      suspect: (partition) => deps.leadership()?.suspect(partition, clock.monotonicMs()),
-    });
+    this.#coordinator = this.#makeCoordinator();
     this.local = this.#makeFastPath();
     this.local.use(leaders.leadership);
     leaders.observe(this);
@@ -185,7 +189,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   /** Whether this node holds hints for a partition that currently has no majority. */
   get hasStrandedHints(): boolean {
-    const partitions = [...(this.#deps.leadership()?.hints.partitions ?? [])];
+    const partitions = [...(this.#deps.leaders.leadership?.hints.partitions ?? [])];
     return partitions.some((partition) => !this.routes.hasMajority(partition));
   }
 
@@ -194,7 +198,7 @@ export class Router implements RouterApi, ReplicationObserver {
     const run = (request: RoutedRequest): void => this.run(request);
     const pauseOf = (db: number): Promise<undefined> | undefined => this.pauseOf(db);
     const destinationOf = (partition: number): number | undefined => this.routes.to(partition);
-    const runner = (): CommandRunner => this.#deps.runner();
+    const runner = this.#requireRunner;
     return (this.#transactions = create({ executor: this.#executor, run, destinationOf, pauseOf, runner }));
   }
 
@@ -228,7 +232,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   /** See `TransactionHandler.hasRecordsOf`. */
   hasUnresolvedTransactions(db: number): boolean {
-    return this.#deps.transactions().hasRecordsOf(db);
+    return this.#requireTransactions().hasRecordsOf(db);
   }
 
   leaderOf(partition: number): number | undefined {
@@ -241,7 +245,7 @@ export class Router implements RouterApi, ReplicationObserver {
     const refusal = this.routes.refusal(partition);
     if (refusal !== undefined) return request.onEnd(refusal);
     this.#coordinator.run(request, partition);
-    this.#deps.wake();
+    this.#deps.leaders.wake();
   }
 
   onClientLeft(): void {
@@ -277,7 +281,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   onElected(partition: number): void {
-    this.#deps.transactions().onElected(partition);
+    this.#requireTransactions().onElected(partition);
   }
 
   onNotice(notice: ReplicationNoticeToLocalNode, nowMs: number): void {
@@ -290,9 +294,9 @@ export class Router implements RouterApi, ReplicationObserver {
       // The last changes of the previous leader may not have reached all tracking clients.
       this.#deps.node.keyChanges.reset('leader');
       this.#executor.becameLeader(notice.partition, nowMs);
-      this.#deps.transactions().onTermStart(notice.partition);
+      this.#requireTransactions().onTermStart(notice.partition);
       this.#coordinator.retryHeld(notice.partition);
-      this.#deps.node.collector.sweepSoon(this.#deps.partitions().rangesOf(notice.partition));
+      this.#deps.node.collector.sweepSoon(this.#deps.leaders.partitions.rangesOf(notice.partition));
     }
   }
 
@@ -325,39 +329,18 @@ export class Router implements RouterApi, ReplicationObserver {
     this.local.use(this.#deps.leaders.leadership);
     this.#coordinator.onRestart();
     this.#executor.returnAllToSenders();
-    this.#deps.transactions().onTermEnd(() => true);
+    this.#requireTransactions().onTermEnd(() => true);
   }
 
   onSplit(kept: ReadonlySet<number>): void {
-    this.#coordinator.onSplit((rangeId) => this.#deps.partitions().ofRange(rangeId));
+    this.#coordinator.onSplit((rangeId) => this.#deps.leaders.partitions.ofRange(rangeId));
     this.#executor.onSplit(kept);
-    this.#deps.transactions().onTermEnd((partition) => !kept.has(partition));
+    this.#requireTransactions().onTermEnd((partition) => !kept.has(partition));
   }
 
   #onSteppedDown(partition: number): void {
     this.#executor.steppedDown(partition);
-    this.#deps.transactions().onTermEnd((other) => other === partition);
-  }
-
-  #share(deps: RouterDeps): Shared {
-    const { leaders } = deps;
-    return {
-      ...deps,
-      store: leaders.store,
-      appends: leaders.appends,
-      peerWork: leaders.peerWork,
-      runner: () => {
-        assert(this.#runner !== undefined, 'the router must be started before a command runs');
-        return this.#runner;
-      },
-      transactions: () => {
-        assert(this.#transactions !== undefined, 'the router must have a handler for transactions');
-        return this.#transactions;
-      },
-      partitions: () => leaders.partitions,
-      leadership: () => leaders.leadership,
-      wake: () => leaders.wake(),
-    };
+    this.#requireTransactions().onTermEnd((other) => other === partition);
   }
 
   /** Runs a command of this node's own client. Its result may be reported before this returns. */
@@ -368,14 +351,14 @@ export class Router implements RouterApi, ReplicationObserver {
     request.place = this.#earlierOwnCount + own.length;
     own.push(forwarded);
     this.#executor.execute(forwarded, sender.sentMs, previous);
-    this.#deps.wake();
+    this.#deps.leaders.wake();
   }
 
   #withdraw(to: number, request: RoutedRequest, scope: WithdrawalScope): void {
     const { bootId, node } = this.#deps;
     if (to !== node.identity.actor) this.#forwarding.send(to, withdrawalOf(request, scope));
     else this.#executor.withdraw({ node: to, boot: bootId, count: request.count }, scope);
-    this.#deps.wake();
+    this.#deps.leaders.wake();
   }
 
   #ownGapAfter(place: number): number {
@@ -384,7 +367,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   /** Handles a peer's commands, or the results of this node's commands. Returns false for a malformed message. */
   #receive(from: number, body: Uint8Array): boolean {
-    this.#deps.wake();
+    this.#deps.leaders.wake();
     const nowMs = this.#deps.node.ports.clock.monotonicMs();
     const receive = (): boolean => {
       const message = decodeCommandMessage(body);
@@ -445,7 +428,8 @@ export class Router implements RouterApi, ReplicationObserver {
       }
       // If the leader is unreachable, start the election from this node, because the command's sender may have no
       // replica and then cannot start one.
-      if (this.routes.hasLostLeader(request.partition)) this.#deps.leadership()?.suspect(request.partition, nowMs);
+      if (this.routes.hasLostLeader(request.partition))
+        this.#deps.leaders.leadership?.suspect(request.partition, nowMs);
       // Do not run a command that was sent before this connection opened: its sender may since have retried it
       // elsewhere.
       if (sentMs < sinceMs) {
@@ -476,7 +460,7 @@ export class Router implements RouterApi, ReplicationObserver {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
       if (this.#isLargeClientReply(end)) this.#withheld.add(node, end);
       else this.#forwarding.answer(node, end);
-      this.#deps.wake();
+      this.#deps.leaders.wake();
     };
     const caller = { sinceMs: Math.floor(nowMs), onEnd };
     this.#callers.set(node, caller);
@@ -489,26 +473,90 @@ export class Router implements RouterApi, ReplicationObserver {
     return end instanceof ForwardedRequest && end.role !== 'transaction-step';
   }
 
+  #makeExecutor(): LeaderExecutor {
+    const { leaders, node } = this.#deps;
+    return new LeaderExecutor({
+      node,
+      store: leaders.store,
+      appends: leaders.appends,
+      peerWork: leaders.peerWork,
+      routes: this.routes,
+      runner: this.#requireRunner,
+      transactions: this.#requireTransactions,
+      leadership: this.#leadership,
+      wake: this.#wake,
+    });
+  }
+
+  #makeCoordinator(): CommandCoordinator {
+    const { bootId, deadlines, leaders, peers } = this.#deps;
+    const { identity, ports, scheduler, stamps, workMemory } = this.#deps.node;
+    const [{ clock }, node] = [ports, identity.actor];
+    const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(node, end);
+    return new CommandCoordinator({
+      clock,
+      node,
+      bootId,
+      deadlines,
+      peerWork: leaders.peerWork,
+      routes: this.routes,
+      runner: this.#requireRunner,
+      transactions: this.#requireTransactions,
+      wake: this.#wake,
+      counts: this.counts,
+      busy: peers.busy,
+      stamp: () => stamps.advance(),
+      hints: new HintBarrier({ leaders, runner: this.#requireRunner }),
+      probe: ports.probe,
+      memory: workMemory.forwarding,
+      sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
+      send: (to, request, sentMs) => {
+        if (to !== node) request.place = this.#forwarding.send(to, request);
+        else this.#runOwn({ node, bootId, sentMs, onEnd }, request);
+      },
+      withdraw: (to, request, scope) => this.#withdraw(to, request, scope),
+      patience: scheduler.patience,
+      gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
+      prepareLeaderless: (request, onLeaderlessEnd) => this.#leaderless.prepare(request, onLeaderlessEnd),
+      suspect: (partition) => leaders.leadership?.suspect(partition, clock.monotonicMs()),
+    });
+  }
+
   #makeFastPath(): LocalCommandFastPath {
-    const deps = this.#deps;
+    const { leaders, node } = this.#deps;
     return new LocalCommandFastPath({
-      engine: deps.node.engine,
-      running: deps.node.recordStore.running,
-      leaders: deps.leaders,
+      engine: node.engine,
+      running: node.recordStore.running,
+      leaders,
       held: this.#coordinator.held,
       counts: this.counts,
       expiredDeletes: this.#executor.expiredDeletes,
       onAppend: (batch, number) => {
-        deps.appends.wrote(batch, number);
-        deps.wake();
+        leaders.appends.wrote(batch, number);
+        leaders.wake();
       },
     });
   }
 
   #makeLeaderlessService(): LeaderlessService {
-    const { counts, routes } = this;
-    const nextId = (): RequestId => this.#coordinator.nextId();
-    return new LeaderlessService({ ...this.#deps, counts, routes, forwarding: this.#forwarding, nextId });
+    const { bootId, leaders, node, policy, recoveryStatus, ring, withoutMajority } = this.#deps;
+    return new LeaderlessService({
+      node,
+      ring,
+      recoveryStatus,
+      bootId,
+      withoutMajority,
+      policy,
+      store: leaders.store,
+      counts: this.counts,
+      routes: this.routes,
+      forwarding: this.#forwarding,
+      runner: this.#requireRunner,
+      partitions: this.#partitions,
+      leadership: this.#leadership,
+      wake: this.#wake,
+      nextId: () => this.#coordinator.nextId(),
+    });
   }
 
   #makeThrottle(): LargeWriteThrottle {
@@ -524,7 +572,7 @@ export class Router implements RouterApi, ReplicationObserver {
   #makeReplyOffers(): [WithheldReplies, ReceivedOffers] {
     const { ports, stamps, workMemory } = this.#deps.node;
     const answer = (to: number, result: ForwardedResult): void => this.#forwarding.answer(to, result);
-    const deps = { ...this.#deps, clock: ports.clock, stamps, workMemory, answer };
+    const deps = { clock: ports.clock, peers: this.#deps.peers, stamps, workMemory, answer, wake: this.#wake };
     const offers = new ReceivedOffers(deps, (leader, { count, attempt }) =>
       this.#coordinator.onResult(leader, { count, attempt, kind: 'running', reply: EMPTY_RANGE, leader: 0 }),
     );

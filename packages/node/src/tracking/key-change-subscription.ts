@@ -11,6 +11,7 @@ import type { ConfirmedLeadership, KeyChangesMessage, LeadershipsMessage } from 
 import { tryDecode } from '../peers/receive-message.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { EntryReader, SCRIPT_READ } from './codec.ts';
 import type { KeyChangeListener, ResetReason } from './key-changes.ts';
@@ -23,7 +24,8 @@ const MAX_LAG_MS = 1500;
 /** How long `start` waits for peers that seem to be up. */
 const START_MS = 1000;
 
-interface SubscriptionDeps extends PickNodeDependencies<'clock' | 'node' | 'peers' | 'probe' | 'ring'> {
+interface SubscriptionDeps extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
+  readonly node: Pick<NodeParts, 'stamps'>;
   readonly leaders: Pick<ReplicationHost, 'partitions'>;
   readonly router: Pick<Router, 'clientOf'>;
   readonly bootId: number;

@@ -18,6 +18,7 @@ import type {
 } from '@torc/wire/peer/tracking-messages';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { SCRIPT_READ, writeEntry } from './codec.ts';
 import { KeyChangeSubscription } from './key-change-subscription.ts';
@@ -39,7 +40,8 @@ const MAX_AGE_MS = 60_000;
 
 const NO_KEYS = new Uint8Array(0);
 
-export interface RingKeyChangeRelayDeps extends PickNodeDependencies<'clock' | 'node' | 'peers' | 'probe' | 'ring'> {
+export interface RingKeyChangeRelayDeps extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
+  readonly node: Pick<NodeParts, 'keyChanges' | 'stamps'>;
   readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly bootId: number;

@@ -37,6 +37,8 @@ import { MAX_SLOT_BYTES, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_KEYS } from '../
 import { limitExceeded } from './limits.ts';
 import { PageFetch, type WantedPages } from './page-fetch.ts';
 
+type LocalParts = Pick<NodeParts, 'advice' | 'clock' | 'engine' | 'keyLocks' | 'ports' | 'recordStore' | 'waits'>;
+
 /** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */
 export const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
 
@@ -57,7 +59,7 @@ interface Missing {
 }
 
 export interface AcquiredRecordsDeps {
-  readonly node: NodeParts;
+  readonly node: LocalParts;
   /** The layouts at the start of the transaction. A leader with another layout ends it. */
   readonly partitions: Partitions;
   /** Sets the memory that the transaction needs. Throws `TRANSACTION_ABORTED` if it must wait for that. */
@@ -95,7 +97,7 @@ export class AcquiredRecords implements WriteSetSource {
   };
   readonly running: WriteSetSource['running'] = { requireRoom: (bytes) => this.#requireRoom(bytes) };
   readonly #deps: AcquiredRecordsDeps;
-  readonly #node: NodeParts;
+  readonly #node: LocalParts;
   readonly #isForScript: boolean;
   /** The acquired keys, by `qualifiedName`. */
   readonly #keys = new Map<string, AcquiredKey>();

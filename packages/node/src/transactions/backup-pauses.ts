@@ -26,7 +26,7 @@ const IN_DOUBT = refused(
 const TOO_MANY = refused('unavailable', 'too many backups are running');
 
 export interface BackupPausesDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'engine' | 'identity' | 'ports' | 'recordStore'>;
   partitions(): Partitions;
   /** Returns a name that no node has used before. */
   uniqueId(): string;

@@ -20,6 +20,8 @@ import { keyNameOf } from '../store/slot-locks.ts';
 import { KeyReadResultView } from '../store/views.ts';
 import { engineKeyOf } from './slot-changes.ts';
 
+type LocalParts = Pick<NodeParts, 'engine' | 'ports' | 'recordStore'>;
+
 /** Values are omitted beyond this size each, or in all, because the command may only overwrite them. */
 export const MAX_UNREQUESTED_BYTES: { readonly each: number; readonly all: number } = {
   each: 64 * 1024,
@@ -37,7 +39,7 @@ export function keysToLoad(db: number, { keys, optionalPages = [] }: Wanted): En
   return [...keys.map((name) => engineKeyOf(db, name)), ...pageKeys];
 }
 
-export function readAcquiredKeys(node: NodeParts, keys: readonly EngineKey[], wanted: Wanted): AcquiredKey[] {
+export function readAcquiredKeys(node: LocalParts, keys: readonly EngineKey[], wanted: Wanted): AcquiredKey[] {
   let leftBytes = Math.min(wanted.valueBytes, MAX_UNREQUESTED_BYTES.all);
   return keys.map((key, index) => {
     const maxBytes = wanted.needsValue && index === 0 ? Infinity : Math.min(leftBytes, MAX_UNREQUESTED_BYTES.each);
@@ -49,7 +51,7 @@ export function readAcquiredKeys(node: NodeParts, keys: readonly EngineKey[], wa
 
 /** Returns the wanted pages, and those that a command on the `acquired` keys will probably need. */
 export function readAcquiredPages(
-  node: NodeParts,
+  node: LocalParts,
   db: number,
   wanted: Wanted,
   acquired: readonly AcquiredKey[],
@@ -63,13 +65,13 @@ export function readAcquiredPages(
 }
 
 /** The collection reads its pages from this node's own records. */
-export function openAcquiredHead({ recordStore }: NodeParts, db: number, name: string, value: Value): Collection {
+export function openAcquiredHead({ recordStore }: LocalParts, db: number, name: string, value: Value): Collection {
   const head = new KeyReadResultView();
   head.show({ ...value, value: value.bytes });
   return recordStore.collection(engineKeyOf(db, name), head);
 }
 
-function readWantedPages(node: NodeParts, db: number, { page, optionalPages, collectionBytes }: Wanted): Page[] {
+function readWantedPages(node: LocalParts, db: number, { page, optionalPages, collectionBytes }: Wanted): Page[] {
   const required = page === undefined ? [] : [readPage(node, db, page)];
   if (optionalPages === undefined) return required;
   node.recordStore.warnOfStall(collectionBytes);
@@ -77,7 +79,7 @@ function readWantedPages(node: NodeParts, db: number, { page, optionalPages, col
 }
 
 /** Stops at the first page that does not fit or is damaged. If the command needs that page, it asks again. */
-function readOptionalPages(node: NodeParts, db: number, addresses: Iterable<PageAddress>, maxBytes: number): Page[] {
+function readOptionalPages(node: LocalParts, db: number, addresses: Iterable<PageAddress>, maxBytes: number): Page[] {
   const pages: Page[] = [];
   let leftBytes = maxBytes;
   try {
@@ -98,7 +100,7 @@ function isUsedAtEnds(value: Value | undefined): value is Value {
   return value?.type === LIST || value?.type === STREAM || value?.type === SORTED_SET;
 }
 
-function* endPagesOf(node: NodeParts, db: number, acquired: readonly AcquiredKey[]): Generator<PageAddress> {
+function* endPagesOf(node: LocalParts, db: number, acquired: readonly AcquiredKey[]): Generator<PageAddress> {
   for (const { key, value, isOmitted } of acquired) {
     if (isOmitted || !isUsedAtEnds(value)) continue;
     const collection = readCollectionId(value.bytes, 0);
@@ -108,7 +110,7 @@ function* endPagesOf(node: NodeParts, db: number, acquired: readonly AcquiredKey
 }
 
 /** An expired value is returned too, because the primary's clock decides. */
-function readKey({ engine, recordStore }: NodeParts, key: EngineKey, maxBytes: number): AcquiredKey {
+function readKey({ engine, recordStore }: LocalParts, key: EngineKey, maxBytes: number): AcquiredKey {
   const name = keyNameOf(key);
   if (!engine.read(key, view) || winningSiblingIsTombstone(view.bytes, view.start))
     return { key: name, stamp: recordStore.stampOf(key), isOmitted: false };
@@ -124,6 +126,6 @@ function readKey({ engine, recordStore }: NodeParts, key: EngineKey, maxBytes: n
   return { key: name, stamp, isOmitted, value };
 }
 
-function readPage({ recordStore }: NodeParts, db: number, { collection, number }: PageAddress): Page {
+function readPage({ recordStore }: LocalParts, db: number, { collection, number }: PageAddress): Page {
   return { collection, number, content: recordStore.pages.read(db, collection, number, true)?.view() };
 }

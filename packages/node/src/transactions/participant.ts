@@ -42,7 +42,19 @@ const IN_DOUBT = refused('unavailable', 'a key is locked by a command whose outc
 const MAX_REWRITTEN_INTENT_BYTES: number = 1024 * 1024;
 
 export interface ParticipantDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<
+    NodeParts,
+    | 'advice'
+    | 'broker'
+    | 'clock'
+    | 'engine'
+    | 'evictor'
+    | 'expirer'
+    | 'keyChanges'
+    | 'keyLocks'
+    | 'ports'
+    | 'recordStore'
+  >;
   readonly records: StoredRecords;
   readonly pauses: Pick<BackupPauses, 'queueOf'>;
   /** Returns a name that no node has used before. */

@@ -54,7 +54,21 @@ export interface TransactionCounts {
 }
 
 export interface PrimaryRunDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<
+    NodeParts,
+    | 'advice'
+    | 'broker'
+    | 'clock'
+    | 'engine'
+    | 'evictor'
+    | 'expirer'
+    | 'identity'
+    | 'keyLocks'
+    | 'ports'
+    | 'recordStore'
+    | 'stamps'
+    | 'waits'
+  >;
   readonly executor: TransactionExecutor;
   readonly messenger: SlotMessenger;
   readonly participant: Participant;

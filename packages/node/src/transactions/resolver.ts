@@ -26,7 +26,7 @@ const SILENT_AFTER_MS = 1000;
 const UNAWAITED_SLOWDOWN = 10;
 
 export interface ResolverDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'backgroundWriter' | 'ports' | 'recordStore'>;
   readonly messenger: SlotMessenger;
   readonly records: StoredRecords;
   partitions(): Partitions;

@@ -7,6 +7,8 @@ import type { NodeParts } from '../node-parts.ts';
 import { ValueVersionToWrite } from '../store/views.ts';
 import type { WriteSet } from '../store/write-set.ts';
 
+type LocalParts = Pick<NodeParts, 'broker' | 'clock' | 'engine' | 'evictor' | 'expirer' | 'recordStore'>;
+
 export function engineKeyOf(db: number, name: string): EngineKey {
   return new EngineKey().pointAt(db, latin1Bytes(name), 0, name.length);
 }
@@ -16,7 +18,7 @@ export function changesData({ writes, expired, pages }: SlotChanges): boolean {
 }
 
 /** Makes every check that can reject the changes. Throws a `Refusal`. */
-export function admitChanges(node: NodeParts, db: number, changes: SlotChanges, needsRoom: boolean): void {
+export function admitChanges(node: LocalParts, db: number, changes: SlotChanges, needsRoom: boolean): void {
   const { engine, evictor } = node;
   const values = changes.writes.flatMap(({ value }) => value ?? []);
   // Like a deletion, the removal of elements is admitted on a full disk.
@@ -29,7 +31,7 @@ export function admitChanges(node: NodeParts, db: number, changes: SlotChanges, 
  * Adds admitted changes to the running entry. They rank against hints by `stamp`. If it throws, because the disk is
  * full or damaged, nothing was written.
  */
-export function applyChanges(node: NodeParts, db: number, changes: SlotChanges, stamp: number): void {
+export function applyChanges(node: LocalParts, db: number, changes: SlotChanges, stamp: number): void {
   const { broker, clock, engine, evictor, expirer, recordStore } = node;
   const { garbage, running, slotLocks } = recordStore;
   const apply = (): void => {
@@ -62,7 +64,7 @@ export function applyChanges(node: NodeParts, db: number, changes: SlotChanges, 
 }
 
 /** Reads every affected record, so that a damaged block is found before the first write. */
-function buffer({ recordStore }: NodeParts, db: number, { writes, expired, pages }: SlotChanges): WriteSet {
+function buffer({ recordStore }: LocalParts, db: number, { writes, expired, pages }: SlotChanges): WriteSet {
   const writeSet = recordStore.writeSet();
   const next = new ValueVersionToWrite();
   recordStore.admission.withRoom(() => {

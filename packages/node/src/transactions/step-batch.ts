@@ -28,7 +28,7 @@ export interface StepAnswer {
 export type StepResult = StepAnswer | Promise<unknown> | 'elsewhere';
 
 export interface StepBatchDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'ports' | 'recordStore'>;
   readonly executor: TransactionExecutor;
   readonly records: StoredRecords;
   partitions(): Partitions;

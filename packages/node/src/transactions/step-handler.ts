@@ -36,7 +36,7 @@ const MALFORMED = refused('unavailable', 'another node sent a malformed request;
 const LAYOUT_CHANGED = refused('unavailable', 'the layout of the database is changing; nothing was written');
 
 export interface StepHandlerDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'engine' | 'ports' | 'recordStore'>;
   readonly executor: TransactionExecutor;
   readonly participant: Participant;
   readonly pauses: BackupPauses;
@@ -44,7 +44,7 @@ export interface StepHandlerDeps {
   readonly open: ReadonlyMap<string, Transaction>;
   partitions(): Partitions;
   /** See `TorcNode.load`. */
-  load(keys: readonly EngineKey[]): Promise<void>;
+  readonly load: (keys: readonly EngineKey[]) => Promise<void>;
 }
 
 export class StepHandler {

@@ -29,6 +29,8 @@ import { LocalRecordOverwriter } from '../store/local-record-overwriter.ts';
 import { keyCountDeltaOfWrite } from '../store/record-publisher.ts';
 import { RECORD_ENCODING } from './codec.ts';
 
+type LocalParts = Pick<NodeParts, 'engine' | 'identity' | 'recordStore'>;
+
 export interface StoredRecord {
   readonly slot: SlotId;
   readonly partition: number;
@@ -39,12 +41,12 @@ export interface StoredRecord {
 const NO_WRITES = { logBytes: 0, highest: 0 };
 
 export class StoredRecords {
-  readonly #node: NodeParts;
+  readonly #node: LocalParts;
   readonly #overwriter: LocalRecordOverwriter;
   /** A transaction has at most one record in a slot, so each slot's records are indexed by transaction id. */
   readonly #slots = new Map<SlotId, Map<string, StoredRecord>>();
 
-  constructor(node: NodeParts) {
+  constructor(node: LocalParts) {
     this.#node = node;
     this.#overwriter = new LocalRecordOverwriter(node.engine);
   }

@@ -35,15 +35,34 @@ export interface TransactionHostDeps
   extends TransactionHandlerDeps,
     Pick<StepHandlerDeps, 'load'>,
     Pick<PrimaryRunDeps, 'peers'> {
-  readonly node: NodeParts;
+  readonly node: Pick<
+    NodeParts,
+    | 'advice'
+    | 'backgroundWriter'
+    | 'broker'
+    | 'clock'
+    | 'engine'
+    | 'evictor'
+    | 'expirer'
+    | 'identity'
+    | 'keyChanges'
+    | 'keyLocks'
+    | 'ports'
+    | 'recordStore'
+    | 'stamps'
+    | 'waits'
+    | 'workMemory'
+  >;
   readonly bootId: number;
-  partitions(): Partitions;
+  readonly partitions: () => Partitions;
 }
 
 export class TransactionHost implements TransactionHandler {
   readonly counts: TransactionCounts = { committed: 0, readOnly: 0, conflicts: 0, failed: 0 };
   readonly rates: TransactionRateMeter = new TransactionRateMeter(this.counts);
-  readonly #deps: TransactionHostDeps & PrimaryRunDeps;
+  /** The dependencies of each `PrimaryRun`, most of which the host uses too. */
+  readonly #deps: PrimaryRunDeps & Pick<TransactionHostDeps, 'node'>;
+  readonly #runner: TransactionHostDeps['runner'];
   readonly #steps: StepHandler;
   readonly #pauses: BackupPauses;
   /** The commands whose primary is here, by request id. */
@@ -54,26 +73,40 @@ export class TransactionHost implements TransactionHandler {
   #isClosed = false;
   #timer: Timer | undefined;
 
-  constructor(given: TransactionHostDeps) {
-    const { node, bootId } = given;
-    const parts = {
-      ...given,
-      records: new StoredRecords(node),
-      messenger: new SlotMessenger(given),
-      open: new Map<string, Transaction>(),
-      admission: new AdmissionQueue(node.workMemory.transactions),
+  constructor(deps: TransactionHostDeps) {
+    const { bootId, destinationOf, executor, load, node, partitions, pauseOf, peers, run, runner } = deps;
+    const uniqueId = (): string =>
+      requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) });
+    const records = new StoredRecords(node);
+    const messenger = new SlotMessenger({ node, partitions, destinationOf, run });
+    const open = new Map<string, Transaction>();
+    const admission = new AdmissionQueue(node.workMemory.transactions);
+    const pauses = (this.#pauses = new BackupPauses({ node, partitions, uniqueId }));
+    const participant = new Participant({ node, records, pauses, uniqueId });
+    const resolver = new Resolver({ node, messenger, records, partitions });
+    this.#runner = runner;
+    this.#deps = {
+      node,
+      peers,
+      executor,
+      messenger,
+      participant,
+      records,
+      resolver,
+      open,
+      admission,
+      partitions,
+      pauseOf,
+      uniqueId,
       counts: this.counts,
-      uniqueId: () => requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) }),
-      onEnd: (run: PrimaryRun) => void this.#runs.delete(requestIdText(run.request)),
+      onEnd: (ended) => void this.#runs.delete(requestIdText(ended.request)),
     };
-    const pauses = (this.#pauses = new BackupPauses(parts));
-    this.#deps = { ...parts, participant: new Participant({ ...parts, pauses }), resolver: new Resolver(parts) };
-    this.#steps = new StepHandler({ ...this.#deps, pauses });
+    this.#steps = new StepHandler({ node, executor, participant, pauses, records, open, partitions, load });
     const { slotLocks } = node.recordStore;
-    slotLocks.partitionOf = ({ bucket, position }) => given.partitions().at(bucket, position);
-    slotLocks.slotOf = ({ bucket, position }) => given.partitions().slotAt(bucket, position);
-    given.peers.handlers.on('left', (peer) => {
-      for (const run of this.#runs.values()) if (run.request.node === peer) run.onSenderLeft();
+    slotLocks.partitionOf = ({ bucket, position }) => partitions().at(bucket, position);
+    slotLocks.slotOf = ({ bucket, position }) => partitions().slotAt(bucket, position);
+    peers.handlers.on('left', (peer) => {
+      for (const primary of this.#runs.values()) if (primary.request.node === peer) primary.onSenderLeft();
     });
   }
 
@@ -140,7 +173,7 @@ export class TransactionHost implements TransactionHandler {
 
   start(request: ForwardedRequest): boolean {
     const { node, boot, count, body, partition } = request;
-    const command = this.#deps.runner().crossSlotCommand(body, partition, { node, boot, count });
+    const command = this.#runner().crossSlotCommand(body, partition, { node, boot, count });
     if (command === undefined) return false;
     const run = new PrimaryRun(this.#deps, request, command);
     this.#runs.set(requestIdText(request), run);

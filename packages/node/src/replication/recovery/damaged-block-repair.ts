@@ -26,7 +26,7 @@ import type { ReplicaPlacementApplier } from '../replica-placement-applier.ts';
 const CHECK_INTERVAL_MS = 250;
 
 export interface DamagedBlockRepairDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'engine' | 'identity' | 'ports' | 'recordStore'>;
   readonly store: EngineReplicaStore;
   readonly placing: Pick<ReplicaPlacementApplier, 'switches'>;
   partitions(): Partitions;

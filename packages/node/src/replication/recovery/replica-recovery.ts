@@ -10,6 +10,7 @@ import {
 import type { Leadership } from '@torc/cluster/leadership';
 import type { PartitionRecoveryStep, ReplicaStateForPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
 import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import type { PickNodeDependencies } from '../../shared-parts.ts';
 import { sleep } from '../../time/sleep.ts';
 import { hintWithRecomputedPartition } from '../replica-store/hint-records.ts';
@@ -26,9 +27,8 @@ import {
 const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
-export interface ReplicaRecoveryDeps
-  extends ReplicaRebuildingFlagUpdaterDeps,
-    PickNodeDependencies<'recoveryStatus' | 'node'> {
+export interface ReplicaRecoveryDeps extends ReplicaRebuildingFlagUpdaterDeps, PickNodeDependencies<'recoveryStatus'> {
+  readonly node: Pick<NodeParts, 'engine' | 'identity' | 'ports' | 'recordStore' | 'stamps'>;
   readonly store: EngineReplicaStore;
   readonly placing: ReplicaPlacementApplier;
   partitions(): Partitions;

@@ -18,6 +18,8 @@ import type { Partitions } from '../partitions.ts';
 import { type ReplicationStreamRef, writeLogPositionBookmark } from './state-codec.ts';
 import type { ReplicationStateRecords } from './state-records.ts';
 
+type LocalParts = Pick<NodeParts, 'engine' | 'identity' | 'ports'>;
+
 /**
  * The replication positions of all replicas are written to the commit log each time it grows by this many bytes. After
  * a crash, a follower may be sent up to this much data that it already has.
@@ -55,7 +57,7 @@ export function makesLogChangeHistoryIncomplete(
 }
 
 export class LogPositionBookmarks {
-  readonly #parts: NodeParts;
+  readonly #parts: LocalParts;
   readonly #records: ReplicationStateRecords;
   readonly #isFrequent: boolean;
   /**
@@ -76,7 +78,7 @@ export class LogPositionBookmarks {
   #dueBytes: number = Number.POSITIVE_INFINITY;
   #writtenMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: NodeParts, records: ReplicationStateRecords) {
+  constructor(parts: LocalParts, records: ReplicationStateRecords) {
     this.#parts = parts;
     this.#records = records;
     this.#isFrequent = parts.ports.probe.cruel('frequent-bookmarks');

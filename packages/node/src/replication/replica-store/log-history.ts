@@ -120,7 +120,7 @@ class HistoryReader implements EntrySink {
 
 /** Reads each partition's history from the commit log, with blocking I/O. */
 export function readChangedKeyHistoriesFromLog(
-  { engine, identity, ports }: NodeParts,
+  { engine, identity, ports }: Pick<NodeParts, 'engine' | 'identity' | 'ports'>,
   partitions: Partitions,
 ): ReadonlyMap<number, ChangedKeyHistory> {
   const reader = new HistoryReader(partitions, identity.actor);

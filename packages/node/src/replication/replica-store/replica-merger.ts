@@ -16,13 +16,15 @@ import { ChangeListReader } from './change-list.ts';
 import { ReplicaCollectionMerger } from './replica-collection-merger.ts';
 import type { PartitionRecordAccess } from './partition-record-access.ts';
 
+type LocalParts = Pick<NodeParts, 'engine' | 'keyLocks' | 'ports' | 'recordStore' | 'stamps'>;
+
 export class ReplicaMerger {
-  readonly #node: NodeParts;
+  readonly #node: LocalParts;
   readonly #putter: LocalRecordOverwriter;
   readonly #records: PartitionRecordAccess;
   readonly #merges = new Map<ReplicaToMergeIntoLeader, ReplicaCollectionMerger>();
 
-  constructor(node: NodeParts, putter: LocalRecordOverwriter, records: PartitionRecordAccess) {
+  constructor(node: LocalParts, putter: LocalRecordOverwriter, records: PartitionRecordAccess) {
     this.#node = node;
     this.#putter = putter;
     this.#records = records;

@@ -31,7 +31,7 @@ const NOT_WAITING = refusalReply(
 );
 
 export interface SstableReceiverDeps extends ReplicaComparisonDeps {
-  readonly node: NodeParts;
+  readonly node: Pick<NodeParts, 'engine' | 'ports'>;
 }
 
 interface Receiving {

@@ -10,6 +10,7 @@ import type { Snapshot } from '@torc/storage/read/snapshot';
 import { rangeHasAtLeastBytes, RangeExport } from '@torc/storage/transfer/range-export';
 import { PerFollowerJobQueues } from '../../pacing/per-follower-job-queues.ts';
 import { BACKGROUND_SLICE_MS } from '../../pacing/background-work-pacer.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import type { PickNodeDependencies } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
@@ -36,7 +37,8 @@ const CRUEL_SIZES = { sliceBytes: 256, windowBytes: 1024, minBytes: 1 };
  */
 const TAKE_MS = 3_600_000;
 
-export interface SstableSenderDeps extends PickNodeDependencies<'node' | 'peers'> {
+export interface SstableSenderDeps extends PickNodeDependencies<'peers'> {
+  readonly node: Pick<NodeParts, 'engine' | 'pacer' | 'ports'>;
   partitions(): Partitions;
   wake(): void;
 }
