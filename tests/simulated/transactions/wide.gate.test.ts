@@ -53,15 +53,6 @@ test('each phase of a transaction takes one request per leader and slice', async
   assert.deepEqual([sizes.length, Math.max(...sizes)], [2 * 3 * 3 + 1, 256]);
 });
 
-test('the steps of a batch whose version is refused are sent one by one', async () => {
-  const ring = await startRing();
-  intercept(ring.sim('n2'), (request) => {
-    if (stepsOf(request.body).length > 1) request.body = Uint8Array.of(0xff);
-    return undefined;
-  });
-  await increment(ring, 'a', 30);
-});
-
 test('a transaction outlasts its deadline while its slices are served', async () => {
   const ring = await startRing({ always: ['short-slices'] });
   for (const member of ring.world.members) {

@@ -81,10 +81,11 @@ test('every BYE reason round-trips as one byte, and an unknown reason decodes to
     'another-node',
     'unknown-version',
     'leaders-differ',
+    'incompatible',
   ] as const) {
     assert.equal(decodeBye(encodeBye(reason), 0, 1), reason);
   }
   assert.equal(decodeBye(Uint8Array.of(0), 0, 1), undefined);
-  assert.equal(decodeBye(Uint8Array.of(8), 0, 1), undefined);
+  assert.equal(decodeBye(Uint8Array.of(9), 0, 1), undefined);
   assert.equal(decodeBye(Uint8Array.of(1), 0, 0), undefined);
 });
