@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import type { MemberAddress } from '@torc/base/address';
-import { memberOf } from '@torc/node/member';
-import { RingApi } from '@torc/node/ring-api';
-import { enrolDataDirectory } from '@torc/node/membership/enrol';
-import { initialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
+import { memberOf } from '@torc/control/member';
+import { RingApi } from '@torc/control/ring-api';
+import { enrolDataDirectory } from '@torc/ring/membership/enrol';
+import { initialShardingLayouts } from '@torc/ring/membership/initial-sharding-layouts';
 import { composeNode } from '@torc/node/compose';
 import type { RingOptions } from '@torc/testkit/processes/torc-ring';
 import { NodeRuntime } from '@torc/server/runtime';
@@ -22,7 +22,7 @@ import type { RespServerOptions } from '@torc/server/resp/resp-server-options';
 import { toRespServerOptions, type ServeOptions } from '@torc/server/server';
 import { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { interceptLeaders, type InterceptedLeaders } from './intercepted-leaders.ts';
-import { joinRing } from '@torc/node/control-compose';
+import { joinRing } from '@torc/control/compose';
 import { until } from '@torc/testkit/until';
 
 /** State shared by the nodes of one test cluster: the in-memory network, the addresses and the member list. */

@@ -1,5 +1,5 @@
 /** Wraps a node's `RouterApi`, so that a test can intercept every command and choose its outcome. */
-import type { RouterApi, RoutedRequest, RequestOutcome } from '@torc/node/request';
+import type { RouterApi, RoutedRequest, RequestOutcome } from '@torc/ring/request';
 
 /** Intercepts a command. Call `carry` to run it normally, or `ended` to finish it with a chosen outcome. */
 export type Interceptor = (command: RoutedRequest, ended: (outcome: RequestOutcome) => void, carry: () => void) => void;

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CommandTable } from '@torc/commands/table/command-table';
-import type { RequestOutcome, RoutedRequest } from '@torc/node/request';
+import type { RequestOutcome, RoutedRequest } from '@torc/ring/request';
 import { RespConnection } from './differential/pair.ts';
 import { formatReplyAsOneLine as textOf } from '@torc/testkit/clients/reply-tree';
 import { InProcessMember } from './in-process-member.ts';

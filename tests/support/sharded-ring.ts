@@ -1,7 +1,7 @@
 /** Options for simulated rings with predictable leaders and timing, and an operator's actions on them. */
 import assert from 'node:assert/strict';
 import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
-import type { RingApi } from '@torc/node/ring-api';
+import type { RingApi } from '@torc/control/ring-api';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import type { SimRing, SimRingOptions } from '@torc/testkit/sim-ring';
 

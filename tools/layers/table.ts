@@ -26,14 +26,14 @@ export const layers: readonly Layer[] = [
   {
     name: 'testkit',
     about: 'conformance suites and test helpers; never shipped',
-    imports: ['server', 'dashboard', 'client', 'sim', 'node', 'storage', 'wire', 'base'],
+    imports: ['server', 'dashboard', 'client', 'sim', 'control', 'ring', 'node', 'storage', 'wire', 'base'],
     testsMay: [],
     pure: false,
   },
   {
     name: 'torc',
     about: 'the published package: library and binary',
-    imports: ['cli', 'server', 'client', 'commands', 'node', 'base'],
+    imports: ['cli', 'server', 'client', 'commands', 'control', 'ring', 'node', 'base'],
     testsMay: [],
     pure: false,
   },
@@ -47,14 +47,26 @@ export const layers: readonly Layer[] = [
   {
     name: 'sim',
     about: 'simulator, workloads, checkers',
-    imports: ['server', 'commands', 'node', 'client', 'cluster', 'collections', 'storage', 'wire', 'base'],
+    imports: [
+      'server',
+      'commands',
+      'control',
+      'ring',
+      'node',
+      'client',
+      'cluster',
+      'collections',
+      'storage',
+      'wire',
+      'base',
+    ],
     testsMay: [],
     pure: false,
   },
   {
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
-    imports: ['dashboard', 'commands', 'node', 'collections', 'storage', 'wire', 'base'],
+    imports: ['dashboard', 'commands', 'control', 'ring', 'node', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'client', 'cluster', 'rdb'],
     pure: false,
   },
@@ -75,7 +87,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'commands',
     about: 'Redis commands: table, execution, routing',
-    imports: ['lua', 'node', 'collections', 'rdb', 'storage', 'wire', 'base'],
+    imports: ['lua', 'control', 'ring', 'node', 'collections', 'rdb', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'server'],
     pure: true,
   },
@@ -88,15 +100,29 @@ export const layers: readonly Layer[] = [
     npmExceptions: ['luaparse'],
   },
   {
+    name: 'control',
+    about: 'changing and observing a ring',
+    imports: ['ring', 'node', 'cluster', 'collections', 'storage', 'wire', 'base'],
+    testsMay: ['sim'],
+    pure: true,
+  },
+  {
+    name: 'ring',
+    about: 'serving as a member of a ring',
+    imports: ['node', 'cluster', 'collections', 'storage', 'wire', 'base'],
+    testsMay: ['sim'],
+    pure: true,
+  },
+  {
     name: 'node',
-    about: 'composes a node out of ports; no I/O',
+    about: "one machine's store",
     imports: ['cluster', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim'],
     pure: true,
   },
   {
     name: 'cluster',
-    about: 'placement, replication and gossip protocols',
+    about: 'protocols as state machines',
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,
@@ -147,5 +173,5 @@ export type FolderPair = readonly [string, string];
 export const toleratedCycles: readonly FolderPair[] = [
   // These folders depend on each other: peer connections need the topology to find the peers, and the topology is
   // distributed over those connections.
-  ['node/src/membership', 'node/src/peers'],
+  ['ring/src/membership', 'ring/src/peers'],
 ];

@@ -5,8 +5,8 @@
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
-import type { RingApi } from '@torc/node/ring-api';
-import type { RequestBudget, RoutedRequest } from '@torc/node/request';
+import type { RingApi } from '@torc/control/ring-api';
+import type { RequestBudget, RoutedRequest } from '@torc/ring/request';
 import type { KeyLock, LockedKeySet } from '@torc/node/store/key-lock';
 import type { Reservation } from '@torc/node/memory/run-size-meter';
 import type { EngineKey } from '@torc/storage/key';

@@ -1,7 +1,7 @@
 /** Deferred replies: functions that write a reply once the earlier replies of its connection have been written. */
 import type { ByteRange } from '@torc/base/byte-range';
 import { CodecError } from '@torc/base/errors';
-import type { RejectedOutcome } from '@torc/node/ring-api';
+import type { RejectedOutcome } from '@torc/control/ring-api';
 import { memoryBytesOf, type Message } from '@torc/node/pubsub/message';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { errorReplyOfException, ERROR_PREFIX_BY_REFUSAL_CODE } from './errors.ts';

@@ -1,6 +1,6 @@
 /** The interface through which commands access the ring, and the routing options. */
-import type { RingApi } from '@torc/node/ring-api';
-import type { RouterApi } from '@torc/node/request';
+import type { RingApi } from '@torc/control/ring-api';
+import type { RouterApi } from '@torc/ring/request';
 
 /**
  * The options for a MULTI whose keys span several slots. `each` runs its commands separately if they are only reads and

@@ -2,7 +2,7 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
-import type { ClientDeparture } from '@torc/node/request';
+import type { ClientDeparture } from '@torc/ring/request';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { AclUserWithRights, KeyFilter } from './acl/rights.ts';
 import type { Call } from './call.ts';

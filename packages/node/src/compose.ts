@@ -5,8 +5,6 @@
  * `RingEntry` makes the node a ring member, which replicates its data. A standalone node can also become a member
  * while it serves clients.
  */
-import type { NodeIdentity, CommitLogBatchListener, NodeParts } from './node-parts.ts';
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { DEFAULT_TREE_SIZE_LIMITS, type TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
@@ -23,10 +21,12 @@ import {
   STATE_LAST_BOOT_THAT_RECORDED_DB_USE,
   STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
+import type { NodeIdentity, CommitLogBatchListener, NodeParts } from './node-parts.ts';
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { PageGarbageCollector } from './collector/collector.ts';
 import { FlushedRecordCollector } from './collector/flushed-record-collector.ts';
-import { markUsageUnknownIfIncomplete } from './databases/usage-gaps.ts';
-import { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
+import { markUsageUnknownIfIncomplete } from './usage/usage-gaps.ts';
+import { MultiSlotUsageRecord } from './usage/multi-slot-usage-record.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { ClientWaits } from './blocking/waits.ts';
 import { recordBudgetFlags } from './eviction/budget-flags.ts';

@@ -9,7 +9,7 @@ import type { ClientWaits } from './blocking/waits.ts';
 import type { Bucket } from './bucket.ts';
 import type { PageGarbageCollector } from './collector/collector.ts';
 import type { FlushedRecordCollector } from './collector/flushed-record-collector.ts';
-import type { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
+import type { MultiSlotUsageRecord } from './usage/multi-slot-usage-record.ts';
 import type { Evictor } from './eviction/evictor.ts';
 import type { DefaultLevels } from './levels/default-levels.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '@torc/base/ports/clock';
 import type { ScriptingState } from '@torc/commands/scripting/scripts';
-import { memberOf } from '@torc/node/member';
-import { RingApi } from '@torc/node/ring-api';
+import { memberOf } from '@torc/control/member';
+import { RingApi } from '@torc/control/ring-api';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { ServerRingAccess } from './admin/server-ring-access.ts';

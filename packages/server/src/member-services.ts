@@ -1,10 +1,10 @@
 /** The parts that a server has only as a ring member: peer connections, member addresses and clock monitoring. */
 import type { MemberAddress } from '@torc/base/address';
-import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
-import { RingApi } from '@torc/node/ring-api';
-import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
-import { hintPolicyOf } from '@torc/node/hints/hint-policy';
-import type { RingMember, JoinRingOptions } from '@torc/node/member';
+import type { RefusedTopologyChange } from '@torc/ring/membership/change-results';
+import { RingApi } from '@torc/control/ring-api';
+import type { Autoscaler } from '@torc/control/autoscale/autoscaler';
+import { hintPolicyOf } from '@torc/ring/hints/hint-policy';
+import type { RingMember, JoinRingOptions } from '@torc/control/member';
 import { CLUSTER_INLINE_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
 import type { Users } from './acl/users.ts';
 import { createAutoscaler } from './autoscale/node-autoscaler.ts';

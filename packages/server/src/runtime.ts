@@ -9,7 +9,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { LatencyEvents } from '@torc/commands/admin/info/latency-events';
 import type { NodePorts } from '@torc/node/compose';
 import type { EvictionPolicy } from '@torc/node/eviction/budget';
-import { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
+import { ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { MAX_VALUE_BYTES } from '@torc/node/limits';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';

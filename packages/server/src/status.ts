@@ -3,8 +3,8 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
-import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/membership/change-results';
-import type { RingStatus } from '@torc/node/status/ring-status';
+import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/ring/membership/change-results';
+import type { RingStatus } from '@torc/control/status/ring-status';
 import type { SlowSyncs } from '@torc/storage/commit-log/recent-syncs';
 import type { SaveStatus } from './directory/checkpoint-saver.ts';
 import type { DiskSpace } from './directory/disk-space.ts';
@@ -18,12 +18,12 @@ export {
   indexInPlacementClass,
   type ShardingLayout,
   UNSHARDED_PLACEMENT_CLASS,
-} from '@torc/node/status/database-status';
-export { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
-export type { DcEvacuateFenceOrFailbackAction, DatacenterChangePlan, DcStatus } from '@torc/node/moves/dc-api';
-export type { ReplicationStatus, StartedMembershipChange } from '@torc/node/membership/change-results';
-export type { QuiesceStatus } from '@torc/node/balancing/quiesce-api';
-export type { TopologyHistory, VoterRecoveryReport } from '@torc/node/membership/topology-api';
+} from '@torc/control/status/database-status';
+export { multiSlotUsageWarnings } from '@torc/node/usage/multi-slot-usage-warnings';
+export type { DcEvacuateFenceOrFailbackAction, DatacenterChangePlan, DcStatus } from '@torc/control/moves/dc-api';
+export type { ReplicationStatus, StartedMembershipChange } from '@torc/ring/membership/change-results';
+export type { QuiesceStatus } from '@torc/control/balancing/quiesce-api';
+export type { TopologyHistory, VoterRecoveryReport } from '@torc/control/moves/topology-api';
 
 export interface EngineStatus {
   readonly keys: number;

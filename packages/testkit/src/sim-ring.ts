@@ -9,11 +9,11 @@ import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
 import type { Level } from '@torc/base/consistency-level';
 import { ringPositionOf } from '@torc/base/position';
-import { DEFAULT_RING_API_OPTIONS } from '@torc/node/ring-api';
+import { DEFAULT_RING_API_OPTIONS } from '@torc/control/ring-api';
 import { type Bucket, DEFAULT_BUCKETS } from '@torc/node/bucket';
-import type { RingMember } from '@torc/node/member';
-import { DEFAULT_PARTITION_COUNT, DEFAULT_REPLICATION_FACTOR } from '@torc/node/membership/first-topology';
-import { initialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
+import type { RingMember } from '@torc/control/member';
+import { DEFAULT_PARTITION_COUNT, DEFAULT_REPLICATION_FACTOR } from '@torc/ring/membership/first-topology';
+import { initialShardingLayouts } from '@torc/ring/membership/initial-sharding-layouts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { bytesToText, readLocalRecord } from '@torc/sim/cluster/buckets';
 import {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { IDENTITY_FILE } from '@torc/node/membership/identity-file';
+import { IDENTITY_FILE } from '@torc/ring/membership/identity-file';
 import { MEMBERS_FILE } from '@torc/server/directory/members-file';
 import { TEMPORARY_SUFFIX } from '@torc/storage/commit-log/names';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';

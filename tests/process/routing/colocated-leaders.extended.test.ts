@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import { InProcessRing } from '../../support/in-process-ring.ts';
 
 test('if one node leads all slots, CLUSTER SLOTS lists other masters only if leaders were colocated', async (t) => {

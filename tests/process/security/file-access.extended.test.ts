@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
 import { SharedDocument } from '@torc/node/documents/shared-document';
-import { replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import { replaceSmallFile, withChecksum } from '@torc/node/documents/small-file';
 import { writeAclFile } from '@torc/server/acl/acl-file';
 import { EMPTY_STORED_USERS } from '@torc/server/acl/settings-import';
 import { usersDefinitionOf } from '@torc/server/acl/users-file';

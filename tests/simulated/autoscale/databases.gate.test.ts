@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { DatabaseApi } from '@torc/node/layout/database-api';
-import { MembershipApi } from '@torc/node/moves/membership-api';
-import { ScalableRingAdapter } from '@torc/node/autoscale/scalable-ring-adapter';
-import { HeatMeter } from '@torc/node/balancing/heat-meter';
+import { DatabaseApi } from '@torc/control/layout/database-api';
+import { MembershipApi } from '@torc/control/moves/membership-api';
+import { ScalableRingAdapter } from '@torc/control/autoscale/scalable-ring-adapter';
+import { HeatMeter } from '@torc/control/balancing/heat-meter';
 import { nodesInDc, SimRing } from '@torc/testkit/sim-ring';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
 import { runPipeline, BOTH_LAYOUTS, UNSHARDED } from '../databases/two-layouts.ts';

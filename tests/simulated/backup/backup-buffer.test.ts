@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/node/backup/held-snapshots';
+import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/ring/backup/held-snapshots';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { PlainClient } from '../../support/simulated-server/plain-client.ts';
 import { RespWorld } from '../../support/simulated-server/resp-world.ts';

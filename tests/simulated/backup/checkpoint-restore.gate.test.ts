@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { compareTerms, type Term } from '@torc/cluster/replication/term';
 import { FlushedRecordCollector } from '@torc/node/collector/flushed-record-collector';
-import { readSmallFile } from '@torc/node/membership/small-file';
+import { readSmallFile } from '@torc/node/documents/small-file';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { FlushMarks } from '@torc/storage/maintenance/flush-marks';
 import type { SimRing } from '@torc/testkit/sim-ring';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import { RangeScan } from '@torc/node/replication/replica-store/record-scan';
+import { RangeScan } from '@torc/ring/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { encodeRecord } from '@torc/base/record/codec';

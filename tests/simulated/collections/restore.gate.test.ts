@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import { AtomicFile } from '@torc/node/membership/atomic-file';
-import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
+import { AtomicFile } from '@torc/node/documents/atomic-file';
+import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';

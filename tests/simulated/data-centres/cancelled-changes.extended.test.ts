@@ -1,7 +1,7 @@
 /** Tests what `docs/operating/data-centres.md` says about cancelling an evacuation or a fence. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RingApi } from '@torc/node/ring-api';
+import { RingApi } from '@torc/control/ring-api';
 import { nodesInDc, type SimRing } from '@torc/testkit/sim-ring';
 import { assertAllKeysRead, KEYS, start, startRing } from '../recovery/ring.ts';
 

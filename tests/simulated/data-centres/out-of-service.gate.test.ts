@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import type { Level } from '@torc/base/consistency-level';
 import { changeResultText } from '@torc/cli/membership-changes/change-text';
 import { Replica } from '@torc/cluster/replication/replica';
-import { DcApi } from '@torc/node/moves/dc-api';
-import { MembershipApi } from '@torc/node/moves/membership-api';
-import { QuiesceApi } from '@torc/node/balancing/quiesce-api';
-import { RingApi } from '@torc/node/ring-api';
-import { ringStatus } from '@torc/node/status/ring-status';
+import { DcApi } from '@torc/control/moves/dc-api';
+import { MembershipApi } from '@torc/control/moves/membership-api';
+import { QuiesceApi } from '@torc/control/balancing/quiesce-api';
+import { RingApi } from '@torc/control/ring-api';
+import { ringStatus } from '@torc/control/status/ring-status';
 import { failureDomainWarnings } from '@torc/server/health/failure-domains';
 import { nodesInDc, type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import {

@@ -1,8 +1,8 @@
 /** Tests hinted handoff on complete simulated nodes, in cases that random runs rarely reach. */
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
-import { LeaderExecutor } from '@torc/node/routing/leader-executor';
-import type { ForwardedRequest } from '@torc/node/routing/forwarded-request';
+import { LeaderExecutor } from '@torc/ring/routing/leader-executor';
+import type { ForwardedRequest } from '@torc/ring/routing/forwarded-request';
 import { LWW_DB, nodesInDc, SIBLINGS_DB, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { readLocalRecord } from '@torc/sim/cluster/buckets';
 

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { waitingHints } from '@torc/node/status/hint-status';
-import type { HintPolicy } from '@torc/node/hints/hint-policy';
+import { waitingHints } from '@torc/control/status/hint-status';
+import type { HintPolicy } from '@torc/ring/hints/hint-policy';
 import { nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 
 async function cutOffRing(hintPolicy: Partial<HintPolicy>): Promise<{ cluster: SimRing; heal: () => Promise<void> }> {

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
-import { joinRing } from '@torc/node/control-compose';
-import { memberOf, type JoinRingOptions, type RingMember } from '@torc/node/member';
+import { joinRing } from '@torc/control/compose';
+import { memberOf, type JoinRingOptions, type RingMember } from '@torc/control/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import type { SimRing } from '@torc/testkit/sim-ring';
 import { SimClock } from '@torc/sim/clock';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { usesTopologyVoting } from '@torc/cluster/topology/topology';
-import { TopologyEditor } from '@torc/node/membership/topology-editor';
+import { TopologyEditor } from '@torc/ring/membership/topology-editor';
 import type { SimRing } from '@torc/testkit/sim-ring';
 import {
   assertStored,

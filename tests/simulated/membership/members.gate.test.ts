@@ -6,13 +6,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import { memberOf } from '@torc/cluster/topology/topology';
-import { MembershipApi } from '@torc/node/moves/membership-api';
+import { MembershipApi } from '@torc/control/moves/membership-api';
 import type {
   MemberChangeRequest,
   MembershipChangeStatus,
   JoiningNode,
   RefusedTopologyChange,
-} from '@torc/node/membership/change-results';
+} from '@torc/ring/membership/change-results';
 import { nodesInDc, SimRing, type SimRingOptions, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { isMemberFullyRecovered, convergenceProblems } from '@torc/sim/cluster/convergence';
 import { callMembershipApi } from '@torc/sim/cluster/operator';

@@ -1,7 +1,7 @@
 /** The claims of "N, W and R" in `docs/using/consistency.md`, under the failures that tell the cases apart. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ringStatus } from '@torc/node/status/ring-status';
+import { ringStatus } from '@torc/control/status/ring-status';
 import { SimRing } from '@torc/testkit/sim-ring';
 
 const FAILOVER_MS = 5000;

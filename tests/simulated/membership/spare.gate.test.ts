@@ -1,7 +1,7 @@
 /** Tests spares that take over the replicas of an absent member, and later return them. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { moveStatus } from '@torc/node/status/move-status';
+import { moveStatus } from '@torc/control/status/move-status';
 import { LWW_DB } from '@torc/testkit/sim-ring';
 import { checkNoResurrection, KEYS, Ring } from './spare-ring.ts';
 

@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RingApi } from '@torc/node/ring-api';
+import { RingApi } from '@torc/control/ring-api';
 import { composeNode, type NodePorts } from '@torc/node/compose';
-import { joinRing } from '@torc/node/control-compose';
-import { memberOf, type JoinRingOptions, type RingMember } from '@torc/node/member';
-import { enrolDataDirectory } from '@torc/node/membership/enrol';
-import { readIdentity } from '@torc/node/membership/identity-file';
+import { joinRing } from '@torc/control/compose';
+import { memberOf, type JoinRingOptions, type RingMember } from '@torc/control/member';
+import { enrolDataDirectory } from '@torc/ring/membership/enrol';
+import { readIdentity } from '@torc/ring/membership/identity-file';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '@torc/sim/clock';

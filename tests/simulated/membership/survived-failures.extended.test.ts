@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
-import { RingApi } from '@torc/node/ring-api';
+import { RingApi } from '@torc/control/ring-api';
 import type { SimRing } from '@torc/testkit/sim-ring';
 import { checkSurvival, checkSurvivalOf, type Shape, startRing, survivedFailuresOf } from './survived-failures.ts';
 

@@ -8,8 +8,8 @@ import { needsReplicaVotes, usesReplicaVotes } from '@torc/cluster/quorum/replic
 import type { ReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import type { Member, Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { firstTopology } from '@torc/node/membership/first-topology';
-import { MembershipApi } from '@torc/node/moves/membership-api';
+import { firstTopology } from '@torc/ring/membership/first-topology';
+import { MembershipApi } from '@torc/control/moves/membership-api';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { readFromJointSnapshot } from '@torc/sim/cluster/transactions/joint-snapshot-reader';
 import { type Pipeline, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { changeMember } from '@torc/cluster/topology/edits';
 import { memberOf } from '@torc/cluster/topology/topology';
-import { DEFAULT_RACK } from '@torc/node/membership/first-topology';
-import { MembershipApi } from '@torc/node/moves/membership-api';
-import { adoptZone } from '@torc/node/moves/own-zone';
+import { DEFAULT_RACK } from '@torc/ring/membership/first-topology';
+import { MembershipApi } from '@torc/control/moves/membership-api';
+import { adoptZone } from '@torc/control/moves/own-zone';
 import { SimRing, SMALL_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key${n}`);

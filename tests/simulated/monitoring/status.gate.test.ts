@@ -1,7 +1,7 @@
 /** The figures and the verdict that operators see for a slow disk, and the sizes of databases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { standaloneDatabases } from '@torc/node/status/database-status';
+import { standaloneDatabases } from '@torc/control/status/database-status';
 import { nodeStatusOf } from '@torc/server/admin/status';
 import { standaloneProblems, standaloneWarnings } from '@torc/server/health/problems';
 import type { NodeStatus } from '@torc/server/status';

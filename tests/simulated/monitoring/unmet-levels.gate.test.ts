@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Level } from '@torc/base/consistency-level';
-import { ringStatus } from '@torc/node/status/ring-status';
+import { ringStatus } from '@torc/control/status/ring-status';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
 const LEVELS: readonly Level[] = ['one', 2, 'three', 'quorum', 'strict', 'all', 'local_quorum', 'each_quorum'];

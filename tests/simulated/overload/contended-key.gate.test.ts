@@ -1,7 +1,7 @@
 /** Tests the commands across slots that wait for one key. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { crossSlotStatus } from '@torc/node/status/cross-slot-status';
+import { crossSlotStatus } from '@torc/control/status/cross-slot-status';
 import { MOMENT_MS, TransactionRing } from '@torc/sim/workloads/transaction-ring';
 
 const transfer = (from: string, to: string) => ['MULTI', `DECR ${from}`, `INCR ${to}`, 'EXEC'];

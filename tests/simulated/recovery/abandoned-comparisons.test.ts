@@ -1,7 +1,7 @@
 /** Comparisons for a catch-up that is interrupted. Their time slices are withheld, so that they cannot finish early. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { DigestReader } from '@torc/node/anti-entropy/digests';
+import { DigestReader } from '@torc/ring/anti-entropy/digests';
 import { BackgroundWorkPacer } from '@torc/node/pacing/background-work-pacer';
 import { SimRing } from '@torc/testkit/sim-ring';
 import { flushAndCompactAllMembers } from '@torc/sim/cluster/convergence';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ReplicationHost } from '@torc/node/replication/replication-host';
+import { ReplicationHost } from '@torc/ring/replication/replication-host';
 import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 test('a follower that disconnects just after its disk rejected an append receives that write again', async () => {

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { REPLICATION_STATE_BUCKET } from '@torc/node/replication/replica-store/state-records';
-import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
+import { REPLICATION_STATE_BUCKET } from '@torc/ring/replication/replica-store/state-records';
+import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { damagedRanges } from '@torc/storage/maintenance/damage';
 import { LWW_DB, type SimRing, valuesOf } from '@torc/testkit/sim-ring';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
-import { GossipedNodeStatusSource } from '@torc/node/gossiped-node-status-source';
+import { GossipedNodeStatusSource } from '@torc/ring/gossiped-node-status-source';
 import { keyRangesOverlap, keyRangeOfRingPositions } from '@torc/node/store/ranges';
 import type { KeyRange } from '@torc/storage/key';
 import { listTableBlocks } from '@torc/storage/sstable/table-blocks';

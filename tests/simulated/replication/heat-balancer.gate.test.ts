@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { partitionOf, ringPositionOf } from '@torc/base/position';
-import { routesToPreferredLeaders } from '@torc/node/status/readiness';
+import { routesToPreferredLeaders } from '@torc/control/status/readiness';
 import { SimRing } from '@torc/testkit/sim-ring';
 
 const PARTITION_BITS = 4;

@@ -10,7 +10,7 @@ import {
   replyBytesOfLeaderResult,
   encodeTransaction,
 } from '@torc/commands/routing/wire-format';
-import type { CommandResult } from '@torc/node/request';
+import type { CommandResult } from '@torc/ring/request';
 import { WaitingCommand } from '@torc/node/scheduling/waiting-command';
 import { coldValueOf } from '../../support/simulated-server/cold-keys.ts';
 import { PlainClient } from '../../support/simulated-server/plain-client.ts';

@@ -1,8 +1,8 @@
 /** Default levels with each kind of command, and through changes of the ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MemberChangeRequest } from '@torc/node/membership/change-results';
-import { RingApi } from '@torc/node/ring-api';
+import type { MemberChangeRequest } from '@torc/ring/membership/change-results';
+import { RingApi } from '@torc/control/ring-api';
 import { nodesInDc, type SimRing } from '@torc/testkit/sim-ring';
 import { expectReplies, FAILOVER_MS, setLevels, startRing } from './default-levels.ts';
 

@@ -1,7 +1,7 @@
 /** A pipeline's reads of one key take effect in order, although they do not wait for each other. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { RoutedRequest } from '@torc/node/request';
+import type { RoutedRequest } from '@torc/ring/request';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Libraries, type Library } from '@torc/commands/scripting/libraries';
-import { SharedDocumentExchange } from '@torc/node/documents/shared-document-exchange';
-import { PeerHandlers } from '@torc/node/peers/peer-handlers';
+import { SharedDocumentExchange } from '@torc/ring/documents/shared-document-exchange';
+import { PeerHandlers } from '@torc/ring/peers/peer-handlers';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';

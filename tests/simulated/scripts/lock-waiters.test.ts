@@ -1,7 +1,7 @@
 /** Commands that wait for long scripts at a leader. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { LEADER_WAIT_MS } from '@torc/node/routing/partition-routing-table';
+import { LEADER_WAIT_MS } from '@torc/ring/routing/partition-routing-table';
 import { sleep } from '@torc/node/time/sleep';
 import { SimRing } from '@torc/testkit/sim-ring';
 import { SimScriptWorkers } from '@torc/sim/script-workers';

@@ -7,9 +7,9 @@ import {
   shardingLayoutOf,
 } from '@torc/cluster/topology/database-layout';
 import { withLabel } from '@torc/cluster/topology/labels';
-import { DatabaseApi } from '@torc/node/layout/database-api';
-import { MembershipApi } from '@torc/node/moves/membership-api';
-import { decodeKeyRanges } from '@torc/node/replication/replica-store/change-list';
+import { DatabaseApi } from '@torc/control/layout/database-api';
+import { MembershipApi } from '@torc/control/moves/membership-api';
+import { decodeKeyRanges } from '@torc/ring/replication/replica-store/change-list';
 import {
   readBucketFromKeyPrefix,
   collectionPageBucketOf,

@@ -1,10 +1,10 @@
 /** The record of the uses that sharding would affect, on a standalone node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COUNT_SAVE_INTERVAL_MS } from '@torc/node/databases/multi-slot-usage-record';
-import { MAX_GROUPS } from '@torc/node/databases/usage-document';
-import { MAX_PEAKS } from '@torc/node/databases/usage-peaks';
-import { MAX_GROUPS_PER_COMMAND } from '@torc/node/databases/usage-tally';
+import { COUNT_SAVE_INTERVAL_MS } from '@torc/node/usage/multi-slot-usage-record';
+import { MAX_GROUPS } from '@torc/node/usage/usage-document';
+import { MAX_PEAKS } from '@torc/node/usage/usage-peaks';
+import { MAX_GROUPS_PER_COMMAND } from '@torc/node/usage/usage-tally';
 import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
 import { PlainClient } from '../../support/simulated-server/plain-client.ts';
 import { RespWorld } from '../../support/simulated-server/resp-world.ts';

@@ -9,8 +9,8 @@ import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
 import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { DatabaseApi } from '@torc/node/layout/database-api';
-import { MembershipApi } from '@torc/node/moves/membership-api';
+import { DatabaseApi } from '@torc/control/layout/database-api';
+import { MembershipApi } from '@torc/control/moves/membership-api';
 import { nodesInDc, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
 async function startRing(roundTripMs: number, options: SimRingOptions = {}): Promise<SimRing> {

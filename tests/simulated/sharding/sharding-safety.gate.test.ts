@@ -1,9 +1,9 @@
 /** The record of the uses that sharding would affect, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assessShardingSafety } from '@torc/node/layout/sharding-safety';
-import type { DatabaseMultiSlotUsage } from '@torc/node/databases/multi-slot-usage-record';
-import { MembershipApi } from '@torc/node/moves/membership-api';
+import { assessShardingSafety } from '@torc/control/layout/sharding-safety';
+import type { DatabaseMultiSlotUsage } from '@torc/node/usage/multi-slot-usage-record';
+import { MembershipApi } from '@torc/control/moves/membership-api';
 import type { NodeStatus } from '@torc/server/status';
 import { SimRing } from '@torc/testkit/sim-ring';
 import type { ClusterWorld } from '@torc/sim/cluster/cluster-world';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { DatabaseApi } from '@torc/node/layout/database-api';
-import { isUnsharded } from '@torc/node/request';
+import { DatabaseApi } from '@torc/control/layout/database-api';
+import { isUnsharded } from '@torc/ring/request';
 import { SimRing } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { checkStoredCollections } from '@torc/sim/cluster/collections/stored-trees';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
-import { AcquiredRecords } from '@torc/node/transactions/acquired-records';
+import { AcquiredRecords } from '@torc/ring/transactions/acquired-records';
 import { SimRing } from '@torc/testkit/sim-ring';
 
 test('a command on large collections succeeds or is refused after few runs', async (t) => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf, slotOf } from '@torc/base/position';
-import { ringStatus } from '@torc/node/status/ring-status';
+import { ringStatus } from '@torc/control/status/ring-status';
 import type { ClusterView } from '@torc/server/health/cluster-view';
 import { crossSlotSummaryOf, inDoubtProblems } from '@torc/server/health/cross-slot-summary';
 import type { NodeStatus } from '@torc/server/status';

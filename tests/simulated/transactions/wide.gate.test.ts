@@ -1,9 +1,9 @@
 /** Transactions on many slots: their requests, slices and deadlines. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ForwardedRequest } from '@torc/node/routing/forwarded-request';
+import type { ForwardedRequest } from '@torc/ring/routing/forwarded-request';
 import { sleep } from '@torc/node/time/sleep';
-import { BATCH_ENCODING } from '@torc/node/transactions/codec';
+import { BATCH_ENCODING } from '@torc/ring/transactions/codec';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
 import { stepsOf, TransactionRing } from '@torc/sim/workloads/transaction-ring';
 import { incrementAll } from '@torc/sim/workloads/transaction-scenarios';

@@ -1,7 +1,7 @@
 /** A standalone node or a ring of three, with the production RESP server, on simulated time, disks and sockets. */
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';

@@ -1,6 +1,6 @@
 /** `npm run bench -- cross-slot`: the rate and the CPU time of commands across slots, as multiples of those of SET. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MAX_JOINT_SNAPSHOTS } from '@torc/node/backup/held-snapshots';
+import { MAX_JOINT_SNAPSHOTS } from '@torc/ring/backup/held-snapshots';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';

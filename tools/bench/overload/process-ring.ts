@@ -1,7 +1,7 @@
 /** A ring of real processes as the target of the overload scenario. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RingStatus } from '@torc/node/status/ring-status';
+import type { RingStatus } from '@torc/control/status/ring-status';
 import type { NodeStatus } from '@torc/server/status';
 import type { Disruptions, OverloadTarget } from '@torc/sim/overload/overload-scenario';
 import { loadTargetAt } from '@torc/testkit/clients/load-target';

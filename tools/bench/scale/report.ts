@@ -1,5 +1,5 @@
 /** The results of the scale benchmark, and their tables. This file does no I/O. */
-import type { PlacementClassStatus } from '@torc/node/status/ring-status';
+import type { PlacementClassStatus } from '@torc/control/status/ring-status';
 import type { Counters } from '../counters.ts';
 import type { LoadResult } from '../load/closed-loop.ts';
 import { minMedianMaxOf, ratioMinMedianMax } from '../statistics.ts';

@@ -1,8 +1,8 @@
 /** The interface through which administrative commands access the ring. */
 import type { MemberAddress } from '@torc/base/address';
 import { sha1Hex } from '@torc/base/sha1';
-import type { RingApi } from '@torc/node/ring-api';
-import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
+import type { RingApi } from '@torc/control/ring-api';
+import type { Autoscaler } from '@torc/control/autoscale/autoscaler';
 import type { RingAccess } from '../ring-access.ts';
 
 export interface AdminRingAccess extends RingAccess {

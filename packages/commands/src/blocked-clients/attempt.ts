@@ -1,5 +1,5 @@
 /** Runs one attempt of a blocking command: on this node if it is standalone, and otherwise at the keys' leader. */
-import { RoutedRequestWithCallback, type RequestOutcome, type RequestRole } from '@torc/node/request';
+import { RoutedRequestWithCallback, type RequestOutcome, type RequestRole } from '@torc/ring/request';
 import type { Call } from '../call.ts';
 import type { WaitingCall } from '../command-waits.ts';
 import type { Command } from '../command.ts';

@@ -2,7 +2,7 @@
  * Asks a key's leader whether the key exists, so that a blocking pop can skip empty keys. A check removes no element,
  * so many can run concurrently, and those of one turn share a message to each leader.
  */
-import { RoutedRequestWithCallback, type RequestOutcome } from '@torc/node/request';
+import { RoutedRequestWithCallback, type RequestOutcome } from '@torc/ring/request';
 import type { EngineKey } from '@torc/storage/key';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';

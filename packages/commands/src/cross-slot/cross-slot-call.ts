@@ -6,13 +6,13 @@
 import { isRestartFor } from '@torc/node/scheduling/restart';
 import { type Wait, waitIn, type WaitingCommand } from '@torc/node/scheduling/waiting-command';
 import type { KeyLock } from '@torc/node/store/key-lock';
-import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
-import { CommandEffects } from '@torc/node/transactions/command-effects';
+import type { AcquiredRecords } from '@torc/ring/transactions/acquired-records';
+import { CommandEffects } from '@torc/ring/transactions/command-effects';
 import {
   type CrossSlotCommand,
   type CrossSlotResult,
   TRANSACTION_ABORTED,
-} from '@torc/node/transactions/cross-slot-command';
+} from '@torc/ring/transactions/cross-slot-command';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandContext, LongRunningCommandWork } from '../command.ts';

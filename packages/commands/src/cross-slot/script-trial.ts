@@ -8,7 +8,7 @@
  */
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import { isRestartFor, Restart } from '@torc/node/scheduling/restart';
-import { type AcquiredRecords, RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
+import { type AcquiredRecords, RECORDS_MISSING } from '@torc/ring/transactions/acquired-records';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { errorReplyOfException } from '../errors.ts';

@@ -7,8 +7,8 @@
  *    (`docs/internals/pipelines.md`).
  * 3. A call that ends early, as at its timeout, keeps its place until its predecessors have ended.
  */
-import type { KeyHashes } from '@torc/node/key-hashes';
-import type { RoutedRequest } from '@torc/node/request';
+import type { KeyHashes } from '@torc/ring/key-hashes';
+import type { RoutedRequest } from '@torc/ring/request';
 
 /** How a call that had to wait is started. */
 export interface DeferredStart {

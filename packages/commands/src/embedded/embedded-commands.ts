@@ -4,7 +4,7 @@
  */
 import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
-import { isUnsharded, type RoutedRequest } from '@torc/node/request';
+import { isUnsharded, type RoutedRequest } from '@torc/ring/request';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
 import { argsFromValues, type CommandArgValues } from '../args.ts';

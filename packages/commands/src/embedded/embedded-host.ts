@@ -1,8 +1,8 @@
 /** The services that commands need in an application that embeds a node. */
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { RingApi } from '@torc/node/ring-api';
+import type { RingApi } from '@torc/control/ring-api';
 import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
 import { commandCatalogOf } from '../acl/command-catalog-of.ts';
 import type { CommandStatsObserver, ServicesForCommands } from '../call.ts';

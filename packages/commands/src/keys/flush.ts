@@ -3,8 +3,8 @@
  * flushes it alone. For a sharded database, the client's node sends one request to each partition.
  */
 import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
-import { CLIENT_DEPARTED, type RequestOutcome } from '@torc/node/request';
-import type { RejectedOutcome } from '@torc/node/ring-api';
+import { CLIENT_DEPARTED, type RequestOutcome } from '@torc/ring/request';
+import type { RejectedOutcome } from '@torc/control/ring-api';
 import { SMALL_FLUSH } from '@torc/node/store/database-flush';
 import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';

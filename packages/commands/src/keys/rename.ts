@@ -6,7 +6,7 @@ import { type HeadType, PAGED_STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { reassignPagesToKey, copyPages } from '@torc/collections/copy';
 import { PagedString } from '@torc/collections/types/paged-string';
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isKeywordArg, parseNumberArgs, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';

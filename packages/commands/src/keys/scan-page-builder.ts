@@ -10,7 +10,7 @@
  * 3. A scan that has got a full cursor keeps full cursors. An older member therefore restarts it at most once.
  */
 import { ringPositionOf } from '@torc/base/position';
-import { CURSORS_PER_RING_POSITION, END_CURSOR, firstCursorAtRingPosition } from '@torc/node/scan/cursor';
+import { CURSORS_PER_RING_POSITION, END_CURSOR, firstCursorAtRingPosition } from '@torc/ring/scan/cursor';
 
 const CURSORS_PER_CELL: number = firstCursorAtRingPosition(2 ** 12);
 

@@ -1,7 +1,7 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { ringPositionOf } from '@torc/base/position';
-import type { Level, RejectedOutcome, RingApi } from '@torc/node/ring-api';
-import { firstCursorAtRingPosition } from '@torc/node/scan/cursor';
+import type { Level, RejectedOutcome, RingApi } from '@torc/control/ring-api';
+import { firstCursorAtRingPosition } from '@torc/ring/scan/cursor';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';

@@ -3,7 +3,7 @@
  * commands of a database, they may be part of a transaction or script, and then work on its write set.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import type { RequestOutcome } from '@torc/node/request';
+import type { RequestOutcome } from '@torc/ring/request';
 import { TransactionKeyLister } from '@torc/node/store/transaction-key-lister';
 import { EngineKey } from '@torc/storage/key';
 import type { KeyFilter } from '../acl/rights.ts';

@@ -6,7 +6,7 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import type { WorkMemory } from '@torc/node/memory/work-memory';
-import type { RequestOutcome } from '@torc/node/request';
+import type { RequestOutcome } from '@torc/ring/request';
 import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';

@@ -1,7 +1,7 @@
 /** Forwards a command to the leader of its keys, or in parts to several leaders, and builds the client's reply. */
 import { CodecError } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
-import { isUnsharded, type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import { isUnsharded, type RequestOutcome, RoutedRequest } from '@torc/ring/request';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { type CommandArgs, copyArgs } from '../args.ts';

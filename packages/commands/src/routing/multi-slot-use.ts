@@ -1,14 +1,14 @@
 /**
  * Finds the commands, transactions and scripts in an unsharded database that would fail, be slower or lose their
- * atomicity if it were sharded, and adds them to the node's record (`@torc/node/databases/multi-slot-usage-record`). It
+ * atomicity if it were sharded, and adds them to the node's record (`@torc/node/usage/multi-slot-usage-record`). It
  * runs on the node that executes them, and asks `multi-slot-route.ts` how a sharded database would route them.
  * `tests/simulated/sharding/verdicts.gate.test.ts` compares the result with real execution, for every command.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
 import { slotOf } from '@torc/base/position';
-import { type KeyBytes, quoted } from '@torc/node/contention/key-prefix';
-import type { MultiSlotUsageKind } from '@torc/node/databases/multi-slot-usage-record';
+import { type KeyBytes, quoted } from '@torc/node/usage/key-prefix';
+import type { MultiSlotUsageKind } from '@torc/node/usage/multi-slot-usage-record';
 import { isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';

@@ -2,7 +2,7 @@
  * Tells leaders which keys this node has served as a follower, because only a leader evicts. Reports are batched and
  * may be lost. A hash range has at most one report in flight, so a slow leader gets fewer of them.
  */
-import { RoutedRequestWithCallback } from '@torc/node/request';
+import { RoutedRequestWithCallback } from '@torc/ring/request';
 import { argsFromValues } from '../args.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { encodeReplicaReads } from './wire-format.ts';

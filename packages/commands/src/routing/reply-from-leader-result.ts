@@ -1,7 +1,7 @@
 /** Turns the outcome of a forwarded command into a RESP reply. */
 import { asciiBytes } from '@torc/base/bytes';
 import { operationIdText } from '@torc/base/hex';
-import type { RequestOutcome } from '@torc/node/request';
+import type { RequestOutcome } from '@torc/ring/request';
 import { type CommandArgs, optionValueIndex } from '../args.ts';
 import type { Command } from '../command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';

@@ -5,7 +5,7 @@ import {
   type RouterApi,
   type RoutedRequestInit,
   type RequestOutcome,
-} from '@torc/node/request';
+} from '@torc/ring/request';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';

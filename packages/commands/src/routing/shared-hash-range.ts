@@ -1,6 +1,6 @@
 /** Decides whether a command is forwarded, and whether all of its keys have the same leader. */
 import { slotOf } from '@torc/base/position';
-import { isUnsharded, type RouterApi } from '@torc/node/request';
+import { isUnsharded, type RouterApi } from '@torc/ring/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CROSS_DATABASE_ERROR } from '../errors.ts';

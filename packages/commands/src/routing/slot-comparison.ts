@@ -1,6 +1,6 @@
 /** Compares the slots of a call's keys, whatever the layout of their database is. */
 import { keyLengthThroughHashTag, ringPositionOf, slotOf } from '@torc/base/position';
-import type { KeyBytes } from '@torc/node/contention/key-prefix';
+import type { KeyBytes } from '@torc/node/usage/key-prefix';
 import type { CommandArgs } from '../args.ts';
 import type { Command } from '../command.ts';
 import { keyArguments, MAX_KEYS_EXTRACTED_PER_COMMAND } from '../table/keys.ts';

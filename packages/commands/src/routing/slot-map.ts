@@ -3,7 +3,7 @@
  * service, and otherwise the first replica that is in service. Any replica can act as the master, because replicas
  * forward commands to the leader.
  */
-import type { SlotRange } from '@torc/node/ring-api';
+import type { SlotRange } from '@torc/control/ring-api';
 import type { RingAccess } from '../ring-access.ts';
 
 export const RING_POSITIONS_PER_SLOT: number = 2 ** 18;

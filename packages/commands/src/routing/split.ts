@@ -8,7 +8,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { stripNothingWasWrittenClause } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
-import type { RouterApi } from '@torc/node/request';
+import type { RouterApi } from '@torc/ring/request';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';

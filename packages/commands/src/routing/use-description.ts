@@ -1,7 +1,7 @@
 /** Describes a call that sharding would affect (`multi-slot-use.ts`) by its command and keys, but never its values. */
 import { hash32 } from '@torc/base/hash';
-import { type KeyBytes, prefixEnd, prefixText, quoted } from '@torc/node/contention/key-prefix';
-import type { MultiSlotUse } from '@torc/node/databases/usage-tally';
+import { type KeyBytes, prefixEnd, prefixText, quoted } from '@torc/node/usage/key-prefix';
+import type { MultiSlotUse } from '@torc/node/usage/usage-tally';
 
 /** Valid only during the call, because the keys point into its arguments. */
 export class UseDescription implements MultiSlotUse {

@@ -4,10 +4,10 @@
  */
 import type { Collection } from '@torc/collections/collection';
 import { PagedString } from '@torc/collections/types/paged-string';
-import { keyIdOf } from '@torc/node/contention/busiest-key';
-import type { KeyBytes } from '@torc/node/contention/key-prefix';
-import type { MultiSlotUsageRecord } from '@torc/node/databases/multi-slot-usage-record';
-import { MAX_PEAKS } from '@torc/node/databases/usage-peaks';
+import { keyIdOf } from '@torc/node/usage/busiest-key';
+import type { KeyBytes } from '@torc/node/usage/key-prefix';
+import type { MultiSlotUsageRecord } from '@torc/node/usage/multi-slot-usage-record';
+import { MAX_PEAKS } from '@torc/node/usage/usage-peaks';
 import type { CommandArgs } from '../args.ts';
 
 /** The size of a collection with more pages is extrapolated from this many. */

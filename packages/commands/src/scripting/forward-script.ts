@@ -6,7 +6,7 @@
  * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
  * In both cases the first attempt has written nothing.
  */
-import { type RouterApi, type RoutedRequestInit, type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import { type RouterApi, type RoutedRequestInit, type RequestOutcome, RoutedRequest } from '@torc/ring/request';
 import { argText, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { CallArgsAndSession, Command, CommandForwardingContext, ReplySink } from '../command.ts';

@@ -4,7 +4,7 @@
  */
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import { Restart } from '@torc/node/scheduling/restart';
-import { RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
+import { RECORDS_MISSING } from '@torc/ring/transactions/acquired-records';
 import type { Call } from '../call.ts';
 import { needsRecords } from '../cross-slot/script-trial.ts';
 import { countWorkOrRestart, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';

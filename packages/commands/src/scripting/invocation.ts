@@ -1,5 +1,5 @@
 /** Finds the program that a call of EVAL, EVALSHA or FCALL names, and checks that the call may run it. */
-import { isUnsharded } from '@torc/node/request';
+import { isUnsharded } from '@torc/ring/request';
 import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';

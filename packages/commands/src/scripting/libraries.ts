@@ -8,7 +8,7 @@
  */
 import { sha1Hex } from '@torc/base/sha1';
 import { type DocumentStorage, SharedDocument } from '@torc/node/documents/shared-document';
-import type { SharedDocumentExchange } from '@torc/node/documents/shared-document-exchange';
+import type { SharedDocumentExchange } from '@torc/ring/documents/shared-document-exchange';
 import { CommandAborted } from '../errors.ts';
 import {
   encodeLibraries,

@@ -3,9 +3,9 @@
  * uses another key is run again as a command across slots.
  */
 import { ringPositionOf, slotOf } from '@torc/base/position';
-import { isUnsharded, type RouterApi } from '@torc/node/request';
+import { isUnsharded, type RouterApi } from '@torc/ring/request';
 import type { LockedKeySet } from '@torc/node/store/key-lock';
-import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
+import type { AcquiredRecords } from '@torc/ring/transactions/acquired-records';
 import { Restart } from '@torc/node/scheduling/restart';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';

@@ -2,7 +2,7 @@
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { SetCollection } from '@torc/collections/types/set';
 import { isRestartFor } from '@torc/node/scheduling/restart';
-import { RECORDS_MISSING } from '@torc/node/transactions/acquired-records';
+import { RECORDS_MISSING } from '@torc/ring/transactions/acquired-records';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionsOfInputKeys, replyWithBulkString } from '../collection-access.ts';

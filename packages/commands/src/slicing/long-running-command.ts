@@ -9,8 +9,8 @@
 import { isRestartFor } from '@torc/node/scheduling/restart';
 import { KEY_LOCK_NO_LONGER_HELD_ERROR, KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
 import type { KeyLock, KeyLockEndReason } from '@torc/node/store/key-lock';
-import type { AcquiredRecords } from '@torc/node/transactions/acquired-records';
-import { limitExceeded, MAX_FETCHES_PER_COMMAND } from '@torc/node/transactions/limits';
+import type { AcquiredRecords } from '@torc/ring/transactions/acquired-records';
+import { limitExceeded, MAX_FETCHES_PER_COMMAND } from '@torc/ring/transactions/limits';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandContext, LongRunningCommandWork, CommandStep } from '../command.ts';

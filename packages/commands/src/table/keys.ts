@@ -1,7 +1,7 @@
 /** Finds the keys of a call by the key specifications of its command. */
 import { hash32 } from '@torc/base/hash';
-import type { KeyHashes } from '@torc/node/key-hashes';
-import type { DeclaredKeys } from '@torc/node/request';
+import type { KeyHashes } from '@torc/ring/key-hashes';
+import type { DeclaredKeys } from '@torc/ring/request';
 import { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, parseInt64Arg } from '../args.ts';
 import type { Call } from '../call.ts';

@@ -14,7 +14,7 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
-import type { RequestBudget, RequestOutcome } from '@torc/node/request';
+import type { RequestBudget, RequestOutcome } from '@torc/ring/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
 import type { CommandForwardingContext } from '../command.ts';

@@ -1,7 +1,7 @@
 /** The estimated duration of a planned membership change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MemberChangePlan, MembershipChangeStatus } from '@torc/node/membership/change-results';
+import type { MemberChangePlan, MembershipChangeStatus } from '@torc/ring/membership/change-results';
 import { withDurationEstimate } from '../../src/admin/ring/duration-estimate.ts';
 
 const GIB = 2 ** 30;

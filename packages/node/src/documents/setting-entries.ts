@@ -4,7 +4,7 @@
  */
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { withChecksum } from '../membership/small-file.ts';
+import { withChecksum } from './small-file.ts';
 import type { DocumentDefinition, SharedDocumentName } from './shared-document.ts';
 
 export interface SettingEntry<Name extends string = string> {

@@ -13,8 +13,8 @@ import { asciiBytes, equalBytes, latin1Text } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError, DamageError, UnknownFormatError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { AtomicFile } from '../membership/atomic-file.ts';
-import { readSmallFile } from '../membership/small-file.ts';
+import { AtomicFile } from './atomic-file.ts';
+import { readSmallFile } from './small-file.ts';
 
 /** The limits on each document keep a valid file far below this size. */
 const MAX_FILE_BYTES = 32 * 1024 * 1024;

@@ -12,10 +12,10 @@ import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
 import { EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
 import { collectionPageBucketOf } from '@torc/storage/key';
+import { EAGER_PURGE_OPTIONS, NodeWorld } from '@torc/testkit/node-world';
 import { checkCollections } from '../../src/collector/check-collections.ts';
 import type { NodeOptions } from '../../src/options.ts';
 import { ValueVersionToWrite, KeyReadResultView } from '../../src/store/views.ts';
-import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
 
 const TINY: NodeOptions = { ...EAGER_PURGE_OPTIONS, treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS };
 const HOUR_MS = 3_600_000;

@@ -5,9 +5,9 @@ import { asciiBytes } from '@torc/base/bytes';
 import { EMPTY_SPAN, ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import { damagedRanges } from '@torc/storage/maintenance/damage';
+import { NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 import type { NodeOptions } from '../../src/options.ts';
 import { KeyReadResultView } from '../../src/store/views.ts';
-import { NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const UNCOMPRESSED: NodeOptions = { ...TEST_NODE_OPTIONS, engine: { ...TEST_NODE_OPTIONS.engine, codec: 0 } };
 const ELEMENTS = 1000;

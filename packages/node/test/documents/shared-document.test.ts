@@ -11,7 +11,7 @@ import { CRASH_TIMINGS_IN_OPERATION } from '@torc/sim/disk/operations';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { type DocumentCodec, type DocumentDefinition, SharedDocument } from '../../src/documents/shared-document.ts';
-import { readSmallText, replaceSmallFile, withChecksum } from '../../src/membership/small-file.ts';
+import { readSmallText, replaceSmallFile, withChecksum } from '../../src/documents/small-file.ts';
 
 const CODEC: DocumentCodec<string> = {
   encode: (letters) => asciiBytes(`torc uses 1\n${letters}\n`),

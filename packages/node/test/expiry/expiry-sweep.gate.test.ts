@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
-import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 
 const HOUR_MS = 3_600_000;
 const VALUE = 'v'.repeat(100);

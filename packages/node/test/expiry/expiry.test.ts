@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
-import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
+import { EAGER_PURGE_OPTIONS, NodeWorld } from '@torc/testkit/node-world';
 
 const HOUR_MS = 3_600_000;
 

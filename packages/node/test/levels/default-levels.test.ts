@@ -6,7 +6,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { decodeDocumentFile } from '../../src/documents/shared-document.ts';
 import { LEVELS_DOCUMENT } from '../../src/levels/default-levels.ts';
-import { withChecksum } from '../../src/membership/small-file.ts';
+import { withChecksum } from '../../src/documents/small-file.ts';
 
 test('a version 1 file is read, and written with the same bytes', () => {
   const fixture = new Uint8Array(readFileSync(new URL('../fixtures/levels-1', import.meta.url)));

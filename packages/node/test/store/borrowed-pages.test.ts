@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
+import { asBytes, NodeWorld } from '@torc/testkit/node-world';
 import type { Keyspace } from '../../src/store/keyspace.ts';
 import { KeyReadResultView } from '../../src/store/views.ts';
-import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const KEY = asBytes('list');
 const ELEMENT = ByteSpan.of(new Uint8Array(100).fill(7));

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { scanLiveKeyValues } from '@torc/testkit/scan-values';
+import { NodeWorld } from '@torc/testkit/node-world';
 import type { TorcNode } from '../../src/node.ts';
-import { NodeWorld } from '../support/node-world.ts';
 
 async function filled(): Promise<{ world: NodeWorld; node: TorcNode }> {
   const world = new NodeWorld();

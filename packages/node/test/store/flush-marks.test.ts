@@ -9,9 +9,9 @@ import { flushMarkKeyAt, withoutFlushedVersions } from '@torc/storage/flush-mark
 import { EngineKey, flushMarkBucketOf } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { tableName } from '@torc/storage/sstable/names';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 import { keyRangeOfBucket } from '../../src/store/ranges.ts';
 import { RecordWalk } from '../../src/store/record-walk.ts';
-import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const OPTIONS = { ...TEST_NODE_OPTIONS, limits: { ...TEST_NODE_OPTIONS.limits, flushKeys: 0 } };
 

@@ -5,8 +5,8 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
+import { NodeWorld } from '@torc/testkit/node-world';
 import { KeyReadResultView } from '../../src/store/views.ts';
-import { NodeWorld } from '../support/node-world.ts';
 
 test("a long-running command's key lock is invalidated when a full disk rolls back a write that it read", async () => {
   const world = new NodeWorld();

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
+import { NodeWorld } from '@torc/testkit/node-world';
 import { type NextScanPageStart, MAX_DEAD_RECORDS_PER_PAGE } from '../../src/store/key-walk.ts';
-import { NodeWorld } from '../support/node-world.ts';
 
 const LAST_POSITION = 0xffff_ffff;
 

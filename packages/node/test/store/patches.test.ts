@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collections/types/list';
+import { asBytes, NodeWorld } from '@torc/testkit/node-world';
 import { KeyReadResultView } from '../../src/store/views.ts';
-import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const KEY = asBytes('queue');
 const ELEMENT_BYTES = 100;

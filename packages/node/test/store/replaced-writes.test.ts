@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
 import { SimRandom } from '@torc/sim/random';
+import { asBytes, NodeWorld } from '@torc/testkit/node-world';
 import type { Keyspace } from '../../src/store/keyspace.ts';
 import { KeyReadResultView, ValueVersionToWrite } from '../../src/store/views.ts';
-import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const KEY_COUNT = 40;
 const LIST = asBytes('list');

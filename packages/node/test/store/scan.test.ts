@@ -5,10 +5,10 @@ import { compareBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import { SimRandom } from '@torc/sim/random';
 import { scanLiveKeyValues } from '@torc/testkit/scan-values';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 import type { NodeOptions } from '../../src/options.ts';
 import type { ScanResumePoint } from '../../src/store/record-walk.ts';
 import { ValueVersionToWrite } from '../../src/store/views.ts';
-import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 /** Returns all keys in order, scanning with this page size. */
 async function scanAll(world: NodeWorld, limit: number, between: () => void = () => {}): Promise<Uint8Array[]> {

@@ -1,8 +1,8 @@
 /** Tests the limit on a write set's memory. A short command such as COPY can write a large value. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { asBytes, NodeWorld } from '@torc/testkit/node-world';
 import { ValueVersionToWrite } from '../../src/store/views.ts';
-import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 test('a standalone node rejects a write that takes a transaction past 256 MiB, and commits the others', async () => {
   const world = new NodeWorld();

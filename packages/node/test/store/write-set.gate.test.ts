@@ -7,9 +7,9 @@ import { ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collections/types/list';
 import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { Memtable } from '@torc/storage/memtable/memtable';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 import type { Keyspace } from '../../src/store/keyspace.ts';
 import { ValueVersionToWrite } from '../../src/store/views.ts';
-import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
 

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { Refusal, type RefusalCode } from '@torc/base/errors';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 import { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY, type ConditionalWrite } from '../../src/store/keyspace.ts';
 import { requireWithinSiblingLimits } from '../../src/store/sibling-limits.ts';
 import { KeyReadResultView } from '../../src/store/views.ts';
-import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 async function opened(options = TEST_NODE_OPTIONS, cruelty = 0): Promise<NodeWorld> {
   const world = new NodeWorld();

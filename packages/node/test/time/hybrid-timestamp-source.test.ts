@@ -16,8 +16,8 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { Engine } from '@torc/storage/engine';
 import { createStorageJobs } from '@torc/storage/jobs';
 import { STATE_HLC_STAMP_CEILING } from '@torc/storage/state-variable-ids';
+import { NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 import { HybridTimestampSource } from '../../src/time/hybrid-timestamp-source.ts';
-import { NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -20,7 +20,7 @@ import {
 } from '@torc/commands/acl/user';
 import { type UserStore, RuleError, UsersError } from '@torc/commands/acl/user-store';
 import { type ChangeSource, type DocumentStorage, SharedDocument } from '@torc/node/documents/shared-document';
-import type { SharedDocumentExchange } from '@torc/node/documents/shared-document-exchange';
+import type { SharedDocumentExchange } from '@torc/ring/documents/shared-document-exchange';
 import { parseAclFile, readAclFile, writeAclFile } from './acl-file.ts';
 import { acceptsPassword } from './passwords.ts';
 import { applyRules } from './rules.ts';

@@ -1,7 +1,7 @@
 /** The JSON reply of TORC.BACKUP PLAN: what a backup must read, and what a restore must know about its target. */
 import type { ConflictRule } from '@torc/base/record/visibility';
-import { memberOf, type RingMember } from '@torc/node/member';
-import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@torc/node/status/database-status';
+import { memberOf, type RingMember } from '@torc/control/member';
+import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@torc/control/status/database-status';
 import type { TorcNode } from '@torc/node/node';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { type BackupPartition, backupPartitionOf } from '../backup/backup-partition.ts';

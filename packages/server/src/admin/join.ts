@@ -1,6 +1,6 @@
 /** TORC.JOIN member: handles a join request on the RESP port. */
 import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
-import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
+import type { RefusedTopologyChange } from '@torc/ring/membership/change-results';
 import { writeJoinReply } from '../join/bootstrap-server.ts';
 import { joinAnswerWithMemberList } from '../join/join-answer.ts';
 import { StandaloneMembershipHandler } from '../join/standalone-membership-handler.ts';

@@ -1,14 +1,14 @@
 /** The server's view of the ring: the operator's settings, request routing, member addresses and join requests. */
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import { KEY_SCAN_SCOPES, CROSS_SLOT_TRANSACTION_MODES, type RoutingOptions } from '@torc/commands/ring-access';
-import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
-import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS } from '@torc/node/moves/replica-mover';
+import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/ring/hints/hint-policy';
+import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS } from '@torc/control/moves/replica-mover';
 import {
   LEADER_PLACEMENT_POLICIES,
   type LeaderPlacementPolicy,
   NO_MAJORITY_POLICIES,
   type NoMajorityPolicy,
-} from '@torc/node/request';
+} from '@torc/ring/request';
 import type { JoinAnswer } from '../join/join-answer.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { PeerTraffic } from '../transport/peer-connection.ts';

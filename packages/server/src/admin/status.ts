@@ -4,7 +4,7 @@ import type { Level } from '@torc/base/consistency-level';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import { totalBytesOf } from '../directory/disk-space.ts';
 import type { NodeStatus } from '../status.ts';

@@ -1,5 +1,5 @@
 /** Describes a decision of the autoscaler and its outcome in one line. */
-import type { ScalingDecisionRecord } from '@torc/node/autoscale/autoscaler';
+import type { ScalingDecisionRecord } from '@torc/control/autoscale/autoscaler';
 
 export function scalingDecisionText({ action, db, node, outcome, problem, text }: ScalingDecisionRecord): string {
   const object = db === undefined ? node : `database ${db}`;

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import process from 'node:process';
-import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/node/autoscale/provider';
+import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/control/autoscale/provider';
 import { errorCodeOf } from '../process/error-code.ts';
 import { childEnvironment } from '../process/child-environment.ts';
 

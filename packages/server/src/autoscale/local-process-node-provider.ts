@@ -8,7 +8,7 @@ import { mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/node/autoscale/provider';
+import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/control/autoscale/provider';
 import { liveHolderPid } from '../directory/lock-holder.ts';
 import { errorCodeOf } from '../process/error-code.ts';
 import { childEnvironment } from '../process/child-environment.ts';

@@ -1,8 +1,8 @@
 /** Creates the autoscaler of a node that was started with a policy, with its provider and logging. */
 import type { Clock } from '@torc/base/ports/clock';
-import { Autoscaler, type ScalingDecisionRecord } from '@torc/node/autoscale/autoscaler';
-import type { NodeProvider } from '@torc/node/autoscale/provider';
-import type { ScalableRing } from '@torc/node/autoscale/scalable-ring';
+import { Autoscaler, type ScalingDecisionRecord } from '@torc/control/autoscale/autoscaler';
+import type { NodeProvider } from '@torc/control/autoscale/provider';
+import type { ScalableRing } from '@torc/control/autoscale/scalable-ring';
 import process from 'node:process';
 import type { NodeLog } from '../log/node-log.ts';
 import type { AutoscaleSettings, ProviderSettings } from './autoscale-settings.ts';

@@ -1,10 +1,10 @@
-/** The units in which a backup is copied. A *backup partition* is a *share* in JSON and in `@torc/node`. */
-import { type BackupShare, backupShareOf } from '@torc/node/backup/backup-share';
-import { memberOf } from '@torc/node/member';
+/** The units in which a backup is copied. A *backup partition* is a *share* in JSON and in `@torc/ring`. */
+import { type BackupShare, backupShareOf } from '@torc/ring/backup/backup-share';
+import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import { HASH_RING_POSITION_COUNT } from './digest-list.ts';
 
-export { backupShareName as backupPartitionName } from '@torc/node/backup/backup-share';
+export { backupShareName as backupPartitionName } from '@torc/ring/backup/backup-share';
 
 export type BackupPartition = BackupShare;
 

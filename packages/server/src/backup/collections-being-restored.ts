@@ -9,8 +9,8 @@
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import { CommandAborted } from '@torc/commands/errors';
-import { memberOf } from '@torc/node/member';
-import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/node/backup/held-snapshots';
+import { memberOf } from '@torc/control/member';
+import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/ring/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
 import { TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
 

@@ -15,11 +15,11 @@ import { encodeErrorReply, replyFromLeaderResult } from '@torc/commands/routing/
 import { sendRequestsToLeaders } from '@torc/commands/routing/send';
 import { encodeForwardedCommand } from '@torc/commands/routing/wire-format';
 import type { Session } from '@torc/commands/session';
-import { memberOf, type RingMember } from '@torc/node/member';
-import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/node/backup/held-snapshots';
+import { memberOf, type RingMember } from '@torc/control/member';
+import { BACKUP_IDLE_TIMEOUT_MS } from '@torc/ring/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
-import type { RequestOutcome } from '@torc/node/request';
-import { type JointShare, JointSnapshotError } from '@torc/node/transactions/joint-snapshot';
+import type { RequestOutcome } from '@torc/ring/request';
+import { type JointShare, JointSnapshotError } from '@torc/ring/transactions/joint-snapshot';
 import type { EngineKey } from '@torc/storage/key';
 import { LEGACY_BACKUP_INTERRUPTED_ERROR, SNAPSHOT_GONE_ERROR, TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
 

@@ -5,8 +5,8 @@
 import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { CommandAborted } from '@torc/commands/errors';
-import { memberOf } from '@torc/node/member';
-import { BACKUP_IDLE_TIMEOUT_MS, type PinnedShare } from '@torc/node/backup/held-snapshots';
+import { memberOf } from '@torc/control/member';
+import { BACKUP_IDLE_TIMEOUT_MS, type PinnedShare } from '@torc/ring/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type BackupEntryBatch, BACKUP_BATCH_BYTES } from './batch.ts';

@@ -2,7 +2,7 @@
 import type { MemberAddress } from '@torc/base/address';
 import { asciiBytes } from '@torc/base/bytes';
 import type { Disk } from '@torc/base/ports/disk';
-import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/documents/small-file';
 import { addressText, parseAddress } from '../settings/node-address.ts';
 import { MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
 

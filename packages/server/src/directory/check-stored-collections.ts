@@ -2,7 +2,7 @@
 import { assert } from '@torc/base/assert';
 import type { Disk } from '@torc/base/ports/disk';
 import { checkCollectionsInRecords, type CollectionIntegrityReport } from '@torc/node/collector/check-collections';
-import { IDENTITY_FILE } from '@torc/node/membership/identity-file';
+import { IDENTITY_FILE } from '@torc/ring/membership/identity-file';
 import { FORMAT_VERSION_WITH_COLLECTIONS } from '@torc/storage/commit-log/frame';
 import { withOfflineRecordReader } from '@torc/storage/inspect/offline-records';
 import { NativeCompressor } from '../ports/compressor-native.ts';

@@ -11,8 +11,8 @@ import {
   readMemberTopology,
   requireNotRemovedFromRing,
   requireStandaloneDirectory,
-} from '@torc/node/membership/enrol';
-import { type ReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
+} from '@torc/ring/membership/enrol';
+import { type ReplicationFactor, replicationFactorOf } from '@torc/ring/membership/initial-replicas';
 import { requireNoMembersFile } from './members-file.ts';
 import { requireNoCheckpointInSubdirectory } from './saved-checkpoints.ts';
 import { damagedStateFiles, type NodeStart } from './state-files.ts';

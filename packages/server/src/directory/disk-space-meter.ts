@@ -1,7 +1,7 @@
 /** Combines the sizes of the files in the data directory with the node's estimates of what they contain. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
-import { storedOverheadOf } from '@torc/node/status/stored-overhead';
+import { storedOverheadOf } from '@torc/control/status/stored-overhead';
 import { RESERVE_MARGIN } from '@torc/storage/maintenance/full-disk';
 import { type DiskSpace, noSpaceByKind, type SpaceKind } from './disk-space.ts';
 import { type DirectoryUsage, measureDirectory } from './disk-usage.ts';

@@ -9,13 +9,13 @@ import { type Advice, SERVER_ADVICE } from '@torc/base/advice';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { MembershipError } from '@torc/node/membership/enrol';
+import { MembershipError } from '@torc/ring/membership/enrol';
 import {
   readSmallText,
   replaceSmallFile,
   requireKnownFileFormatVersion,
   withChecksum,
-} from '@torc/node/membership/small-file';
+} from '@torc/node/documents/small-file';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 import {
   validateMemberList,

@@ -1,5 +1,5 @@
 /** Detects a checkpoint that was restored to the wrong place. */
-import { MembershipError } from '@torc/node/membership/enrol';
+import { MembershipError } from '@torc/ring/membership/enrol';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { LogFilePorts } from '@torc/storage/commit-log/log-file';
 import { manifestNumbers } from '@torc/storage/commit-log/names';

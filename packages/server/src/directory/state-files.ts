@@ -6,22 +6,22 @@
 import { CodecError, DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { FUNCTIONS_DOCUMENT } from '@torc/commands/scripting/libraries-document';
-import { usageDocumentOf } from '@torc/node/databases/usage-document';
+import { usageDocumentOf } from '@torc/node/usage/usage-document';
 import { damagePreventsLoad, type DocumentDefinition, readDocumentFile } from '@torc/node/documents/shared-document';
 import { EVICTION_DOCUMENT } from '@torc/node/eviction/settings-document';
 import { LEVELS_DOCUMENT } from '@torc/node/levels/default-levels';
-import { decodeNodeBootList } from '@torc/node/membership/boot-list';
+import { decodeNodeBootList } from '@torc/ring/membership/boot-list';
 import {
   decodeVoteFile,
   OWN_BOOT_HISTORY_FILE,
   PEER_BOOT_IDS_FILE,
   RESTORED_FILE,
   VOTE_FILE,
-} from '@torc/node/membership/cluster-files';
-import { identityOf, readMemberTopology } from '@torc/node/membership/enrol';
-import { IDENTITY_FILE } from '@torc/node/membership/identity-file';
-import { readSmallFile } from '@torc/node/membership/small-file';
-import { readTopology, TOPOLOGY_FILE } from '@torc/node/membership/topology-file';
+} from '@torc/ring/membership/cluster-files';
+import { identityOf, readMemberTopology } from '@torc/ring/membership/enrol';
+import { IDENTITY_FILE } from '@torc/ring/membership/identity-file';
+import { readSmallFile } from '@torc/node/documents/small-file';
+import { readTopology, TOPOLOGY_FILE } from '@torc/ring/membership/topology-file';
 import type { LogFilePorts } from '@torc/storage/commit-log/log-file';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';

@@ -1,7 +1,7 @@
 /** Describes the consequences of missing replicas: commands that fail now, and data that is gone. */
 import { groupBy } from '@torc/base/group-by';
 import { countWithNounText, durationText, listText } from '@torc/base/quantity-text';
-import type { UnmetLevel } from '@torc/node/status/level-status';
+import type { UnmetLevel } from '@torc/control/status/level-status';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';

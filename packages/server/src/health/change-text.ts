@@ -1,4 +1,4 @@
-import type { MembershipChangeStatus } from '@torc/node/membership/change-results';
+import type { MembershipChangeStatus } from '@torc/ring/membership/change-results';
 
 /** Formats a membership change in command-line form, such as `add n4`. */
 export function membershipChangeText({ kind, node, replacement, weight, factor }: MembershipChangeStatus): string {

@@ -1,6 +1,6 @@
 /** Merges the members' reports on contended keys, and describes them with their remedies. */
 import { groupBy } from '@torc/base/group-by';
-import type { ContendedKey } from '@torc/node/contention/lock-contention';
+import type { ContendedKey } from '@torc/ring/transactions/lock-contention';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 

@@ -1,6 +1,6 @@
 /** Sums up the members' reports on commands across slots, and describes keys in doubt with their remedy. */
 import { countWithNounText, durationText } from '@torc/base/quantity-text';
-import type { CrossSlotStatus, OldestIntent } from '@torc/node/status/cross-slot-status';
+import type { CrossSlotStatus, OldestIntent } from '@torc/control/status/cross-slot-status';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';

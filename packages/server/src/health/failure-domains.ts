@@ -1,8 +1,8 @@
 /** Describes data centres and zones to operators: those that are down, and those that the ring depends on. */
 import { groupBy } from '@torc/base/group-by';
 import { countWithNounText, listText } from '@torc/base/quantity-text';
-import { DEFAULT_DC, DEFAULT_RACK } from '@torc/node/membership/first-topology';
-import type { FailureDomainReport, FailureDomainStatus } from '@torc/node/status/failure-domain-status';
+import { DEFAULT_DC, DEFAULT_RACK } from '@torc/ring/membership/first-topology';
+import type { FailureDomainReport, FailureDomainStatus } from '@torc/control/status/failure-domain-status';
 import type { ReportedRingStatus } from './cluster-view.ts';
 
 type Members = ReportedRingStatus['members'];

@@ -9,7 +9,7 @@ import type { MemberAddress } from '@torc/base/address';
 import { DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import type { Topology } from '@torc/node/ring-api';
+import type { Topology } from '@torc/control/ring-api';
 import { readAddressChangesFile, writeAddressChangesFile } from '../directory/addresses-file.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';

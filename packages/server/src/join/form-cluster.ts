@@ -17,15 +17,15 @@ import {
   requireUnusedDataDirectory,
   enrolAdmittedNode,
   requireNotRemovedFromRing,
-} from '@torc/node/membership/enrol';
-import { initialShardingLayouts, type NewRingChoices } from '@torc/node/membership/initial-sharding-layouts';
-import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
-import { readIdentity } from '@torc/node/membership/identity-file';
-import { readTopology, decodeTopologyFile } from '@torc/node/membership/topology-file';
+} from '@torc/ring/membership/enrol';
+import { initialShardingLayouts, type NewRingChoices } from '@torc/ring/membership/initial-sharding-layouts';
+import { encodeTopology, firstTopology } from '@torc/ring/membership/first-topology';
+import { readIdentity } from '@torc/ring/membership/identity-file';
+import { readTopology, decodeTopologyFile } from '@torc/ring/membership/topology-file';
 import { FRAME_KIND_HELLO } from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
-import { isDefaultReplicationFactor, unknownDcProblem } from '@torc/node/membership/initial-replicas';
+import { isDefaultReplicationFactor, unknownDcProblem } from '@torc/ring/membership/initial-replicas';
 import { DirectoryLock } from '../directory/directory-lock.ts';
 import { describeHolder } from '../directory/lock-holder.ts';
 import type { NodeLog } from '../log/node-log.ts';

@@ -6,14 +6,14 @@
  * 2. A node in `--peers` cannot tell from its flags whether it is creating the ring. It withholds its settings until a
  *    peer has confirmed that the member has never run before.
  */
-import { memberOf, type JoinRingOptions, type RingMember } from '@torc/node/member';
-import type { DiskHistoryListener } from '@torc/node/membership/stale-disk-check';
+import { memberOf, type JoinRingOptions, type RingMember } from '@torc/control/member';
+import type { DiskHistoryListener } from '@torc/ring/membership/stale-disk-check';
 import type { TorcNode } from '@torc/node/node';
 import { sleep } from '@torc/node/time/sleep';
 import { runInBackground } from '@torc/storage/background-errors';
-import { formatReplicationFactor, replicaShortage, replicationFactorOf } from '@torc/node/membership/initial-replicas';
-import { regroupNewRing } from '@torc/node/moves/new-ring';
-import { adoptZone } from '@torc/node/moves/own-zone';
+import { formatReplicationFactor, replicaShortage, replicationFactorOf } from '@torc/ring/membership/initial-replicas';
+import { regroupNewRing } from '@torc/control/moves/new-ring';
+import { adoptZone } from '@torc/control/moves/own-zone';
 import type { Users } from '../acl/users.ts';
 import type { NodeRuntime } from '../runtime.ts';
 import { joinSettingsOf, type JoinSettingsSource } from './own-join-settings.ts';

@@ -10,8 +10,8 @@ import type {
   MemberChangeRequest,
   RefusedTopologyChange,
   StartedMembershipChange,
-} from '@torc/node/membership/change-results';
-import type { ReplicationFactor } from '@torc/node/membership/initial-replicas';
+} from '@torc/ring/membership/change-results';
+import type { ReplicationFactor } from '@torc/ring/membership/initial-replicas';
 import { AskError } from '../net/ask-server.ts';
 import { isLoopback } from '../net/loopback.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';

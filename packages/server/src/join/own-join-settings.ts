@@ -1,6 +1,6 @@
 /** Extracts the settings that a joining node reports to the ring from its options. */
 import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
-import { formatReplicationFactor, type ReplicationFactor } from '@torc/node/membership/initial-replicas';
+import { formatReplicationFactor, type ReplicationFactor } from '@torc/ring/membership/initial-replicas';
 import { hashPassword } from '../acl/passwords.ts';
 import type { AutoscaleSettings } from '../autoscale/autoscale-settings.ts';
 import { configuredUserLines, type UserSettings } from '../open-users.ts';

@@ -11,11 +11,11 @@ import {
   REJOIN_ADVICE,
   requireNotRemovedFromRing,
   storeFirstTopology,
-} from '@torc/node/membership/enrol';
-import type { RingApi, Topology } from '@torc/node/ring-api';
-import type { JoinRingOptions, RingMember } from '@torc/node/member';
+} from '@torc/ring/membership/enrol';
+import type { RingApi, Topology } from '@torc/control/ring-api';
+import type { JoinRingOptions, RingMember } from '@torc/control/member';
 import type { NodePorts } from '@torc/node/compose';
-import { readIdentity } from '@torc/node/membership/identity-file';
+import { readIdentity } from '@torc/ring/membership/identity-file';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { NodeLog } from '../log/node-log.ts';
 import { peerRefusalLogger } from '../log/peer-refusals.ts';
@@ -38,7 +38,7 @@ import { ShardingLayoutSelector, unconfirmedIdentity } from './sharding-layout-s
 import { MemberAddressExchange } from './address-exchange.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemovedFromRing };
-export { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
+export { ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
 
 /**
  * Timeout of each request in the startup check for a second process running as this member. It is short, so that an
@@ -261,7 +261,7 @@ export class PeerNetwork {
  *
  * The check misses a duplicate process that is paused, unreachable or starting at the same moment, or whose address no
  * running member knows. In that case the older of the two processes stops at its next peer handshake
- * (`@torc/node/membership/stale-disk-check`).
+ * (`@torc/ring/membership/stale-disk-check`).
  */
 async function requireNoDuplicate(
   addressExchange: MemberAddressExchange,

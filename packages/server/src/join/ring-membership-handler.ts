@@ -13,11 +13,11 @@ import {
   type MemberChangeRequest,
   type RefusedTopologyChange,
   type StartedMembershipChange,
-} from '@torc/node/membership/change-results';
-import { minProtocolOf } from '@torc/node/peers/peer-protocols';
-import type { RingApi } from '@torc/node/ring-api';
-import type { RingView } from '@torc/node/membership/ring-view';
-import { isDefaultReplicationFactor, replicationFactorOf } from '@torc/node/membership/initial-replicas';
+} from '@torc/ring/membership/change-results';
+import { minProtocolOf } from '@torc/ring/peers/peer-protocols';
+import type { RingApi } from '@torc/control/ring-api';
+import type { RingView } from '@torc/ring/membership/ring-view';
+import { isDefaultReplicationFactor, replicationFactorOf } from '@torc/ring/membership/initial-replicas';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {

@@ -1,13 +1,13 @@
 /** Compares the settings of a joining node with those of the ring, for the plan of `torc add` and for the logs. */
 import { DEFAULT_USER } from '@torc/commands/acl/user';
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
 import {
   formatReplicationFactor,
   type ReplicationFactor,
   replicationFactorOf,
-} from '@torc/node/membership/initial-replicas';
+} from '@torc/ring/membership/initial-replicas';
 import { hashPassword } from '../acl/passwords.ts';
 import type { Users } from '../acl/users.ts';
 

@@ -4,8 +4,8 @@
  * to, and asks the other members. It also asks for the default replication factor, because `--replicas` may have been
  * added to its flags after the ring was created.
  */
-import { type InitialShardingLayouts, initialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
-import { DEFAULT_REPLICAS } from '@torc/node/membership/initial-replicas';
+import { type InitialShardingLayouts, initialShardingLayouts } from '@torc/ring/membership/initial-sharding-layouts';
+import { DEFAULT_REPLICAS } from '@torc/ring/membership/initial-replicas';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestMemberAddresses } from './member-requests.ts';
 import { parseDatabaseList } from '../settings/database-list.ts';

@@ -1,15 +1,15 @@
 /**
  * Chooses the ring of a member that is listed in `--peers`, among those that differ only in their layouts
  * (`sharding-layout-candidates.ts`). If no other member is up, a new node must still start, so it assumes its own
- * settings. It can revise that choice until it has met a member (`@torc/node/membership/unconfirmed`).
+ * settings. It can revise that choice until it has met a member (`@torc/ring/membership/unconfirmed`).
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import type { EnrolOptions } from '@torc/node/membership/enrol';
-import { type DirectoryIdentity, readIdentity } from '@torc/node/membership/identity-file';
-import { readTopology } from '@torc/node/membership/topology-file';
-import { reenrolDirectoryInExpectedRing, readIdentityIfNeverGreetedPeer } from '@torc/node/membership/unconfirmed';
+import type { EnrolOptions } from '@torc/ring/membership/enrol';
+import { type DirectoryIdentity, readIdentity } from '@torc/ring/membership/identity-file';
+import { readTopology } from '@torc/ring/membership/topology-file';
+import { reenrolDirectoryInExpectedRing, readIdentityIfNeverGreetedPeer } from '@torc/ring/membership/unconfirmed';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import {
   type ShardingLayoutCandidate,

@@ -4,27 +4,27 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
-import { wasMember } from '@torc/node/replication/replica-store/state-records';
-import { planAddingNodesToStandalone } from '@torc/node/moves/first-addition';
+import { wasMember } from '@torc/ring/replication/replica-store/state-records';
+import { planAddingNodesToStandalone } from '@torc/control/moves/first-addition';
 import type {
   MemberChangePlan,
   RefusedTopologyChange,
   StartedMembershipChange,
-} from '@torc/node/membership/change-results';
-import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
+} from '@torc/ring/membership/change-results';
+import { multiSlotUsageWarnings } from '@torc/node/usage/multi-slot-usage-warnings';
 import {
   type InitialShardingLayouts,
   initialShardingLayouts,
   type NewRingChoices,
-} from '@torc/node/membership/initial-sharding-layouts';
-import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/node/membership/first-topology';
+} from '@torc/ring/membership/initial-sharding-layouts';
+import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/ring/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import {
   DEFAULT_REPLICAS,
   formatReplicationFactor,
   type ReplicationFactor,
   unknownDcProblem,
-} from '@torc/node/membership/initial-replicas';
+} from '@torc/ring/membership/initial-replicas';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from '../settings/database-list.ts';

@@ -1,8 +1,8 @@
 /** Reads a data directory's view of its ring, without starting the node or locking the directory. */
 import type { MemberAddress } from '@torc/base/address';
 import type { Disk } from '@torc/base/ports/disk';
-import { readIdentity } from '@torc/node/membership/identity-file';
-import { readTopology } from '@torc/node/membership/topology-file';
+import { readIdentity } from '@torc/ring/membership/identity-file';
+import { readTopology } from '@torc/ring/membership/topology-file';
 import { MemberAddresses } from './member-addresses.ts';
 import { allMembersHaveAddresses, membersWithAddresses } from './topology-members.ts';
 import { readAddressChangesFile } from '../directory/addresses-file.ts';

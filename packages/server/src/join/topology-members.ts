@@ -3,8 +3,8 @@
  * founding member computes that topology from the configured member list. The first membership change writes the
  * addresses of all members into the topology.
  */
-import type { Topology } from '@torc/node/ring-api';
-import type { JoiningNode } from '@torc/node/membership/change-results';
+import type { Topology } from '@torc/control/ring-api';
+import type { JoiningNode } from '@torc/ring/membership/change-results';
 import { addressText, parseAddress } from '../settings/node-address.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
 

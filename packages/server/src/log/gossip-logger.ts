@@ -2,7 +2,7 @@
  * Logs members that gossip marks down or alive, from the statistics that `NodeStateLogger` polls. Suspicions are too
  * frequent to log.
  */
-import type { RingStats } from '@torc/node/ring-api';
+import type { RingStats } from '@torc/control/ring-api';
 import type { NodeLog } from './node-log.ts';
 import { DebouncedCondition } from './debounced-condition.ts';
 

@@ -1,5 +1,5 @@
 /** Logs membership changes and added or removed members, from the statistics that `NodeStateLogger` polls. */
-import type { MembershipChangeStatus } from '@torc/node/membership/change-results';
+import type { MembershipChangeStatus } from '@torc/ring/membership/change-results';
 import type { NodeLog } from './node-log.ts';
 
 export class MembershipChangeLogger {

@@ -5,7 +5,7 @@
  */
 import { CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import type { RingApi, RingStats } from '@torc/node/ring-api';
+import type { RingApi, RingStats } from '@torc/control/ring-api';
 import type { NodeStats } from '@torc/node/node';
 import { MembershipChangeLogger } from './membership-change-logger.ts';
 import { GossipLogger } from './gossip-logger.ts';

@@ -2,7 +2,7 @@
  * Logs when the replicas of a member that is down move to other nodes (spares), and when they move back. The events are
  * derived from the statistics that `NodeStateLogger` polls.
  */
-import type { RingStats } from '@torc/node/ring-api';
+import type { RingStats } from '@torc/control/ring-api';
 import type { NodeLog } from './node-log.ts';
 import { DebouncedCondition } from './debounced-condition.ts';
 

@@ -1,5 +1,5 @@
 /** Metrics of commands across slots. Only members of a ring have them. */
-import type { CrossSlotStatus } from '@torc/node/status/cross-slot-status';
+import type { CrossSlotStatus } from '@torc/control/status/cross-slot-status';
 import { type Metric, defineMetrics } from './metric.ts';
 
 export const CROSS_SLOT_METRICS: readonly Metric<CrossSlotStatus>[] = defineMetrics({

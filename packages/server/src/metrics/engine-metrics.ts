@@ -1,5 +1,5 @@
 /** Storage engine metrics: data size, write volume, backlog and faults. */
-import { dataLossOf } from '@torc/node/membership/data-loss';
+import { dataLossOf } from '@torc/ring/membership/data-loss';
 import { type Metric, defineMetrics, type Sample } from './metric.ts';
 
 /**

@@ -8,8 +8,8 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { RingApi } from '@torc/node/ring-api';
-import type { RestartScope, RollingRestartStatus } from '@torc/node/status/rollout';
+import type { RingApi } from '@torc/control/ring-api';
+import type { RestartScope, RollingRestartStatus } from '@torc/control/status/rollout';
 import { listen } from '../net/listen.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { MetricsPortError } from './metrics-port-error.ts';

@@ -1,8 +1,8 @@
 /** The snapshot of statistics that all metrics of one scrape read. */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
-import type { RingApi, RingStats } from '@torc/node/ring-api';
+import type { RingApi, RingStats } from '@torc/control/ring-api';
 import type { NodeStats, TorcNode } from '@torc/node/node';
-import type { FailureDomainReport } from '@torc/node/status/failure-domain-status';
+import type { FailureDomainReport } from '@torc/control/status/failure-domain-status';
 import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-variable-ids';
 import type { JobCountsAndDurations } from '../log/job-monitor.ts';
 import type { LogOutput } from '../log/log-output.ts';

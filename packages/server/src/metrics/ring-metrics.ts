@@ -1,7 +1,7 @@
 /** Metrics of a ring member: its view of the other members, its replicas, request outcomes and queue sizes. */
-import type { FailureDomainStatus } from '@torc/node/status/failure-domain-status';
-import { replicationBacklogCountsOf } from '@torc/node/status/ring-status';
-import type { RequestOutcomeMetricLabel, ReadOrWrite } from '@torc/node/routing/request-counts';
+import type { FailureDomainStatus } from '@torc/control/status/failure-domain-status';
+import { replicationBacklogCountsOf } from '@torc/control/status/ring-status';
+import type { RequestOutcomeMetricLabel, ReadOrWrite } from '@torc/ring/routing/request-counts';
 import { ERROR_PREFIX_BY_REJECTION_CODE } from '@torc/commands/render';
 import { type Metric, defineMetrics, type Sample, fillMissingCountsWithZero } from './metric.ts';
 import type { MetricsSnapshot } from './metrics-snapshot.ts';

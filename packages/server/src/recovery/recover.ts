@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '@torc/base/group-by';
-import type { PartitionReplicaReport } from '@torc/node/replication/recovery/replica-recovery';
-import { type StuckPartition, stuckPartitions } from '@torc/node/replication/recovery/stuck-partitions';
+import type { PartitionReplicaReport } from '@torc/ring/replication/recovery/replica-recovery';
+import { type StuckPartition, stuckPartitions } from '@torc/ring/replication/recovery/stuck-partitions';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 

@@ -1,6 +1,6 @@
 /** Builds the `ServerInfo` through which commands see the server: its settings, statistics, services and clients. */
 import type { BufferMemoryStats } from '@torc/commands/admin/admin-server';
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import type { WorkMemory } from '@torc/node/memory/work-memory';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Command } from '@torc/commands/command';

@@ -11,7 +11,7 @@ import { dispatch } from '@torc/commands/dispatch';
 import { execute, requestBytesOf } from '@torc/commands/execute';
 import { readConsistencyLevelFor, readLevelIn, writeLevelIn } from '@torc/commands/routing/levels';
 import { HashRangeOfKeysFinder, mustRunOnPartitionLeaders } from '@torc/commands/routing/shared-hash-range';
-import type { RouterApi } from '@torc/node/request';
+import type { RouterApi } from '@torc/ring/request';
 import type { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import type { ServerCommandCall, ServerInfo } from '../admin/server-info.ts';

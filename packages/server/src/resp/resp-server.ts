@@ -8,7 +8,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import type { TorcNode } from '@torc/node/node';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
-import type { CommandRunner } from '@torc/node/request';
+import type { CommandRunner } from '@torc/ring/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientEviction } from './connection/client-eviction.ts';
 import { ringClientId } from '@torc/commands/admin/clients/client-ids';

@@ -1,7 +1,7 @@
 /**
  * Counts a node's waiting commands by reason. The reasons are public, and `docs/internals/waiting.md` explains them.
  */
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import type { Connection } from './connection.ts';
 import type { ConnectionState } from './connection/connection-state.ts';

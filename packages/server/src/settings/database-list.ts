@@ -7,7 +7,7 @@ export {
   type NewRingChoices,
   type OperatorPinnedShardingLayouts,
   pinnedShardingLayoutConflict,
-} from '@torc/node/membership/initial-sharding-layouts';
+} from '@torc/ring/membership/initial-sharding-layouts';
 
 /** Like `parseDatabaseNumbers`, but throws a `PeerListError` for an invalid list. */
 export function parseDatabaseList(text: string): number[] {

@@ -1,6 +1,6 @@
 /** Checks `--read-level` and `--write-level` against the number of replicas. */
 import { type Level, LevelError, minReplicasFor } from '@torc/base/consistency-level';
-import type { ReplicationFactor } from '@torc/node/membership/initial-replicas';
+import type { ReplicationFactor } from '@torc/ring/membership/initial-replicas';
 
 export interface LevelFlags {
   /** The consistency levels used when the call, the connection and the database set none. Default: `quorum`. */

@@ -6,18 +6,18 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { type MemberAddress, endpointText } from '@torc/base/address';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
-import type { EnrolOptions } from '@torc/node/membership/enrol';
-import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
-import { DEFAULT_DC, DEFAULT_RACK } from '@torc/node/membership/first-topology';
+import type { EnrolOptions } from '@torc/ring/membership/enrol';
+import type { InitialShardingLayouts } from '@torc/ring/membership/initial-sharding-layouts';
+import { DEFAULT_DC, DEFAULT_RACK } from '@torc/ring/membership/first-topology';
 import {
   DEFAULT_REPLICAS,
   formatReplicationFactor,
   isDefaultReplicationFactor,
   type ReplicationFactor,
-} from '@torc/node/membership/initial-replicas';
+} from '@torc/ring/membership/initial-replicas';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 
-export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
+export { DEFAULT_PARTITION_COUNT } from '@torc/ring/membership/first-topology';
 
 /** The default distance from the RESP port to the peer port. */
 export const PEER_PORT_OFFSET = 10_000;

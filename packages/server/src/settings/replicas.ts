@@ -1,8 +1,8 @@
 /** Parses the value of `--replicas`. */
-import { parseReplicationFactor, type ReplicationFactor, TopologyError } from '@torc/node/membership/initial-replicas';
+import { parseReplicationFactor, type ReplicationFactor, TopologyError } from '@torc/ring/membership/initial-replicas';
 import { PeerListError } from './peer-list.ts';
 
-export { formatReplicationFactor, replicaShortage } from '@torc/node/membership/initial-replicas';
+export { formatReplicationFactor, replicaShortage } from '@torc/ring/membership/initial-replicas';
 
 /** Throws a `PeerListError` that describes the valid values. */
 export function parseReplicas(text: string): ReplicationFactor {

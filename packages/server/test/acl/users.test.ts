@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { replaceSmallFile } from '@torc/node/membership/small-file';
+import { replaceSmallFile } from '@torc/node/documents/small-file';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { hashPassword } from '../../src/acl/passwords.ts';
 import { Users } from '../../src/acl/users.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
-import type { ManagedNode } from '@torc/node/autoscale/provider';
+import type { ManagedNode } from '@torc/control/autoscale/provider';
 import { KubernetesProvider, type KubernetesSettings } from '../../src/autoscale/kubernetes-provider.ts';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { ScaleServer } from './scale-server.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
+import { readSmallFile, replaceSmallFile } from '@torc/node/documents/small-file';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 import { MEMBERS_FILE, readMembers, requireNoMembersFile, writeMembers } from '../../src/directory/members-file.ts';
 import { parsePeerList } from '../../src/settings/peer-list.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { FUNCTIONS_DOCUMENT } from '@torc/commands/scripting/libraries-document';
 import { decodeDocumentFile, type DocumentDefinition, SharedDocument } from '@torc/node/documents/shared-document';
-import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
+import { readSmallFile, replaceSmallFile } from '@torc/node/documents/small-file';
 import { usersDefinitionOf } from '../../src/acl/users-file.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { readSmallText, replaceSmallFile } from '@torc/node/membership/small-file';
+import { readSmallText, replaceSmallFile } from '@torc/node/documents/small-file';
 import { joinAnswerWithMemberList } from '../../src/join/join-answer.ts';
 import { MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
 import { addressText, parseAddress, parseAdvertisedAddress } from '../../src/settings/node-address.ts';

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
+import { encodeTopology, firstTopology } from '@torc/ring/membership/first-topology';
 import { initialShardingLayouts } from '../../src/settings/database-list.ts';
 import { membershipFromPeerList, parsePeerList } from '../../src/settings/peer-list.ts';
 import { parseReplicas } from '../../src/settings/replicas.ts';

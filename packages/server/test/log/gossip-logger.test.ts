@@ -1,7 +1,7 @@
 /** Tests the logging of failure verdicts reached through gossip. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RingStats } from '@torc/node/ring-api';
+import type { RingStats } from '@torc/control/ring-api';
 import { GossipLogger } from '../../src/log/gossip-logger.ts';
 
 test('gossip logs member-down, member-alive and a refuted failure report once each, but no mere suspicion', () => {

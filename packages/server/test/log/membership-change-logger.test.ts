@@ -1,7 +1,7 @@
 /** Tests that each event of a membership change is logged once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MembershipChangeStatus } from '@torc/node/membership/change-results';
+import type { MembershipChangeStatus } from '@torc/ring/membership/change-results';
 import { MembershipChangeLogger } from '../../src/log/membership-change-logger.ts';
 
 function change(id: number, state: MembershipChangeStatus['state']): MembershipChangeStatus {

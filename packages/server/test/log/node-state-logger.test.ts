@@ -3,8 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { beforeEach, describe, mock, test } from 'node:test';
-import type { ReplicaComparisonStats } from '@torc/node/anti-entropy/anti-entropy';
-import type { RingStats } from '@torc/node/ring-api';
+import type { ReplicaComparisonStats } from '@torc/ring/anti-entropy/anti-entropy';
+import type { RingStats } from '@torc/control/ring-api';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { NodeStateLogger, type NodeStatsSource, type RingStateSource } from '../../src/log/node-state-logger.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RingStats } from '@torc/node/ring-api';
+import type { RingStats } from '@torc/control/ring-api';
 import { ReplicaMoveLogger } from '../../src/log/replica-move-logger.ts';
 
 function eventsOf(isUp: boolean, changes: readonly Partial<RingStats['changes'][number]>[]): string[] {

@@ -7,7 +7,7 @@
 import { InvariantError } from '@torc/base/assert';
 import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { DEFAULT_HINT_POLICY } from '@torc/node/hints/hint-policy';
+import { DEFAULT_HINT_POLICY } from '@torc/ring/hints/hint-policy';
 import { CollectionWorkload } from './collections/collection-workload.ts';
 import { RELIABLE_NETWORK, UNRELIABLE_NETWORK } from '../network/settings.ts';
 import { SimCoverageAndFaultProbe } from '../probe.ts';

@@ -27,9 +27,9 @@ import {
 } from '@torc/cluster/topology/topology';
 import { withTransactions } from '@torc/cluster/transactions/topology-format';
 import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
-import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
+import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/ring/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { Partitions } from '@torc/node/replication/partitions';
+import { Partitions } from '@torc/ring/replication/partitions';
 import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
 import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';

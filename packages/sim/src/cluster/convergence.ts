@@ -5,7 +5,7 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { hasShardingLayoutStagingClass, shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import { memberOf } from '@torc/cluster/topology/topology';
-import type { RingMember } from '@torc/node/member';
+import type { RingMember } from '@torc/control/member';
 import { formatDbAndKey, readLocalRecord, bytesToText, type DbAndKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimMember } from './sim-member.ts';

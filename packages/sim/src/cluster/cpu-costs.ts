@@ -3,8 +3,8 @@
  * hooks for this: the functions here wrap its entry points.
  */
 import type { ConnectionHandler, Transport } from '@torc/base/ports/transport';
-import type { RingMember } from '@torc/node/member';
-import type { CommandRunner } from '@torc/node/request';
+import type { RingMember } from '@torc/control/member';
+import type { CommandRunner } from '@torc/ring/request';
 import type { SimClock } from '../clock.ts';
 
 export interface CpuCosts {

@@ -1,6 +1,6 @@
 /** Connects loads to a simulated ring, and counts the work in its members. */
 import { memberOf } from '@torc/cluster/topology/topology';
-import type { RingMember } from '@torc/node/member';
+import type { RingMember } from '@torc/control/member';
 import type { RecoveryObservation } from '../checkers/liveness.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { SimSocket } from './member-resp-server.ts';

@@ -29,9 +29,9 @@ import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import { needsUnanimousVote, memberOf, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
-import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
-import { Partitions } from '@torc/node/replication/partitions';
-import type { RingMember } from '@torc/node/member';
+import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
+import { Partitions } from '@torc/ring/replication/partitions';
+import type { RingMember } from '@torc/control/member';
 import type { DbAndKey } from './buckets.ts';
 import type { SimMember } from './sim-member.ts';
 

@@ -5,7 +5,7 @@
 import type { ReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Bucket } from '@torc/node/bucket';
-import { firstTopology } from '@torc/node/membership/first-topology';
+import { firstTopology } from '@torc/ring/membership/first-topology';
 import {
   cacheDatabaseOf,
   FLUSHED_DB,

@@ -2,7 +2,7 @@
 import type { Timer } from '@torc/base/ports/clock';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
-import { DatabaseApi } from '@torc/node/layout/database-api';
+import { DatabaseApi } from '@torc/control/layout/database-api';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';

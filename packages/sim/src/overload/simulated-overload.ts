@@ -1,9 +1,9 @@
 /** Runs the overload scenario on a simulated ring of three, whose members have a limited CPU. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
-import type { RingMember } from '@torc/node/member';
+import type { RingMember } from '@torc/control/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { DEFAULT_RING_API_OPTIONS } from '@torc/node/ring-api';
+import { DEFAULT_RING_API_OPTIONS } from '@torc/control/ring-api';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import type { CpuCosts } from '../cluster/cpu-costs.ts';
 import { callMembershipApi } from '../cluster/operator.ts';

@@ -15,11 +15,11 @@ import {
 } from '@torc/cluster/replication/changes';
 import { composeNodeParts } from '@torc/node/compose';
 import type { NodeParts } from '@torc/node/node-parts';
-import { ChangeListReader, ChangeListWriter } from '@torc/node/replication/replica-store/change-list';
-import { LegacyRecordHashes } from '@torc/node/replication/replica-store/legacy-record-hashes';
-import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
-import { EngineReplicaStore } from '@torc/node/replication/engine-replica-store';
-import { Partitions } from '@torc/node/replication/partitions';
+import { ChangeListReader, ChangeListWriter } from '@torc/ring/replication/replica-store/change-list';
+import { LegacyRecordHashes } from '@torc/ring/replication/replica-store/legacy-record-hashes';
+import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
+import { EngineReplicaStore } from '@torc/ring/replication/engine-replica-store';
+import { Partitions } from '@torc/ring/replication/partitions';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { isAbsent } from '@torc/storage/absent-record';

@@ -7,8 +7,8 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { DatabaseApi } from '@torc/node/layout/database-api';
-import { MembershipApi } from '@torc/node/moves/membership-api';
+import { DatabaseApi } from '@torc/control/layout/database-api';
+import { MembershipApi } from '@torc/control/moves/membership-api';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { isMemberFullyRecovered } from '../cluster/convergence.ts';
 import type { RequestResult, SimRequest } from '../cluster/requests.ts';

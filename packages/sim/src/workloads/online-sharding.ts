@@ -8,7 +8,7 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { pendingShardingLayoutSwitchOf, shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
-import { DatabaseApi } from '@torc/node/layout/database-api';
+import { DatabaseApi } from '@torc/control/layout/database-api';
 import type { Reply } from '@torc/wire/resp/reply';
 import { type DbAndKey, readLocalRecord, bytesToText } from '../cluster/buckets.ts';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';

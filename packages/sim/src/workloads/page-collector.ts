@@ -11,7 +11,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringPositionOf } from '@torc/base/position';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import type { RingMember } from '@torc/node/member';
+import type { RingMember } from '@torc/control/member';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';

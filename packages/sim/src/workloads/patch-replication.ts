@@ -10,7 +10,7 @@ import { printableText } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
-import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
+import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';

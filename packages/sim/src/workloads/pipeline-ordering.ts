@@ -9,8 +9,8 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
-import { DatabaseApi } from '@torc/node/layout/database-api';
-import { MembershipApi } from '@torc/node/moves/membership-api';
+import { DatabaseApi } from '@torc/control/layout/database-api';
+import { MembershipApi } from '@torc/control/moves/membership-api';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import {
   checkPipelineOrder,

@@ -5,7 +5,7 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
-import { DatabaseApi } from '@torc/node/layout/database-api';
+import { DatabaseApi } from '@torc/control/layout/database-api';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';

@@ -7,11 +7,11 @@ import type { Disk } from '@torc/base/ports/disk';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { NODE_JS_CLOCK } from '@torc/client/timers';
-import { memberOf } from '@torc/node/member';
+import { memberOf } from '@torc/control/member';
 import type { Bucket } from '@torc/node/bucket';
-import { enrolDataDirectory, type EnrolOptions } from '@torc/node/membership/enrol';
+import { enrolDataDirectory, type EnrolOptions } from '@torc/ring/membership/enrol';
 import { composeNode } from '@torc/node/compose';
-import { isInSyncWithMembers } from '@torc/node/status/readiness';
+import { isInSyncWithMembers } from '@torc/control/status/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
@@ -125,7 +125,7 @@ export class ClusterNode {
   async #start(): Promise<void> {
     if (this.#running !== undefined) return;
     const { name, network, expected, buckets, takeDisk } = this.#parts;
-    const loading = Promise.all([import('@torc/node/control-compose'), import('@torc/node/ring-api')]);
+    const loading = Promise.all([import('@torc/control/compose'), import('@torc/control/ring-api')]);
     const [{ joinRing }, { RingApi }] = await loading.catch(throwLoadError);
     const { disk, release } = await takeDisk();
     const runtime = new InProcessRuntime(disk, { buckets, advice: LIBRARY_ADVICE });

@@ -10,10 +10,10 @@ import { TorcError } from '@torc/client/api/errors';
 import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
-import type { EnrolOptions } from '@torc/node/membership/enrol';
-import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/node/membership/initial-sharding-layouts';
-import { firstTopology } from '@torc/node/membership/first-topology';
-import { readTopology } from '@torc/node/membership/topology-file';
+import type { EnrolOptions } from '@torc/ring/membership/enrol';
+import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/ring/membership/initial-sharding-layouts';
+import { firstTopology } from '@torc/ring/membership/first-topology';
+import { readTopology } from '@torc/ring/membership/topology-file';
 import { sleep } from '@torc/node/time/sleep';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
@@ -25,7 +25,7 @@ import {
   replicaShortage,
   type ReplicationFactor,
   TopologyError,
-} from '@torc/node/membership/initial-replicas';
+} from '@torc/ring/membership/initial-replicas';
 import { LIBRARY_ADVICE } from '../embedded/advice.ts';
 import { resolveBucketOptions, type BucketOptions } from '../embedded/buckets.ts';
 import type { Listening } from '../embedded/listening.ts';

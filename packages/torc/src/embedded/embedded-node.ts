@@ -12,7 +12,7 @@ import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { subscribeEmbedded } from '@torc/commands/embedded/embedded-subscriptions';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { RingApi } from '@torc/node/ring-api';
+import type { RingApi } from '@torc/control/ring-api';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { EmbeddedServerOptions } from '@torc/server/embedded-server';
 import { errorCodeOf } from '@torc/server/process/error-code';

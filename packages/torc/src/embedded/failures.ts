@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { DamageError, DiskError, Refusal, type RefusalCode, UnknownFormatError } from '@torc/base/errors';
 import type { PendingCall } from '@torc/client/api/call';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
-import { MembershipError } from '@torc/node/membership/enrol';
+import { MembershipError } from '@torc/ring/membership/enrol';
 import { errorCodeOf } from '@torc/server/process/error-code';
 
 const CODES: Readonly<Record<RefusalCode, TorcErrorCode>> = {

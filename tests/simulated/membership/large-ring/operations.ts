@@ -5,7 +5,7 @@ import { countedRows } from '@torc/cluster/placement/fault-tolerance';
 import { followersPerLeader } from '@torc/cluster/placement/groups/follower-counts';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
-import { canServeCommands } from '@torc/node/status/readiness';
+import { canServeCommands } from '@torc/control/status/readiness';
 import { convergenceProblems } from '@torc/sim/cluster/convergence';
 import { callMembershipApi } from '@torc/sim/cluster/operator';
 import { valuesOf } from '@torc/testkit/sim-ring';

@@ -8,8 +8,8 @@ import { decodeReplicationMessage } from '@torc/cluster/replication/codec/codec'
 import { TARGET_PARTITIONS_PER_MEMBER } from '@torc/cluster/ring/doubling';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
-import { routesToPreferredLeaders } from '@torc/node/status/readiness';
+import { DEFAULT_PARTITION_COUNT } from '@torc/ring/membership/first-topology';
+import { routesToPreferredLeaders } from '@torc/control/status/readiness';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 import { decodeMessage } from '@torc/wire/peer/codec';

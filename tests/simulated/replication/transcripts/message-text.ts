@@ -13,8 +13,8 @@ import type {
 import type { LogPosition } from '@torc/cluster/replication/position';
 import type { Term } from '@torc/cluster/replication/term';
 import { FAN_OUT, parentOf, ROOT } from '@torc/cluster/merkle/tree';
-import { ChangeListReader } from '@torc/node/replication/replica-store/change-list';
-import { decodeCommandMessage, type ForwardedCommand } from '@torc/node/routing/command-codec';
+import { ChangeListReader } from '@torc/ring/replication/replica-store/change-list';
+import { decodeCommandMessage, type ForwardedCommand } from '@torc/ring/routing/command-codec';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import { decodeArgs } from '@torc/commands/routing/wire-format';

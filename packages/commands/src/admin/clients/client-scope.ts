@@ -7,8 +7,8 @@
  * 3. A ring id reaches its node in any scope. Any other id means a connection of the node that got the command.
  */
 import { latin1Text } from '@torc/base/bytes';
-import type { MissingDashboardReportReason } from '@torc/node/peers/peer-dashboard-reports';
-import type { RingApi } from '@torc/node/ring-api';
+import type { MissingDashboardReportReason } from '@torc/ring/peers/peer-dashboard-reports';
+import type { RingApi } from '@torc/control/ring-api';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { AdminCall, AdminSubcommand } from '../admin-server.ts';
 import { actorOfClientId } from './client-ids.ts';

@@ -3,7 +3,7 @@
  * `led-slots.ts` chooses the masters.
  */
 import { isIpAddress } from '@torc/base/address';
-import type { SlotRange } from '@torc/node/ring-api';
+import type { SlotRange } from '@torc/control/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { ReplyRenderer } from '../../render.ts';
 import { servedSlots, slotRangesOf } from '../../routing/slot-map.ts';

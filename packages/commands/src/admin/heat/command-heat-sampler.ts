@@ -7,7 +7,7 @@
  */
 import { seededRandom } from '@torc/base/distributions/random';
 import type { Clock } from '@torc/base/ports/clock';
-import { HeatMeter } from '@torc/node/balancing/heat-meter';
+import { HeatMeter } from '@torc/control/balancing/heat-meter';
 import type { CommandArgs } from '../../args.ts';
 import type { Call } from '../../call.ts';
 import type { Command } from '../../command.ts';

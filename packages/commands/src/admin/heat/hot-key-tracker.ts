@@ -2,7 +2,7 @@
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { SLOT_COUNT } from '@torc/base/position';
-import { heaviestItems, HeavyHitters, type SampledKey } from '@torc/node/balancing/heat-meter';
+import { heaviestItems, HeavyHitters, type SampledKey } from '@torc/control/balancing/heat-meter';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../../call.ts';
 import { parseHotKeyIfUserMayReadIt } from './sampled-keys.ts';

@@ -1,7 +1,7 @@
 /** The reply of TORC.HOT. Field names are public API. */
 import { encodeHex } from '@torc/base/hex';
 import { ringPositionOf } from '@torc/base/position';
-import { partitionHeat } from '@torc/node/balancing/heat-meter';
+import { partitionHeat } from '@torc/control/balancing/heat-meter';
 import type { AdminCall } from '../admin-server.ts';
 import { parseHotKeyIfUserMayReadIt } from './sampled-keys.ts';
 

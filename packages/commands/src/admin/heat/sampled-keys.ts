@@ -1,7 +1,7 @@
 /** Copies the keys of a sampled command, and converts between keys and their names in the hot key sketch. */
 import { latin1Bytes } from '@torc/base/bytes';
 import { ringPositionOf, slotOf } from '@torc/base/position';
-import type { SampledKey } from '@torc/node/balancing/heat-meter';
+import type { SampledKey } from '@torc/control/balancing/heat-meter';
 import { argText } from '../../args.ts';
 import type { Call } from '../../call.ts';
 import type { Command } from '../../command.ts';

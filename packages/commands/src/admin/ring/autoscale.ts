@@ -1,7 +1,7 @@
 /**
  * TORC.AUTOSCALE: the server side of `torc autoscale`. It is read-only; no command changes a policy or runs a provider.
  */
-import type { AutoscaleStatus } from '@torc/node/autoscale/autoscaler';
+import type { AutoscaleStatus } from '@torc/control/autoscale/autoscaler';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError } from '../../render.ts';

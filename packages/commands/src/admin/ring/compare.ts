@@ -1,7 +1,7 @@
 /**
  * TORC.VERIFY and TORC.REPAIR: the server side of `torc verify` and `torc repair`. They run on a partition's leader.
  */
-import type { RingApi } from '@torc/node/ring-api';
+import type { RingApi } from '@torc/control/ring-api';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import type { AdminCall, AdminCommandRow } from '../admin-server.ts';

@@ -1,9 +1,9 @@
 /** TORC.DB: the server side of `torc db`. */
-import { memberOf } from '@torc/node/member';
-import { usageWithoutKeys } from '@torc/node/databases/multi-slot-usage-record';
+import { memberOf } from '@torc/control/member';
+import { usageWithoutKeys } from '@torc/node/usage/multi-slot-usage-record';
 import { type LevelsChange, requirementsOf, unmetRequirement } from '@torc/node/levels/default-levels';
-import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
-import { type DatabaseStatus, SHARDING_LAYOUTS, standaloneDatabases } from '@torc/node/status/database-status';
+import type { RefusedTopologyChange } from '@torc/ring/membership/change-results';
+import { type DatabaseStatus, SHARDING_LAYOUTS, standaloneDatabases } from '@torc/control/status/database-status';
 import { type Budget, EVICTION_POLICIES, evictionPolicyNamed, parseRedisSize } from '@torc/node/eviction/budget';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';

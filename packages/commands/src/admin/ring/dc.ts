@@ -1,6 +1,6 @@
 /** TORC.DC and TORC.QUIESCE: the server side of `torc dc` and `torc quiesce`. */
-import { DC_EVACUATE_FENCE_FAILBACK_ACTIONS } from '@torc/node/moves/dc-api';
-import { MAX_QUIESCE_MS } from '@torc/node/balancing/quiesce-api';
+import { DC_EVACUATE_FENCE_FAILBACK_ACTIONS } from '@torc/control/moves/dc-api';
+import { MAX_QUIESCE_MS } from '@torc/control/balancing/quiesce-api';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError } from '../../render.ts';

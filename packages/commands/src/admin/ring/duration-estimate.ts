@@ -1,5 +1,5 @@
 /** Estimates how long the replica moves of a planned change will take. */
-import type { MemberChangePlan, MembershipChangeStatus } from '@torc/node/membership/change-results';
+import type { MemberChangePlan, MembershipChangeStatus } from '@torc/ring/membership/change-results';
 
 export interface ChangePlanWithDuration extends MemberChangePlan {
   /** Estimated duration of the replica moves. */

@@ -1,5 +1,5 @@
 /** The reply of the commands that the command line uses to operate a ring: JSON, or a REFUSED error. */
-import type { RefusedTopologyChange } from '@torc/node/membership/change-results';
+import type { RefusedTopologyChange } from '@torc/ring/membership/change-results';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 
 export function jsonOrErrorReply(outcome: object): ReplyRenderer {

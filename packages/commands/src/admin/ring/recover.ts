@@ -1,6 +1,6 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
-import { acceptDataLoss } from '@torc/node/membership/data-loss';
-import { parsePartitionRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
+import { acceptDataLoss } from '@torc/ring/membership/data-loss';
+import { parsePartitionRecoveryStep } from '@torc/ring/replication/recovery/stuck-partitions';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Tells Sentinel's clients from programs that only look. A client's query changes the behaviour of the whole ring
- * (`@torc/node/sentinel/sentinel-clients`). An unidentified connection counts as a client, because ignoring a real one
- * would leave it on a former master.
+ * (`@torc/control/sentinel/sentinel-clients`). An unidentified connection counts as a client, because ignoring a real
+ * one would leave it on a former master.
  */
 import type { Session } from '../../session.ts';
 import { isMonitoringTool, isRedisInsight } from '../clients/known-tools.ts';

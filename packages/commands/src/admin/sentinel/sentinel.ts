@@ -2,7 +2,7 @@
  * SENTINEL: the queries with which clients find a master. Every node answers them for the ring, and a standalone node
  * for itself. Failover is automatic, so the subcommands that configure a Sentinel do not exist.
  */
-import type { SentinelClients } from '@torc/node/sentinel/sentinel-clients';
+import type { SentinelClients } from '@torc/control/sentinel/sentinel-clients';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { AdminCall, AdminContainerCommand, AdminSubcommand } from '../admin-server.ts';
 import { isObserver, mustRefuseMasters, probesWithMasters } from './sentinel-probes.ts';

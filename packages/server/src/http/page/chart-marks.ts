@@ -1,7 +1,7 @@
 /** Records the last hour's events that the charts mark: outages, restarts, and changes of members and settings. */
 import { sizeText } from '@torc/base/quantity-text';
 import { CHART_HISTORY_MS, type ChartMark } from '@torc/dashboard/model';
-import { unshardedDatabaseUsage } from '@torc/node/status/database-status';
+import { unshardedDatabaseUsage } from '@torc/control/status/database-status';
 import type { Budget } from '@torc/node/eviction/budget';
 import type { TorcNode } from '@torc/node/node';
 import { membershipChangeText } from '../../health/change-text.ts';

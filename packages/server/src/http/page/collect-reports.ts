@@ -1,6 +1,6 @@
 /** Collects the reports of all members, or that of a standalone node. */
 import { estimateClockOffset } from '@torc/base/clock-offset';
-import type { MissingDashboardReportReason } from '@torc/node/peers/peer-dashboard-reports';
+import type { MissingDashboardReportReason } from '@torc/ring/peers/peer-dashboard-reports';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { MemberHealthReport, MemberHealthReporter } from '../../health/member-report.ts';
 

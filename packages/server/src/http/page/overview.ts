@@ -1,7 +1,7 @@
 /** Derives the state of the ring from its members' reports, with the same rules as `torc status`. */
 import { groupBy } from '@torc/base/group-by';
 import type { NodeLoadMetrics, NodeState, NodeSummary, ClusterOverview } from '@torc/dashboard/model';
-import type { MissingDashboardReportReason } from '@torc/node/peers/peer-dashboard-reports';
+import type { MissingDashboardReportReason } from '@torc/ring/peers/peer-dashboard-reports';
 import {
   type NodeStatusWithClockOffset,
   type ClusterView,

@@ -1,8 +1,8 @@
 /** Lists the recorded uses that sharding would affect, without the keys that a user may not see. */
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import type { ReasonNotToShardDatabase } from '@torc/dashboard/model';
-import { unshardedDatabaseUsage } from '@torc/node/status/database-status';
-import type { MultiSlotCommandExample } from '@torc/node/databases/multi-slot-usage-record';
+import { unshardedDatabaseUsage } from '@torc/control/status/database-status';
+import type { MultiSlotCommandExample } from '@torc/node/usage/multi-slot-usage-record';
 import type { TorcNode } from '@torc/node/node';
 
 export function shardingIncompatibilitiesForUser(

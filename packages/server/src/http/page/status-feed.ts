@@ -4,7 +4,7 @@
  */
 import type { Timer } from '@torc/base/ports/clock';
 import type { ClusterOverview, DatabaseSummary } from '@torc/dashboard/model';
-import { standaloneDatabases } from '@torc/node/status/database-status';
+import { standaloneDatabases } from '@torc/control/status/database-status';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import { MemberHealthReporter } from '../../health/member-report.ts';
 import type { HealthReportDetailsByNode } from './activity.ts';

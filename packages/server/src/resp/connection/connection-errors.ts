@@ -1,5 +1,5 @@
 /** The errors that a connection gives by itself, instead of a command's reply. */
-import { CLIENT_DEPARTED } from '@torc/node/request';
+import { CLIENT_DEPARTED } from '@torc/ring/request';
 
 /** A client that has only closed its sending side still receives this. */
 export const CLIENT_DEPARTED_ERROR: string = `UNAVAILABLE ${CLIENT_DEPARTED}`;

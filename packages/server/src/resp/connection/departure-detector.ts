@@ -10,7 +10,7 @@
  *
  * It also defers a command that is queued on this node while other clients give up (`ClientPatience`).
  */
-import { CLOSED_CLIENT_WAIT_MS } from '@torc/node/request';
+import { CLOSED_CLIENT_WAIT_MS } from '@torc/ring/request';
 import type { ConnectionParts } from './connection-parts.ts';
 import { GAVE_UP_TICKS, POLLED_TICKS, type WatchedConnection } from './departure-timer.ts';
 import type { FlowControl } from './flow-control.ts';

@@ -23,9 +23,9 @@ import {
 } from '@torc/commands/routing/forward';
 import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
-import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
+import { includesAllKeyHashes, type KeyHashes } from '@torc/ring/key-hashes';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
-import type { RequestBudget, RoutedRequest } from '@torc/node/request';
+import type { RequestBudget, RoutedRequest } from '@torc/ring/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-heat-sampler';

@@ -19,7 +19,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { ReplyRenderer } from '@torc/commands/render';
 import { slotRangesOf } from '@torc/commands/routing/slot-map';
-import type { LocalKeyFilter } from '@torc/node/ring-api';
+import type { LocalKeyFilter } from '@torc/control/ring-api';
 import { isNodeRedisClientSession, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { ServerRingAccess } from '../../admin/server-ring-access.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';

@@ -13,7 +13,7 @@
  */
 import { type ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
 import { type ReplyRenderer, MEMORY_ACCOUNTING_MIN_REPLY_BYTES } from '@torc/commands/render';
-import { type KeyHashes, keyHashesOverlap } from '@torc/node/key-hashes';
+import { type KeyHashes, keyHashesOverlap } from '@torc/ring/key-hashes';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
 /** Maximum number of commands in progress per connection. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CHART_HISTORY_MS } from '@torc/dashboard/model';
-import type { MissingDashboardReportReason } from '@torc/node/peers/peer-dashboard-reports';
+import type { MissingDashboardReportReason } from '@torc/ring/peers/peer-dashboard-reports';
 import { ChartMarks, MAX_CHART_MARKS } from '../../../src/http/page/chart-marks.ts';
 import type { MembershipChangeStatus } from '../../../src/status.ts';
 

@@ -3,8 +3,8 @@ import { equalBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { unstoredBytesOf } from '@torc/node/eviction/unstored-bytes';
-import type { RingMember } from '@torc/node/member';
-import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
+import type { RingMember } from '@torc/control/member';
+import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
 import { databaseOfBucket, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
 import type { ClusterWorld } from '../cluster-world.ts';
 

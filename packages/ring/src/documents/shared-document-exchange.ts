@@ -1,0 +1,246 @@
+/**
+ * Synchronizes a shared document (`shared-document.ts`) across all members. It treats the document as opaque bytes.
+ *
+ * 1. An exchange is two-way. The request carries the sender's document, and the receiver merges it with its own. If the
+ *    result differs from what was sent, the reply carries the result.
+ * 2. An exchange starts whenever a connection to a peer opens. It is repeated every `RETRY_MS` until the peer is known
+ *    to have this node's document. A node therefore also passes on changes that it received from others, and nothing is
+ *    sent while all members have the same document.
+ * 3. If a document has a feature, nothing is sent to a peer that does not announce it.
+ * 4. Only members that store the document count towards a majority. A connected member that lacks the feature, such as
+ *    an embedded node, is excluded. An unreachable member is assumed to store it.
+ */
+import { CodecError, DiskError } from '@torc/base/errors';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS } from '@torc/base/ports/transport';
+import { isMajority, oneVoteEach, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
+import { runInBackground } from '@torc/storage/background-errors';
+import {
+  isSameEncoding,
+  type SharedDocumentName,
+  type SharedDocumentReplica,
+} from '@torc/node/documents/shared-document';
+import { ringVotesOf } from '../membership/ring-votes.ts';
+import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+
+const REPLY_MS = 2000;
+const RETRY_MS = 1000;
+const CATCH_UP_MS = 1000;
+
+/** The handshake feature and the message kinds of a document. */
+interface Protocol {
+  /** Absent if every member stores the document. */
+  readonly feature?: string;
+  readonly request: `merge-${SharedDocumentName}`;
+  readonly reply: `${SharedDocumentName}-merged`;
+}
+
+const PROTOCOLS: Readonly<Record<SharedDocumentName, Protocol>> = {
+  users: { feature: FEATURE_ACL_USERS, request: 'merge-users', reply: 'users-merged' },
+  functions: { feature: FEATURE_LUA_FUNCTIONS, request: 'merge-functions', reply: 'functions-merged' },
+  uses: { request: 'merge-uses', reply: 'uses-merged' },
+  eviction: { request: 'merge-eviction', reply: 'eviction-merged' },
+  levels: { request: 'merge-levels', reply: 'levels-merged' },
+};
+
+export interface SharedDocumentExchangeDeps {
+  readonly clock: Clock;
+  readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
+  readonly actor: number;
+  readonly others: () => readonly number[];
+  readonly votes: () => VoteCounts;
+  readonly replica: SharedDocumentReplica;
+}
+
+/** Synchronizes a member's copy of a document with the rest of its ring. */
+export function exchangeInRing(
+  deps: PickNodeDependencies<'clock' | 'peers' | 'ring'>,
+  replica: SharedDocumentReplica,
+): SharedDocumentExchange {
+  const { clock, peers, ring } = deps;
+  const members = { actor: ring.actor, others: () => ring.others, votes: () => ringVotesOf(deps) };
+  return new SharedDocumentExchange({ clock, peers, replica, ...members });
+}
+
+export class SharedDocumentExchange {
+  readonly #deps: SharedDocumentExchangeDeps;
+  readonly #protocol: Protocol;
+  /** For each peer, the version of this node's document that the peer is known to have. */
+  readonly #confirmed = new Map<number, Uint8Array>();
+  /** Peers that have replied at least once since startup, or could not be contacted. */
+  readonly #tried = new Set<number>();
+  readonly #retrying = new Set<number>();
+  #greetings = 0;
+  #onTried: () => void = () => {};
+  #retry: Timer | undefined;
+  #isClosed = false;
+
+  constructor(deps: SharedDocumentExchangeDeps) {
+    const { handlers } = deps.peers;
+    this.#deps = deps;
+    this.#protocol = PROTOCOLS[deps.replica.name];
+    handlers.onRequest(this.#protocol.request, (from, { document }) => this.#serve(from, document));
+    handlers.on('reached', (peer) => this.#onReached(peer));
+    handlers.on('lost', (peer) => this.#noteTried(peer));
+  }
+
+  /** Whether the first exchange with a peer that has just connected is still running. */
+  get isGreeting(): boolean {
+    return this.#greetings > 0;
+  }
+
+  /** Used at startup. Resolves after one exchange with every reachable peer, or after `CATCH_UP_MS`. */
+  caughtUp(): Promise<void> {
+    const { clock, others } = this.#deps;
+    return new Promise((resolve) => {
+      const late = clock.setTimer(CATCH_UP_MS, resolve);
+      this.#onTried = () => {
+        if (!others().every((actor) => this.#tried.has(actor))) return;
+        late.cancel();
+        resolve();
+      };
+      this.#onTried();
+    });
+  }
+
+  /**
+   * Sends the document to the peers after it has changed on this node. Resolves when every connected peer has
+   * stored the change durably, or after `REPLY_MS`.
+   */
+  async spread(): Promise<void> {
+    await Promise.all(this.#behind().map((actor) => this.#exchange(actor)));
+  }
+
+  /**
+   * Merges the documents of a majority into this node's, which then has every change that a majority has stored.
+   * Resolves with false if too few members have replied within `REPLY_MS`.
+   */
+  readMajority(): Promise<boolean> {
+    const { peers, votes } = this.#quorum();
+    const merged = new Set([this.#deps.actor]);
+    const isEnough = (): boolean => isMajority(votes, (actor) => merged.has(actor));
+    return new Promise((resolve) => {
+      if (isEnough()) resolve(true);
+      const exchanges = peers.map(async (actor) => {
+        if (await this.#exchange(actor)) merged.add(actor);
+        if (isEnough()) resolve(true);
+      });
+      void runInBackground(
+        this.#deps.clock,
+        Promise.all(exchanges).finally(() => resolve(false)),
+      );
+    });
+  }
+
+  /** Like `spread`, and resolves with whether a majority has confirmed that it stores the document. */
+  async writeMajority(): Promise<boolean> {
+    const { peers, votes } = this.#quorum();
+    const outcomes = await Promise.all(peers.map((actor) => this.#exchange(actor)));
+    const storing = [this.#deps.actor, ...peers.filter((_, at) => outcomes[at])];
+    return isMajority(votes, (actor) => storing.includes(actor));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+  }
+
+  /**
+   * Exchanges the document with a peer that has just connected. The peer may have lost its disk or changed the document
+   * since the last exchange.
+   */
+  #onReached(actor: number): void {
+    this.#confirmed.delete(actor);
+    if (!this.#isKeeper(actor) || this.#deps.replica.isSilent) return this.#noteTried(actor);
+    this.#greetings += 1;
+    void runInBackground(this.#deps.clock, this.#exchange(actor)).finally(() => (this.#greetings -= 1));
+  }
+
+  async #serve(from: number, document: Uint8Array): Promise<ReplyBody> {
+    const problem = await this.#take(from, document);
+    if (problem !== undefined)
+      return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
+    const bytes = this.#deps.replica.bytes;
+    const kind = this.#protocol.reply;
+    return isSameEncoding(bytes, document) ? { kind } : { kind, document: bytes };
+  }
+
+  /** Whether the peer is connected, and stores the document. */
+  #isKeeper(actor: number): boolean {
+    const { peers } = this.#deps;
+    const { feature } = this.#protocol;
+    return feature === undefined ? peers.isConnected(actor) : peers.hasFeature(actor, feature);
+  }
+
+  #noteTried(actor: number): void {
+    this.#tried.add(actor);
+    this.#onTried();
+  }
+
+  /** Returns the connected peers that keep the document, and the votes of all members that may keep it. */
+  #quorum(): { readonly peers: readonly number[]; readonly votes: VoteCounts } {
+    const { others, peers } = this.#deps;
+    const connected = others().filter((actor) => this.#isKeeper(actor));
+    const absent = others().filter((actor) => !connected.includes(actor) && !peers.isConnected(actor));
+    const keepers = [this.#deps.actor, ...connected, ...absent];
+    const votes = new Map([...this.#deps.votes()].filter(([actor]) => keepers.includes(actor)));
+    // If embedded nodes hold all replicas, no member that stores the document has a vote. Give each of them one.
+    return { peers: connected, votes: votes.size > 0 ? votes : oneVoteEach(keepers) };
+  }
+
+  #behind(): number[] {
+    const { others, replica } = this.#deps;
+    if (replica.isSilent) return [];
+    return others().filter((actor) => this.#isKeeper(actor) && this.#confirmed.get(actor) !== replica.bytes);
+  }
+
+  /** Resolves with whether the peer has stored this node's document, and this node the peer's. */
+  async #exchange(actor: number): Promise<boolean> {
+    const { clock, peers } = this.#deps;
+    const document = this.#deps.replica.bytes;
+    const reply = await peers.ask(actor, { kind: this.#protocol.request, document }, clock.monotonicMs() + REPLY_MS);
+    let isComplete = false;
+    if (typeof reply !== 'string' && reply.kind === this.#protocol.reply && !this.#isClosed) {
+      const merged = ('document' in reply ? reply.document : undefined) ?? document;
+      isComplete = (await this.#take(actor, merged)) === undefined;
+    }
+    this.#noteTried(actor);
+    this.#retryLater();
+    return isComplete;
+  }
+
+  /**
+   * Merges a peer's document into this node's. Returns the error if it is malformed, or if the result could
+   * not be stored.
+   */
+  async #take(from: number, document: Uint8Array): Promise<CodecError | DiskError | undefined> {
+    const { replica } = this.#deps;
+    try {
+      await replica.merge(document);
+      if (isSameEncoding(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof CodecError || error instanceof DiskError)) throw error;
+      return error;
+    } finally {
+      this.#retryLater();
+    }
+  }
+
+  #retryLater(): void {
+    if (this.#isClosed || this.#retry !== undefined || this.#behind().length === 0) return;
+    const { clock } = this.#deps;
+    this.#retry = clock.setTimer(RETRY_MS, () => {
+      this.#retry = undefined;
+      for (const actor of this.#behind().filter((one) => !this.#retrying.has(one))) {
+        this.#retrying.add(actor);
+        void runInBackground(
+          clock,
+          this.#exchange(actor).finally(() => this.#retrying.delete(actor)),
+        );
+      }
+    });
+  }
+}

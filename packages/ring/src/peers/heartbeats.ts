@@ -1,0 +1,74 @@
+/**
+ * Runs the periodic round, and sends the heartbeats that feed the failure detector. They go only to peers with recent
+ * traffic or an unanswered request.
+ */
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Connection } from '@torc/base/ports/transport';
+import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
+import { ROUND_MS } from '@torc/cluster/gossip/gossip';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
+import type { PeerHandlers } from './peer-handlers.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import type { MessageIo } from './message-io.ts';
+import type { Link } from './outgoing-links.ts';
+
+export interface HeartbeatsDeps {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly stamps: HybridTimestampSource;
+  readonly detector: PeerSilenceDetector;
+  readonly boot: number;
+  readonly handlers: PeerHandlers;
+  readonly io: MessageIo;
+  readonly links: ReadonlyMap<number, Link>;
+}
+
+export class Heartbeats {
+  readonly #deps: HeartbeatsDeps;
+  #round: Timer | undefined;
+
+  constructor(deps: HeartbeatsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Starts the rounds. */
+  schedule(): void {
+    const { clock, detector, links } = this.#deps;
+    detector.tick(clock.monotonicMs());
+    this.#round = clock.setTimer(ROUND_MS, () => {
+      this.schedule();
+      const nowMs = clock.monotonicMs();
+      for (const link of links.values()) {
+        // A busy peer's own heartbeats may be queued behind a large message, so it cannot ask for signs of life.
+        if (detector.busy.isBusy(link.actor, nowMs)) link.isWanted = true;
+        if (!link.isOpen || detector.hasPendingRequest(link.actor)) this.send(link);
+      }
+      this.#deps.handlers.round();
+      // Skip the heartbeat for a peer that has an outstanding gossip ping, which serves the same purpose.
+      for (const link of links.values()) {
+        if (link.isWanted && !detector.hasPendingRequest(link.actor)) this.send(link);
+        link.isWanted = false;
+      }
+    });
+  }
+
+  send(link: Link): void {
+    this.#deps.detector.recordRequest(link.actor, this.#deps.clock.monotonicMs());
+    if (link.connection !== undefined && link.isOpen) this.#deps.io.send(link.connection, this.#ownBeat());
+  }
+
+  answer(connection: Connection): void {
+    this.#deps.io.send(connection, this.#ownBeat());
+  }
+
+  close(): void {
+    this.#round?.cancel();
+  }
+
+  #ownBeat(): PeerMessage {
+    const { clock, stamps, ring, boot } = this.#deps;
+    const lagMs = Math.min(Math.floor(clock.lagMs()), 0xffffffff);
+    return { kind: 'beat', stamp: stamps.last, epoch: ring.epoch, boot, lagMs, nowMs: Math.floor(clock.monotonicMs()) };
+  }
+}

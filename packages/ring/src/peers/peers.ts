@@ -1,0 +1,244 @@
+/**
+ * The interface through which a node sends requests and messages to the other members. It composes the connections
+ * that this node opens (`outgoing-links.ts`), those that it accepts (`peer-listener.ts`), and the heartbeats.
+ *
+ * A node sends requests on the connection that it opened, and replies return on it. Nothing is retried here, because a
+ * request whose connection is lost may have been executed.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Random } from '@torc/base/ports/random';
+import type { Connection, Transport } from '@torc/base/ports/transport';
+import type { StallWarningTracker } from '@torc/cluster/failure/stall-warning-tracker';
+import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
+import type { Deadlines } from '@torc/node/time/deadlines';
+import { EventLoopStallWarningExchange } from './event-loop-stall-warning-exchange.ts';
+import { Heartbeats } from './heartbeats.ts';
+import { MessageIo } from './message-io.ts';
+import { type Link, OutgoingLinks } from './outgoing-links.ts';
+import { PeerHandlers } from './peer-handlers.ts';
+import { PeerListener } from './peer-listener.ts';
+import type { PeerProtocols } from './peer-protocols.ts';
+import {
+  PendingRequest,
+  type RequestBody,
+  type OnReply,
+  type NoReplyReason,
+  type PeerReply,
+  type PeerRequest,
+} from './peer-request.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import type { InboundConnections } from './inbound-connections.ts';
+
+/** Maximum number of requests to one peer that await a reply. */
+const MAX_WAITING = 16_384;
+
+export interface PeersPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly transport: Transport;
+}
+
+export interface PeersDeps {
+  readonly ring: RingView;
+  readonly stamps: HybridTimestampSource;
+  readonly detector: PeerSilenceDetector;
+  readonly deadlines: Deadlines;
+  readonly boot: number;
+}
+
+export class Peers {
+  readonly handlers: PeerHandlers = new PeerHandlers();
+  readonly #ports: PeersPorts;
+  readonly #deps: PeersDeps;
+  readonly #io: MessageIo;
+  readonly #outgoing: OutgoingLinks;
+  readonly #links: ReadonlyMap<number, Link>;
+  readonly #heartbeats: Heartbeats;
+  readonly #listener: PeerListener;
+  readonly inbound: InboundConnections;
+  readonly busy: StallWarningTracker;
+  readonly stallWarnings: EventLoopStallWarningExchange;
+  readonly protocols: PeerProtocols;
+  /** See `OutgoingLinks.incompatible`. */
+  readonly incompatible: ReadonlyMap<number, number>;
+  #lastId = 0;
+
+  constructor(ports: PeersPorts, deps: PeersDeps) {
+    this.#ports = ports;
+    this.#deps = deps;
+    this.busy = deps.detector.busy;
+    const { clock, random, transport } = ports;
+    const { boot, detector, ring, stamps } = deps;
+    const { busy, handlers } = this;
+    this.stallWarnings = new EventLoopStallWarningExchange({ clock, ring, stamps, peers: this, busy });
+    const io = (this.#io = new MessageIo(stamps, this.stallWarnings));
+    this.#outgoing = new OutgoingLinks({
+      clock,
+      random,
+      transport,
+      ring,
+      detector,
+      handlers,
+      io,
+      onOpened: (link) => this.#heartbeats.send(link),
+      onRemoved: (actor) => this.#listener.forget(actor),
+      onTooOld: (actor) => this.inbound.of(actor)?.close(),
+    });
+    this.#links = this.#outgoing.links;
+    this.protocols = this.#outgoing.protocols;
+    this.incompatible = this.#outgoing.incompatible;
+    this.#heartbeats = new Heartbeats({ clock, ring, stamps, detector, boot, handlers, io, links: this.#links });
+    this.#listener = new PeerListener({
+      clock,
+      ring,
+      stamps,
+      detector,
+      handlers,
+      io,
+      outgoing: this.#outgoing,
+      heartbeats: this.#heartbeats,
+    });
+    this.inbound = this.#listener.inbound;
+    ring.onChange(() => this.#outgoing.sync());
+  }
+
+  begin(): void {
+    this.#ports.transport.listen((connection) => this.#listener.accept(connection));
+    this.#outgoing.sync();
+    this.#heartbeats.schedule();
+  }
+
+  /** Whether this node's own failure detector considers the peer down, regardless of gossip. */
+  isDown(actor: number): boolean {
+    return this.#deps.detector.isDown(actor, this.#ports.clock.monotonicMs());
+  }
+
+  isConnected(actor: number): boolean {
+    return this.#links.get(actor)?.isOpen === true;
+  }
+
+  /** Whether every peer is connected and up. */
+  areAllUp(nowMs: number): boolean {
+    return this.#outgoing.areAllUp(nowMs);
+  }
+
+  links(): readonly PeerLinkStats[] {
+    return Array.from(this.#links.values(), ({ actor, isOpen, connection, bulk, waiting }) => ({
+      actor,
+      isOpen,
+      queuedBytes: connection?.queuedBytes ?? 0,
+      bulkQueuedBytes: bulk?.queuedBytes ?? 0,
+      waiting: waiting.size,
+    }));
+  }
+
+  /** Sends a request. Resolves to the reply or the reason why there is none, and never rejects. */
+  ask(actor: number, ask: RequestBody, deadlineMs: number): Promise<PeerReply | NoReplyReason> {
+    return new Promise((resolve) => this.request(actor, ask, deadlineMs, resolve));
+  }
+
+  /** Like `ask`, with a callback, which may be called before this returns. */
+  request(actor: number, ask: RequestBody, deadlineMs: number, onReply: OnReply): void {
+    const link = this.#links.get(actor);
+    const remainingMs = Math.floor(deadlineMs - this.#ports.clock.monotonicMs());
+    if (remainingMs <= 0) return onReply('timed-out');
+    if (link?.connection === undefined || !link.isOpen) return onReply('unreachable');
+    if (link.waiting.size >= MAX_WAITING) return onReply('unreachable');
+    const id = this.#nextId();
+    const request = { ...ask, id, remainingMs, stamp: this.#deps.stamps.last } as PeerRequest;
+    const waiting = new PendingRequest(link.waiting, id, this.#deps.deadlines, onReply);
+    link.waiting.set(id, waiting);
+    link.isWanted = true;
+    this.#deps.deadlines.set(waiting, deadlineMs);
+    if (!this.#io.send(link.connection, request)) waiting.resolve('unreachable');
+  }
+
+  /** Sends a one-way message, which may be lost. Returns false if it was not sent. */
+  send(actor: number, message: PeerMessage): boolean {
+    const link = this.#links.get(actor);
+    if (link?.isOpen !== true) return false;
+    link.isWanted = true;
+    return this.#io.sendNow(link.connection, message);
+  }
+
+  /** Like `send`, but the message may stay queued until the next one to the same peer. */
+  sendDeferred(actor: number, message: PeerMessage): boolean {
+    const link = this.#links.get(actor);
+    if (link?.connection === undefined || !link.isOpen) return false;
+    link.isWanted = true;
+    return this.#io.send(link.connection, message, true);
+  }
+
+  /** Until `uncork`, `send` and `sendBack` only queue their messages, so that each connection takes one write. */
+  cork(): void {
+    this.#io.cork();
+  }
+
+  uncork(): void {
+    this.#io.uncork();
+  }
+
+  /** See `OutgoingLinks.connectBulk`. */
+  connectBulk(actor: number, closed: () => void): Connection | undefined {
+    return this.#outgoing.connectBulk(actor, closed);
+  }
+
+  /** The open connections on which messages go to the peer: this node's own, and the one that `sendBack` uses. */
+  connectionsTo(actor: number): Connection[] {
+    const link = this.#links.get(actor);
+    if (link === undefined) return [];
+    return [link.isOpen ? link.connection : undefined, this.inbound.of(actor)].filter((one) => one !== undefined);
+  }
+
+  /** Whether the peer has a role, such as storing users. Returns false while there is no connection to it. */
+  hasFeature(actor: number, feature: string): boolean {
+    return this.#links.get(actor)?.connection?.peer?.features.includes(feature) === true;
+  }
+
+  /**
+   * Sends a gossip message. Heartbeats are sent to peers with recent traffic, but unlike `send`, this method does not
+   * count as such traffic.
+   */
+  gossip(actor: number, body: Uint8Array, wantsAnswer: boolean): void {
+    const link = this.#links.get(actor);
+    if (link?.connection === undefined || !link.isOpen) return;
+    this.#io.sendNow(link.connection, { kind: 'gossip', stamp: this.#deps.stamps.last, body });
+    if (wantsAnswer) this.#deps.detector.recordRequest(actor, this.#ports.clock.monotonicMs());
+  }
+
+  /** Probes the peer, so that `isDown` is current within a second. */
+  check(actor: number): void {
+    const link = this.#links.get(actor);
+    if (link !== undefined) link.isWanted = true;
+  }
+
+  /** Like `send`, on the connection that the peer opened and last sent appends or commands on. */
+  sendBack(actor: number, message: PeerMessage): boolean {
+    return this.#io.sendNow(this.inbound.of(actor), message);
+  }
+
+  get isClosed(): boolean {
+    return this.#outgoing.isClosed;
+  }
+
+  close(): void {
+    this.#heartbeats.close();
+    this.#outgoing.close();
+  }
+
+  #nextId(): number {
+    this.#lastId = this.#lastId === 0xffffffff ? 1 : this.#lastId + 1;
+    return this.#lastId;
+  }
+}
+
+export interface PeerLinkStats {
+  readonly actor: number;
+  readonly isOpen: boolean;
+  readonly queuedBytes: number;
+  readonly bulkQueuedBytes: number;
+  /** Requests that have no reply yet. */
+  readonly waiting: number;
+}

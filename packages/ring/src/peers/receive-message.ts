@@ -1,0 +1,50 @@
+/** Decodes messages from peers, and advances this node's hybrid logical clock to their timestamps. */
+import { CodecError } from '@torc/base/errors';
+import { LARGE_BUFFER_BYTES, largeBuffers } from '@torc/base/large-buffers';
+import { copyToSlab } from '@torc/base/slab';
+import { decodeMessage } from '@torc/wire/peer/codec';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
+
+/**
+ * Maximum clock skew. A peer's timestamp that is further ahead of the wall clock does not advance this node's hybrid
+ * logical clock.
+ */
+export const MAX_CLOCK_SKEW_MS = 60_000;
+
+/**
+ * Decodes a peer's message, or returns `undefined` if it is malformed. Most messages are decoded from a copy of
+ * `bytes`, because a request is still in use after this call returns. Replication messages and SSTable data are decoded
+ * without copying, because their handlers copy the parts that they keep. A large message keeps its buffer instead.
+ */
+export function receiveMessage(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  stamps: HybridTimestampSource,
+): PeerMessage | undefined {
+  try {
+    let message = decodeMessage(bytes, start, end);
+    if (message.kind !== 'lead' && message.kind !== 'put-slice' && !keepBuffer(bytes, start, end))
+      message = decodeMessage(copyToSlab(bytes, start, end), 0, end - start);
+    stamps.adopt(message.stamp, MAX_CLOCK_SKEW_MS);
+    return message;
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return undefined;
+  }
+}
+
+function keepBuffer(bytes: Uint8Array, start: number, end: number): boolean {
+  return end - start > LARGE_BUFFER_BYTES && largeBuffers.removeFromPool(bytes);
+}
+
+/** Runs the decoder of a message body. Returns `undefined` if the body is malformed. */
+export function tryDecode<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return undefined;
+  }
+}

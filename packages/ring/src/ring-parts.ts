@@ -1,0 +1,81 @@
+/** The parts with which a node serves as a member of a ring, and their options. `compose.ts` builds them. */
+import type { PeerIdentity, Transport } from '@torc/base/ports/transport';
+import type { Topology } from '@torc/cluster/topology/topology';
+import type { SharedDocumentReplica } from '@torc/node/documents/shared-document';
+import type { TorcNode } from '@torc/node/node';
+import { LeaderToClientAffinity } from './routing/leader-to-client-affinity.ts';
+import { MultiSlotUsageExchange } from './documents/multi-slot-usage-exchange.ts';
+import type { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
+import type { HintPolicy } from './hints/hint-policy.ts';
+import { RingLevels } from './documents/ring-levels.ts';
+import { GossipHost } from './membership/gossip-host.ts';
+import type { PeerBootIds } from './membership/peer-boot-ids.ts';
+import { RingView } from './membership/ring-view.ts';
+import type { DiskHistoryListener } from './membership/stale-disk-check.ts';
+import { TopologyEditor } from './membership/topology-editor.ts';
+import { PeerDashboardReports } from './peers/peer-dashboard-reports.ts';
+import { Peers } from './peers/peers.ts';
+import { ReplicationHost } from './replication/replication-host.ts';
+import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
+import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
+import { Router } from './routing/router.ts';
+import { ScriptBroadcast } from './routing/script-broadcast.ts';
+import { RingScan } from './scan/ring-scan.ts';
+import { RecoveryStatus } from './membership/recovery-status.ts';
+import { TransactionHost } from './transactions/transaction-host.ts';
+
+export interface RingOptions {
+  readonly actor: number;
+  /** The newest topology known at startup. */
+  readonly topology: Topology;
+  /**
+   * A lower bound for the boot number, which counts this node's starts. The storage engine keeps its own count, so this
+   * is given only if the count is also stored elsewhere.
+   */
+  readonly boot?: number;
+  /** The version of the program, for gossip. */
+  readonly release?: string;
+  readonly hintPolicy?: HintPolicy | undefined;
+  readonly withoutMajority?: NoMajorityPolicy | undefined;
+  readonly leaderPlacement?: LeaderPlacementPolicy | undefined;
+  /** Partitions are split while there are fewer than this for each member. Default and maximum: 16. */
+  readonly partitionsPerMember?: number | undefined;
+  /** The ACL users, if clients log in to this node. They are kept in sync with the other members. */
+  readonly users?: SharedDocumentReplica;
+  /** The function libraries, if clients can load them on this node. They are kept in sync like the users. */
+  readonly functions?: SharedDocumentReplica;
+  /** Whether a server will supply this node's reports through `RingParts.reports`. */
+  readonly hasReports?: boolean;
+  /** Set if this new member may be joining an existing ring, whose budget its `maxmemory` flags must not change. */
+  readonly withholdsFlags?: boolean;
+  readonly diskListener?: DiskHistoryListener | undefined;
+  /** Creates the peer transport. The node closes it on shutdown. */
+  transport(identity: PeerIdentity): Transport;
+}
+
+export interface RingParts {
+  readonly node: TorcNode;
+  readonly ring: RingView;
+  readonly changes: TopologyEditor;
+  readonly peers: Peers;
+  readonly gossip: GossipHost;
+  readonly users: SharedDocumentExchange | undefined;
+  readonly functions: SharedDocumentExchange | undefined;
+  readonly uses: MultiSlotUsageExchange;
+  readonly levels: RingLevels;
+  readonly scripts: ScriptBroadcast;
+  readonly horizon: TombstoneHorizon;
+  readonly recoveryStatus: RecoveryStatus;
+  readonly peerBoots: PeerBootIds;
+  /** This is the first start of a directory that was restored from a backup. */
+  readonly isRestored: boolean;
+  readonly leaders: ReplicationHost;
+  readonly router: Router;
+  readonly affinity: LeaderToClientAffinity;
+  readonly leaderPlacement: LeaderPlacementPolicy;
+  readonly transactions: TransactionHost;
+  readonly scans: RingScan;
+  readonly reports: PeerDashboardReports;
+  /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
+  begin(runner: CommandRunner): void;
+}

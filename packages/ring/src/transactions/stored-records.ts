@@ -1,0 +1,140 @@
+/**
+ * Stores the intents and commit records of the slots that this node leads. They are records in a hidden bucket, at the
+ * first position of their slot, so replication, repair and moves carry them like pages.
+ *
+ * A record's key is its slot, and the lowest number that is free there. Keys are thus reused, and a new leader's scan
+ * does not cross a tombstone for every past transaction.
+ */
+import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import {
+  type CommitRecord,
+  databaseOfSlot,
+  firstPositionOfSlot,
+  type Intent,
+  type SlotId,
+} from '@torc/cluster/transactions/messages';
+import { ABSENT_RECORD } from '@torc/storage/absent-record';
+import {
+  EngineKey,
+  isTransactionBucket,
+  type KeyRange,
+  readBucketFromKeyPrefix,
+  transactionBucketOf,
+} from '@torc/storage/key';
+import type { NodeParts } from '@torc/node/node-parts';
+import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
+import { keyCountDeltaOfWrite } from '@torc/node/store/record-publisher';
+import { forEachRecordSync } from '../replication/replica-store/record-scan.ts';
+import { RECORD_ENCODING } from './codec.ts';
+
+type LocalParts = Pick<NodeParts, 'engine' | 'identity' | 'recordStore'>;
+
+export interface StoredRecord {
+  readonly slot: SlotId;
+  readonly partition: number;
+  readonly number: number;
+  readonly content: Intent | CommitRecord;
+}
+
+const NO_WRITES = { logBytes: 0, highest: 0 };
+
+export class StoredRecords {
+  readonly #node: LocalParts;
+  readonly #overwriter: LocalRecordOverwriter;
+  /** A transaction has at most one record in a slot, so each slot's records are indexed by transaction id. */
+  readonly #slots = new Map<SlotId, Map<string, StoredRecord>>();
+
+  constructor(node: LocalParts) {
+    this.#node = node;
+    this.#overwriter = new LocalRecordOverwriter(node.engine);
+  }
+
+  get isEmpty(): boolean {
+    return this.#slots.size === 0;
+  }
+
+  *all(): Generator<StoredRecord> {
+    for (const records of this.#slots.values()) yield* records.values();
+  }
+
+  find(slot: SlotId, transactionId: string): StoredRecord | undefined {
+    return this.#slots.get(slot)?.get(transactionId);
+  }
+
+  /** Returns a timestamp for `put`. Call it before the entry's first write, because it may sync the log, or throw. */
+  reserveStamp(): number {
+    const { running, writer } = this.#node.recordStore;
+    writer.reserveStamps(NO_WRITES, 1);
+    running.requireRoom(0);
+    return writer.nextStamp(NO_WRITES);
+  }
+
+  /** Adds or replaces the record of a transaction, as part of the running entry. It cannot fail. */
+  put({ slot, partition, content }: Omit<StoredRecord, 'number'>, stamp: number): StoredRecord {
+    const { actor } = this.#node.identity;
+    const replaced = this.find(slot, content.transaction.id);
+    const record = { slot, partition, content, number: replaced?.number ?? this.#freeNumberIn(slot) };
+    const bytes = encodeRecord({
+      vector: [{ actor, since: stamp, upto: stamp }],
+      siblings: [{ dot: { actor, stamp }, value: RECORD_ENCODING.encode(content) }],
+    });
+    this.#overwriter.put(keyOf(record), bytes, 0, bytes.length, keyCountDeltaOfWrite(replaced !== undefined, true));
+    this.#remember(record);
+    return record;
+  }
+
+  /** Deletes a record as part of the running entry. It cannot fail. */
+  delete(record: StoredRecord): void {
+    this.#overwriter.put(keyOf(record), ABSENT_RECORD, 0, ABSENT_RECORD.length, keyCountDeltaOfWrite(true, false));
+    this.forget(record);
+  }
+
+  /** Removes a record from memory only, because this node no longer leads its slot. */
+  forget({ slot, content }: StoredRecord): void {
+    const records = this.#slots.get(slot);
+    records?.delete(content.transaction.id);
+    if (records?.size === 0) this.#slots.delete(slot);
+  }
+
+  /** Reads the records of a partition with these key ranges. It blocks on the disk, and loads all or nothing. */
+  load(partition: number, ranges: readonly KeyRange[]): StoredRecord[] {
+    const records: StoredRecord[] = [];
+    const own = ranges.filter(({ from }) => isTransactionBucket(readBucketFromKeyPrefix(from, 0)));
+    if (own.length === 0) return records;
+    forEachRecordSync(this.#node.engine, own, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd }) => {
+      if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
+      const { start } = new EngineKey().pointAtEncoded(keyBytes, keyStart, keyEnd);
+      const [slot, number] = [readU32BigEndian(keyBytes, start), readU32BigEndian(keyBytes, start + 4)];
+      for (const { value } of decodeRecord(recordBytes, recordStart, recordEnd).siblings) {
+        records.push({ slot, partition, number, content: RECORD_ENCODING.decode(value) });
+      }
+    });
+    for (const record of records) this.#remember(record);
+    return records;
+  }
+
+  #remember(record: StoredRecord): void {
+    const records = this.#slots.get(record.slot) ?? new Map<string, StoredRecord>();
+    this.#slots.set(record.slot, records.set(record.content.transaction.id, record));
+  }
+
+  #freeNumberIn(slot: SlotId): number {
+    const used = new Set([...(this.#slots.get(slot)?.values() ?? [])].map(({ number }) => number));
+    let number = 0;
+    while (used.has(number)) number += 1;
+    return number;
+  }
+}
+
+function keyOf({ slot, number }: StoredRecord): EngineKey {
+  const key = new EngineKey();
+  key.bucket = transactionBucketOf(databaseOfSlot(slot));
+  key.position = firstPositionOfSlot(slot);
+  key.bytes = new Uint8Array(8);
+  key.end = key.bytes.length;
+  writeU32BigEndian(key.bytes, 0, slot);
+  writeU32BigEndian(key.bytes, 4, number);
+  return key;
+}
