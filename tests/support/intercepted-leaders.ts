@@ -27,6 +27,7 @@ export function interceptLeaders(real: RouterApi, actor: number): InterceptedLea
         () => real.run(request),
       ),
     // An intercepted request may never reach the router, so none can follow it.
+    onClientLeft: () => real.onClientLeft(),
     mayFollow: () => false,
     partitionAt: (db, position) => real.partitionAt(db, position),
     rangeIdAt: (db, position) => real.rangeIdAt(db, position),

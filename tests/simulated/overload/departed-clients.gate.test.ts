@@ -126,7 +126,10 @@ it('a call of the library is withdrawn from its leader when it is aborted', asyn
   const { y } = ring.keys;
   const server = ring.bystander.server?.resp.info ?? assert.fail();
   const parts = { table: new CommandTable(DATA_COMMANDS), batches: new BatchDurabilityWaiters() };
-  const commands = new EmbeddedCommands(Object.assign(Object.create(server), parts), new DecodingReplyBuffer());
+  const commands = new EmbeddedCommands(
+    Object.assign(Object.create(server) as typeof server, parts),
+    new DecodingReplyBuffer(),
+  );
   const listeners: (() => void)[] = [];
   const whenInterrupted = (listener: () => void): void => void listeners.push(listener);
   await lockY(ring);

@@ -8,6 +8,7 @@ import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluste
 import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
 import { CommandCoordinator, type CommandCoordinatorDeps } from '../../src/routing/command-coordinator.ts';
 import { RoutedRequestWithCallback, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
+import { ClientPatience } from '../../src/scheduling/client-patience.ts';
 import { Deadlines } from '../../src/time/deadlines.ts';
 import { RequestCounts } from '../../src/routing/request-counts.ts';
 import { SimClock } from '@torc/sim/clock';
@@ -89,6 +90,8 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
       sendTimeMs: () => clock.monotonicMs(),
       send: (to, { body, count, isRetry, withinMs }) =>
         void (to === 1 ? here : sent).push({ body, count, isRetry, withinMs }),
+      withdraw: () => assert.fail('no client leaves'),
+      patience: new ClientPatience(),
       gapAfter: () => 0,
       keepsOrder: () => true,
       allRunTransactions: () => true,
