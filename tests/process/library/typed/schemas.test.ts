@@ -279,3 +279,76 @@ it('an asynchronous schema may read keys whose writes are being validated', asyn
   await Promise.all([view.put('a', 'b'), view.put('b', 'a'), view.putMany([['a', 'a']])]);
   assert.deepEqual(await view.getMany(['a', 'b']), ['a', 'a']);
 });
+
+it('an object that its schema has moved does not take the hidden properties of its new place', async () => {
+  const names = z.array(z.object({ name: z.string().toUpperCase(), rank: z.number().optional() }));
+  const sorted = names.transform((all) => all.toSorted((a, b) => a.name.localeCompare(b.name)));
+  const ranked = sorted.transform((all) => all.map((one, rank) => ({ ...one, rank })));
+  const text = '[{"name":"b","rank":0,"x":"B"},{"name":"a","rank":1,"x":"A"}]';
+  for (const schema of [sorted, ranked] as (typeof sorted)[]) {
+    for (const stored of [text, text.replaceAll(/"rank":.,/g, '')]) {
+      assert.doesNotMatch(await updated(schema, stored, (old) => old.slice(0, 1)), /"x":"B"/);
+      assert.doesNotMatch(await updated(schema, stored, (old) => [{ ...old[0], name: 'C' }]), /"x":"B"/);
+    }
+  }
+  const side = z.object({ id: z.string(), n: z.number() });
+  const sides = z.object({ a: side, b: side }).transform(({ a, b }) => (a.n < b.n ? { a, b } : { a: b, b: a }));
+  const match = '{"a":{"id":"z","n":2,"x":"Z"},"b":{"id":"m","n":1,"x":"M"},"x":0}';
+  assert.equal(
+    await updated(sides, match, (old) => ({ ...old, a: { ...old.a, n: 0 } })),
+    '{"a":{"id":"m","n":0},"b":{"id":"z","n":2},"x":0}',
+  );
+  const bids = z.array(z.object({ userId: z.number(), price: cents }));
+  const bid = '[{"userId":1,"price":1},{"userId":2,"price":2,"x":"B"}]';
+  assert.equal(await updated(bids, bid, (old) => [{ ...old[1], price: 3 }]), '[{"userId":2,"price":3,"x":"B"}]');
+  const cart = z.array(z.object({ sku: z.string(), price: cents }));
+  const lines = '[{"sku":"a","price":1,"x":"A"},{"sku":"b","price":2,"x":"B"}]';
+  assert.equal(await updated(cart, lines, (old) => [{ ...old[1], price: 3 }]), '[{"sku":"b","price":3,"x":"B"}]');
+});
+
+it('a long number is never replaced by another one that JavaScript rounds alike', async () => {
+  const [a, b] = ['1234567890123456789', '1234567890123456788'];
+  const [ids, rows] = [z.array(z.number()), z.array(z.object({ id: z.number(), n: z.number() }))];
+  const [first, second] = [`{"id":${a},"n":1}`, `{"id":${b},"n":2}`];
+  const text = `[${first},${second}]`;
+  const numbers = z.record(z.string(), z.number());
+  const refused = [
+    () => updated(ids, `[${a},${b}]`, (old) => old.slice(1)),
+    () => updated(rows, text, (old) => old.toReversed().map(({ id }) => ({ id, n: 7 }))),
+    () => updated(numbers, '{"a":9007199254740992,"b":9007199254740993}', (old) => ({ c: old['a'] })),
+  ];
+  for (const update of refused) await assert.rejects(update, /cannot tell/);
+  assert.equal(await updated(ids, `[${a},${b}]`, (old) => [...old, 1]), `[${a},${b},1]`);
+  assert.equal(await updated(rows, text, (old) => structuredClone(old).slice(1)), `[${second}]`);
+  assert.equal(await updated(rows, text, (old) => [{ ...old[1], n: 3 }]), `[{"id":${b},"n":3}]`);
+  assert.equal(
+    await updated(z.object({ n: z.number() }), '{"n":1,"x":9007199254740993}', () => ({ n: 2 ** 53 })),
+    '{"n":9007199254740992,"x":9007199254740993}',
+  );
+});
+
+it('put strips beside private fields, closures and large records, and keeps what those may hold', async () => {
+  const put = async (schema: z.ZodType, value: unknown) => (await store.json('', { schema }).put('k', value), stored());
+  const [ann, full] = [{ name: 'ann' }, { name: 'ann', secret: 1 }];
+  const user = z.object({ name: z.string() });
+  for (const hide of [(all: unknown) => new Box(all), (all: unknown) => ({ get: () => all })]) {
+    assert.deepEqual(await put(user.transform(hide), full), ann);
+    for (const open of [user.loose(), z.unknown()]) assert.deepEqual(await put(open.transform(hide), full), full);
+  }
+  const checked = z.custom((value) => 'name' in Object(value) && (value as typeof ann).name !== '');
+  const boxed = checked.transform((all) => new Box(all));
+  assert.deepEqual(await put(boxed, full), full);
+  const counts = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${at}`, at]));
+  const map = z.record(z.string(), z.unknown()).transform((all) => new Map(Object.entries(all)));
+  assert.deepEqual(await put(z.object({ counts: map, user }), { counts, user: full }), { counts, user: ann });
+});
+
+it('a default that is a period after each read is refused, and a fixed date in the future is not', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_123 });
+  const put = (at: () => Date) => store.json('', { schema: z.object({ at: z.date().default(at) }) }).put('k', {});
+  await assert.rejects(
+    put(() => new Date(Date.now() + 30 * 86_400_000)),
+    /another result at each read/,
+  );
+  for (const text of ['2040-01-01', '9999-12-31T23:59:59.999Z']) await put(() => new Date(text));
+});

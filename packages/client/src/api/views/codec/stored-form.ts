@@ -6,7 +6,7 @@
  * 2. Any other transformation keeps its input, so that it is never applied twice.
  * 3. A field that the schema computes, such as an age, may differ between reads. A default or an input may not.
  */
-import { types } from 'node:util';
+import { inspect, types } from 'node:util';
 import { groupBy } from '@torc/base/group-by';
 import { exactTextOf, findDamage, parseExactly } from './json-text.ts';
 import { pathOf, type SchemaRuns, validate } from './schema-runs.ts';
@@ -63,12 +63,15 @@ export function* storedFormOf(
   const replaced = yield* trials.apply(storable.filter(({ from, to }) => from !== undefined && to !== undefined));
   const stored = new Set([...added, ...replaced].map(({ path }) => keyOf(path)));
   // An added property that the schema ignores is computed from others, and is no default.
-  const removals = [...added, ...missingProperties(trials.input, output).filter(isAllowed)];
+  const missing = missingProperties(trials.input, output).filter(isAllowed);
+  const removals = [...added, ...missing.filter(({ isOpaque }) => !isOpaque)];
   for (const [, level] of [...groupBy(removals, ({ path }) => path.length)].sort(([a], [b]) => a - b)) {
     const ignored = yield* trials.ignored(level.filter(({ path }) => partAt(trials.input, path) !== undefined));
-    const removed = yield* trials.apply(ignored.map((change) => ({ ...change, to: undefined })));
+    const removed = yield* trials.apply(ignored.map(asRemoval));
     for (const { path } of removed) stored.add(keyOf(path));
   }
+  const undecided = missing.filter((one) => (trials.isExhausted || one.isOpaque) && !stored.has(keyOf(one.path)));
+  for (const { path } of yield* trials.removeUnread(undecided)) stored.add(keyOf(path));
   const unstored = all.filter(({ path }) => !stored.has(keyOf(path)));
   const unstable = yield* trials.findUnstable(unstored);
   return { text: exactTextOf(trials.input), unstored: unstored.filter(isAllowed), unstable };
@@ -85,6 +88,10 @@ export class SchemaTrials {
     this.input = input;
     this.#schema = schema;
     this.#output = output;
+  }
+
+  get isExhausted(): boolean {
+    return this.#trialCount > MAX_TRIALS;
   }
 
   /** Runs the schema on `input` with `edits`, and lists the parts that differ. An invalid value differs as a whole. */
@@ -104,6 +111,30 @@ export class SchemaTrials {
   /** Returns those of the properties whose values have no effect on the output. Their parents must be in the input. */
   ignored(properties: readonly Difference[]): SchemaRuns<readonly Difference[]> {
     return this.#select(properties, true, []);
+  }
+
+  /** Removes those of the properties that the schema skips when it reads their objects, and returns them. */
+  *removeUnread(properties: readonly Difference[]): SchemaRuns<readonly Difference[]> {
+    if (properties.length === 0) return [];
+    const input: unknown = JSON.parse(exactTextOf(this.input));
+    const reads = new Map<unknown, Set<unknown>>();
+    copyTree(input, (object) => {
+      for (let [name, value] of Array.isArray(object) ? [] : Object.entries(object)) {
+        const get = (): unknown => (reads.set(object, (reads.get(object) ?? new Set()).add(name)), value);
+        const set = (next: unknown): void => void (value = next);
+        Object.defineProperty(object, name, { get, set });
+      }
+    });
+    const parents = properties.map(({ path }) => partAt(input, path.slice(0, -1)));
+    reads.clear();
+    const result = yield validate(this.#schema, input);
+    if (result.issues !== undefined) return [];
+    // An instance may keep its input and read it later. This calls its getters and `toJSON`, and ignores their errors.
+    const shown = Object.defineProperty({ result }, 'json', { get: () => JSON.stringify(result) });
+    inspect(shown, { getters: true, showHidden: true, depth: null, maxArrayLength: null });
+    this.#trialCount = 0;
+    const isUnread = ({ path }: Difference, at: number): boolean => reads.get(parents[at])?.has(path.at(-1)) === false;
+    return yield* this.apply(properties.filter(isUnread).map(asRemoval));
   }
 
   /** Returns a default or an input that each read would turn into another value. */
@@ -149,19 +180,32 @@ export class SchemaTrials {
   }
 }
 
-/** Lists the properties of the input, at any depth, that the output lacks. */
-function missingProperties(input: unknown, output: unknown, path: Path = []): Difference[] {
-  if (!isContainer(input) || hasPrivateState(output)) return [];
+/** Lists the properties of the input, at any depth, that the output lacks. It may conceal the opaque ones. */
+function missingProperties(
+  input: unknown,
+  output: unknown,
+  path: Path = [],
+  isInOpaque = false,
+): (Difference & { readonly isOpaque: boolean })[] {
+  if (!isContainer(input)) return [];
+  const isOpaque = isInOpaque || hidesState(output);
   return [...namesOf(input)].flatMap((name) => {
     const [from, to] = [input[name], childOf(output, name)];
-    const inner = missingProperties(from, to, isContainer(from) ? [...path, name] : path);
-    return to === undefined && typeof name === 'string' ? [{ path: [...path, name], from, to }, ...inner] : inner;
+    const inner = missingProperties(from, to, isContainer(from) ? [...path, name] : path, isOpaque);
+    return to === undefined && typeof name === 'string'
+      ? [{ path: [...path, name], from, to, isOpaque }, ...inner]
+      : inner;
   });
 }
 
-/** A trial cannot show what such an instance has taken from its input, so all of that is stored. */
-function hasPrivateState(value: unknown): boolean {
-  if (Object(value) !== value || isContainer(value) || Symbol.iterator in (value as object)) return false;
+function asRemoval(change: Difference): Difference {
+  return { ...change, to: undefined };
+}
+
+/** A comparison of outputs cannot show what a closure or a private field has taken from the input. */
+function hidesState(value: unknown): boolean {
+  if (isContainer(value)) return !Array.isArray(value) && Object.values(value).some((one) => typeof one === 'function');
+  if (Object(value) !== value || Symbol.iterator in (value as object)) return false;
   return Object.keys(value as object).length === 0 || String((value as object).constructor).includes('#');
 }
 
@@ -170,6 +214,8 @@ function hasCurrentTime(value: unknown): boolean {
   const isNow = (timeMs: number): boolean => Math.abs(timeMs - Date.now()) <= DAY_MS;
   return leavesOf(value).some((leaf) => {
     if (typeof leaf === 'number') return isNow(leaf) || isNow(leaf * 1000);
+    // An expiry such as "in 30 days" has the clock's milliseconds. A fixed date is the start or the end of a second.
+    if (types.isDate(leaf) && leaf.getTime() > Date.now() && ![0, 999].includes(leaf.getUTCMilliseconds())) return true;
     return (typeof leaf === 'string' || types.isDate(leaf)) && isNow(new Date(leaf).getTime());
   });
 }

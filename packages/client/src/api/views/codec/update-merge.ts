@@ -66,14 +66,16 @@ export class UpdateMerge {
   readonly #root: Pair;
   /** The origins of the containers that the function has received or copied, and of the values of `ORIGIN`. */
   readonly #origins = new Map<unknown, Pair | undefined>();
-  /** The stored numbers that JavaScript cannot represent, by their rounded values. */
-  readonly #longNumbers: ReadonlyMap<number | undefined, readonly unknown[]>;
+  /** The stored numbers beyond the safe integers that the function receives, by their rounded values. */
+  readonly #longNumbers: ReadonlyMap<unknown, readonly unknown[]>;
   #isEncoded = false;
   #keepsForms = true;
 
   constructor(update: Update) {
-    const isLong = (leaf: unknown): boolean => Math.abs(roundedNumberOf(leaf) ?? 0) > Number.MAX_SAFE_INTEGER;
-    this.#longNumbers = groupBy([...new Set(leavesOf(update.stored).filter(isLong))], roundedNumberOf);
+    const isLong = (leaf: unknown): boolean => typeof leaf === 'number' && Math.abs(leaf) > Number.MAX_SAFE_INTEGER;
+    const received = new Set(leavesOf(update.before).filter(isLong));
+    const long = leavesOf(update.stored).filter((leaf) => received.has(parsedLeafOf(leaf)));
+    this.#longNumbers = groupBy([...new Set(long)], parsedLeafOf);
     this.#root = pairOf(update.stored, update.before);
     this.update = update;
   }
@@ -153,9 +155,8 @@ export class UpdateMerge {
     const isForm = !isParallel && found?.from !== undefined && (relation === 'same' || !isContainer(found.from));
     if (isForm && this.#keepsForms && isSameTree(found.to, after)) return found.from;
     if (!isContainer(after)) {
-      const [exact = after, other] = (typeof after === 'number' && this.#longNumbers.get(after)) || [];
-      if (other !== undefined) throw invalidAt(this.update.place, [{ message: ADVICE.rounded }]);
-      return exact;
+      this.#requireDistinctNumbers(after);
+      return this.#longNumbers.get(after)?.[0] ?? after;
     }
     const pair = isParallel ? found : pairOf(undefined, undefined);
     if (Array.isArray(after)) return this.#mergeArray(after, pair, relation);
@@ -165,9 +166,22 @@ export class UpdateMerge {
       const isAdded = this.#keepsForms && !this.#isEncoded && child?.from === undefined && isSameTree(child?.to, next);
       return next === undefined || isAdded ? [] : [[name, this.#mergeChild(next, child, relation)] as const];
     });
-    const isOwner = relation === 'same' && (pair.isCertain || isSameTree(pair.to, after));
+    const isOwner = relation === 'same' && this.#hasOwnSource(pair, after);
     const hidden = isOwner ? hiddenNamesOf(pair).filter((name) => childOf(after, name) === undefined) : [];
     return Object.fromEntries([...entries, ...hidden.map((name) => [name, childOf(pair.from, name)] as const)]);
+  }
+
+  /** Stored forms are checked by a read. If that has failed, the schema may have moved any object that it changed. */
+  #hasOwnSource(pair: Pair, after: unknown): boolean {
+    const { from, to, isCertain } = pair;
+    if (this.#keepsForms) return isCertain || isSameTree(to, after);
+    const hasSameId = idOf(to) !== undefined && areSameAt(ID, from, to);
+    return pair === this.#root || (isCertain && (hasSameId || isUnchanged(from, to)));
+  }
+
+  #requireDistinctNumbers(part: unknown): void {
+    if (this.#longNumbers.size > 0 && leavesOf(part).some((leaf) => (this.#longNumbers.get(leaf)?.length ?? 0) > 1))
+      throw invalidAt(this.update.place, [{ message: ADVICE.rounded }]);
   }
 
   /** `pair` is the part that was in this place, and `relation` is that of their parents. */
@@ -187,10 +201,15 @@ export class UpdateMerge {
     const elements = [...pair.children.values()];
     const byId = groupBy(elements, ({ to }) => idOf(to));
     const byValue = groupBy(elements.toReversed(), ({ to }) => textOf(to));
+    const texts = after.map(textOf);
+    const copies = groupBy(texts, (text) => text);
+    // Without an origin, an element has a known source only if it is unedited, and no equal one has come or gone.
+    const isKnown = texts.map((text) => [1, copies.get(text)?.length].includes(byValue.get(text)?.length));
     return after.map((element, at) => {
       const sameId = idOf(element) === undefined ? undefined : byId.get(idOf(element));
       if (sameId?.length === 1) return this.#mergeChild(element, sameId[0], relation);
-      const equal = byValue.get(textOf(element)) ?? [];
+      if (!isKnown[at] && this.#origins.get(element) === undefined) this.#requireDistinctNumbers(element);
+      const equal = byValue.get(texts[at]) ?? [];
       return this.#mergeChild(element, (equal.length > 1 ? equal.pop() : equal[0]) ?? elements[at], 'forms');
     });
   }
@@ -202,8 +221,8 @@ function pairOf(from: unknown, to: unknown, isCertain = true): Pair {
     // The conversion may have sorted or filtered the array.
     const [all, keyed] = [new Set<unknown>(sources), sourcesByKey(sources, to)];
     const mayBeInOrder = sources.length === to.length && !to.every((element) => all.has(element));
-    areCertain &&= keyed !== undefined || to.length === 1;
-    sources = keyed ?? (mayBeInOrder ? sources : undefined);
+    areCertain &&= sources.length === 1 || keyed?.isCertain === true;
+    sources = keyed?.sources ?? (mayBeInOrder ? sources : undefined);
   }
   const names = isContainer(to) ? [...namesOf(to)] : [];
   const children = names.map((name) => [name, pairOf(childOf(sources, name), childOf(to, name), areCertain)] as const);
@@ -215,18 +234,28 @@ function isUnchanged(from: unknown, to: unknown): boolean {
   if (isContainer(to) && areSameKind(from, to))
     return [...namesOf(to)].every((name) => isUnchanged(childOf(from, name), to[name]));
   const leaf = types.isDate(to) && typeof from !== 'object' ? new Date(from as string) : from;
-  return from === undefined || isSameTree(roundedNumberOf(leaf) ?? leaf, to);
+  return from === undefined || isSameTree(parsedLeafOf(leaf), to);
 }
 
-/** Finds the elements' sources by the properties that are unique and have kept their values, if all of those agree. */
-function sourcesByKey(from: readonly unknown[], to: readonly unknown[]): unknown[] | undefined {
-  const [first, ...others] = Object.keys(isContainer(to[0]) ? to[0] : {}).flatMap((name) => {
-    const byValue = new Map(from.map((one) => [roundedNumberOf(childOf(one, name)) ?? childOf(one, name), one]));
+/**
+ * Finds the elements' sources by the properties that are unique and have kept their values, if all of those agree. Only
+ * an id or a string makes a changed element certain, because the schema may have computed a number, such as a rank.
+ */
+function sourcesByKey(from: unknown[], to: unknown[]): { sources: unknown[]; isCertain: boolean } | undefined {
+  const keys = Object.keys(isContainer(to[0]) ? to[0] : {}).flatMap((name) => {
+    const byValue = new Map(from.map((one) => [parsedLeafOf(childOf(one, name)), one]));
     const sources = to.map((element) => byValue.get(childOf(element, name)));
     const isKey = byValue.size === from.length && !byValue.has(undefined) && !sources.includes(undefined);
-    return isKey && new Set(sources).size === to.length ? [sources] : [];
+    return isKey && new Set(sources).size === to.length ? [{ name, sources }] : [];
   });
-  return others.every((sources) => sources.every((source, at) => source === first?.[at])) ? first : undefined;
+  const sources = keys[0]?.sources;
+  if (sources === undefined || keys.some((key) => key.sources.some((one, at) => one !== sources[at]))) return undefined;
+  const isNamed = keys.some(({ name }) => /(^|_)id$|Id$/.test(name) || typeof childOf(to[0], name) === 'string');
+  return { sources, isCertain: isNamed || isUnchanged(sources, to) };
+}
+
+function parsedLeafOf(leaf: unknown): unknown {
+  return roundedNumberOf(leaf) ?? leaf;
 }
 
 function containersOf(pair: Pair): Pair[] {
