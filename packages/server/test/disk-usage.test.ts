@@ -54,3 +54,18 @@ test("deleting the salvaged files spares a user's file with the same prefix", as
     ['salvaged-notes'],
   );
 });
+
+test('only a limited number of foreign files is measured, also at the top level', (t) => {
+  const crowded = mkdtempSync(join(tmpdir(), 'torc-usage-'));
+  t.after(() => rmSync(crowded, { recursive: true }));
+  for (const name of ['reserve', 'z.rdb', ...Array.from({ length: 2010 }, (_, at) => `file-${at}`)])
+    writeFileSync(join(crowded, name), randomBytes(1024));
+  const { bytes } = measureDirectory(crowded, { kindOfTable: () => 'data', isRedisFile: () => false });
+  assert.deepEqual([bytes.redis / bytes.reserve, bytes.foreign / bytes.reserve], [1, 2000]);
+});
+
+test("the advice escapes the control characters in a file's name", () => {
+  const largest = [{ name: 'größe\u001b\u009b\u202e', kind: 'foreign', bytes: MIB }] as const;
+  const advice = fullDiskAdvice({ ...usage, largest, neededBytes: MIB }, true);
+  assert.ok(advice.includes(String.raw`"größe\u001b\u009b\u202e"`), advice);
+});

@@ -35,3 +35,15 @@ test('SAVE and BGSAVE fail while a backup job could copy a stale file of Redis',
   assert.match(await redis('info persistence'), /rdb_last_bgsave_status:ok/);
   assert.match((await place.sh('torc status', port)).text, /^all is well/m);
 });
+
+test('file names outside ASCII corrupt neither the status nor an error reply', { timeout: 240_000 }, async () => {
+  // The low byte of U+4E0A is a line feed.
+  await place.sh('mkdir 上; echo stale > 上/dump.rdb; echo text > 上/上.rdb; echo text > 上/Übung');
+  const ready = /^torc ready resp=\S+:(\d+)/m;
+  const node = await place.start(ready, 'start', '--data', '上', '--port', '0', '--ignore-redis-files');
+  const port = Number(ready.exec(node.output)?.[1]);
+  const status = await place.sh('torc status', port);
+  assert.match(status.text, /^warning: .*上\/dump\.rdb, "上\.rdb"/m);
+  assert.equal(status.code, 0);
+  assert.match((await place.sh(`redis-cli -p ${port} save`)).text, /^ERR .*\?\/dump\.rdb.*imported/);
+});

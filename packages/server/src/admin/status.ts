@@ -1,6 +1,7 @@
 /** TORC.STATUS: this node's state and its view of the ring, as JSON. Used by `torc status` and `torc ring`. */
 import type { MemberAddress } from '@torc/base/address';
 import type { Level } from '@torc/base/consistency-level';
+import { asciiJsonOf } from '@torc/base/json-text';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
@@ -24,7 +25,7 @@ export const torcStatusCommand: ServerCommandTableRow = {
     const { reply, node, server, ringHost: host } = call;
     const status = nodeStatusOf(node, server, host && withTlsPortsIfClientUsesTls(call, host));
     const readsAllKeys = (db: number): boolean => call.session.visibleKeys(db) === undefined;
-    reply.verbatim(JSON.stringify(withVisiblePrefixes(status, readsAllKeys)));
+    reply.verbatim(asciiJsonOf(withVisiblePrefixes(status, readsAllKeys)));
   },
 };
 

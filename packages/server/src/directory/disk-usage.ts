@@ -16,7 +16,10 @@ import { type DiskSpace, type SpaceHolder, type SpaceKind, noSpaceByKind } from 
 
 const BLOCK_BYTES = 512;
 
-/** Directories of other programs may be huge, so only this many of their entries are examined in total. */
+/**
+ * Other programs may have any number of files. Only this many are examined at the top level, and as many in all their
+ * directories together.
+ */
 const MAX_FOREIGN_ENTRIES = 2000;
 const MAX_FOREIGN_DEPTH = 16;
 const MAX_NAMED_FILES = 3;
@@ -52,11 +55,12 @@ export function measureDirectory(directory: string, classifier: FileClassifier):
   const entries = namesIn(directory)
     .filter((name) => name !== CHECKPOINTS_DIRECTORY)
     .map((name) => ({ name, kind: kindOf(directory, name, classifier) }));
-  const isCopy = (kind: SpaceKind): boolean => kind === 'salvaged' || kind === 'foreign';
-  for (const { name, kind } of entries) if (!isCopy(kind)) add(name, kind);
+  for (const { name, kind } of entries) if (kind !== 'salvaged' && kind !== 'foreign') add(name, kind);
   for (const name of namesIn(join(directory, CHECKPOINTS_DIRECTORY)))
     add(`${CHECKPOINTS_DIRECTORY}/${name}`, SAVED_CHECKPOINT_NAME_PATTERN.test(name) ? 'checkpoints' : 'foreign');
-  for (const { name, kind } of entries) if (isCopy(kind)) add(name, kind);
+  for (const { name, kind } of entries) if (kind === 'salvaged') add(name, kind);
+  const foreign = entries.filter(({ kind }) => kind === 'foreign');
+  for (const { name, kind } of foreign.slice(0, MAX_FOREIGN_ENTRIES)) add(name, kind);
   files.sort((a, b) => b.bytes - a.bytes);
   const largest = (kind: SpaceKind): SpaceHolder[] =>
     files.filter((one) => one.kind === kind).slice(0, MAX_NAMED_FILES);

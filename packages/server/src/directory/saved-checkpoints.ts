@@ -6,8 +6,8 @@ import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { SAVED_CHECKPOINT_NAME_PATTERN } from './checkpoint-saver.ts';
 
 /**
- * If the directory `backup` already exists, `cp -R save-N backup`
- * creates `backup/save-N`. A node started on `backup` would then silently use older data, or none.
+ * If the directory `backup` already exists, `cp -R save-N backup` creates `backup/save-N`. A node started on `backup`
+ * would then silently use older data, or none.
  *
  * Throws a `MembershipError` if the data directory contains such a nested backup, and no node has run in the directory
  * yet.

@@ -1,5 +1,6 @@
 /** Describes to operators what takes up a node's disk, and how to free it. */
 import { basename } from 'node:path';
+import { quotedText } from '@torc/base/json-text';
 import { sizeText } from '@torc/base/quantity-text';
 import { type DiskSpace, SPACE_KINDS, type SpaceKind } from '../directory/disk-space.ts';
 import type { NodeStatus } from '../status.ts';
@@ -112,5 +113,5 @@ function findingsOf({ bytes, largest }: DiskSpace, showsNames: boolean): Finding
 
 /** A file name may contain control characters. */
 function quoted(name: string): string {
-  return /^[\w./-]+$/.test(name) ? name : JSON.stringify(name);
+  return /^[\w./-]+$/.test(name) ? name : quotedText(name);
 }

@@ -1,5 +1,6 @@
 /** Reports backups that may not be what they seem: failed saves, and files of Redis that a backup job may copy. */
 import { basename } from 'node:path';
+import { quotedText } from '@torc/base/json-text';
 import { STALE_FILES_REMEDY } from '../directory/checkpoint-saver.ts';
 import type { NodeStatus } from '../status.ts';
 
@@ -15,7 +16,7 @@ export function saveWarnings(node: string, { saves, space }: NodeStatus): string
   if (saves === undefined || (saves.wasRefused && saves.redisFiles.length > 0)) return [];
   const known = saves.redisFiles.map((path) => basename(path));
   const others = space?.largest.filter(({ kind, name }) => kind === 'redis' && !known.includes(name)) ?? [];
-  const files = [...saves.redisFiles, ...others.map(({ name }) => JSON.stringify(name))];
+  const files = [...saves.redisFiles, ...others.map(({ name }) => quotedText(name))];
   return [
     ...(files.length === 0
       ? []

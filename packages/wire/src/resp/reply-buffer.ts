@@ -107,7 +107,8 @@ export class ReplyBuffer {
 
   /** Writes an error line: an upper-case code, then the message. Line breaks are replaced with spaces. */
   error(text: string): void {
-    this.#line(0x2d, text.replace(/[\r\n]/g, ' '));
+    // Only the low byte of a character is written, and in a file name that could be a line break too.
+    this.#line(0x2d, text.replace(/[\r\n]/g, ' ').replace(/[\u0100-\uffff]/g, '?'));
   }
 
   integer(value: number): void {
