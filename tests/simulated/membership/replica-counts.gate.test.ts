@@ -1,6 +1,7 @@
 /** The claims of "N, W and R" in `docs/using/consistency.md`, under the failures that tell the cases apart. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { recordDataLoss } from '@torc/node/membership/data-loss';
 import { ringStatus } from '@torc/node/status/ring-status';
 import { SimRing } from '@torc/testkit/sim-ring';
 
@@ -140,4 +141,14 @@ test('N = 1 keeps only hints while the replica is down, and loses its keys with 
   assert.equal(dataLoss?.partitions, members.find(({ node }) => node === only)?.seats);
   assert.deepEqual(await ring.pipeline(only)('TORC.RECOVER ACCEPT-LOSS'), ['OK']);
   assert.equal(ringStatus(ring.node(only)).dataLoss, undefined);
+
+  // The incomplete replica of a move does not make up for the loss.
+  const { node, ring: view } = ring.node(only);
+  const incomplete = { actor: ring.node(other).ring.actor, rebuilding: true, counted: false };
+  const classes = view.topology.classes.map((one) => ({
+    ...one,
+    placements: one.placements.map((placement) => ({ ...placement, replicas: [...placement.replicas, incomplete] })),
+  }));
+  recordDataLoss(node.engine, { ...view.topology, classes }, view.actor, node.wallMs());
+  assert.equal(ringStatus(ring.node(only)).dataLoss?.partitions, dataLoss?.partitions);
 });

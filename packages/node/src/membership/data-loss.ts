@@ -22,7 +22,8 @@ export function dataLossOf(engine: Engine): DataLoss | undefined {
 export function recordDataLoss(engine: Engine, { classes }: Topology, actor: number, timeMs: number): boolean {
   const partitions = classes
     .flatMap(({ placements }) => placements)
-    .filter(({ replicas }) => replicas.length === 1 && replicas[0]?.actor === actor).length;
+    .map(({ replicas }) => replicas.filter(({ counted }) => counted))
+    .filter((voters) => voters.length === 1 && voters[0]?.actor === actor).length;
   return partitions === 0 || store(engine, { timeMs, partitions });
 }
 
