@@ -1,6 +1,7 @@
 /** The fields of INFO and CLUSTER INFO that alerts read have the meaning that they have in Redis. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Connection } from '@torc/server/resp/connection';
 import { type Pipeline, SimRing } from '@torc/testkit/sim-ring';
 
 async function fields(send: Pipeline, command: string, ...names: readonly string[]): Promise<string[]> {
@@ -36,4 +37,16 @@ test('with more members than replicas, WAIT reaches connected_slaves', async () 
   ring.sim('n5').crash('process');
   await ring.world.pass(10_000);
   assert.deepEqual(await fields(n1, 'INFO', 'connected_slaves'), ['1']);
+});
+
+test('INFO examines no connections while none waits, because some clients send it on each new one', async (t) => {
+  const ring = await SimRing.start({ partitionBits: 0 });
+  const n1 = ring.pipeline('n1');
+  const isSuspended = t.mock.getter(Connection.prototype, 'isSuspended');
+  assert.deepEqual(await fields(n1, 'INFO', 'blocked_clients'), ['0']);
+  assert.equal(isSuspended.mock.callCount(), 0);
+  await n1('CLIENT PAUSE 5000 WRITE');
+  ring.openSocket('n1', () => {}).receive(Buffer.from('SET k 1\r\n'));
+  await ring.world.pass(100);
+  assert.deepEqual(await fields(n1, 'INFO', 'blocked_clients'), ['1']);
 });

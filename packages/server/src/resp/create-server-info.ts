@@ -105,7 +105,12 @@ function clientRegistryOf(
       return connection && clientInfoOf(connection, info());
     },
     kill: (id) => void connections.get(id)?.socket.destroy(),
-    suspendedClients: () => [...connections.values()].filter(({ isSuspended }) => isSuspended).length,
+    suspendedClients() {
+      // Clients such as ioredis send INFO on each new connection, so avoid a pass over all connections.
+      const { node, pauses } = info();
+      if (!pauses.isOn && node.scheduler.counts.preparation === 0) return 0;
+      return [...connections.values()].filter(({ isSuspended }) => isSuspended).length;
+    },
   };
 }
 
