@@ -195,3 +195,26 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, dc: west, zone: a }
             exp_annotations: { summary: 'losing west/a would leave 4 partitions without a majority' }
+
+  - name: a failed save and a lost only replica raise alerts on their node, until they are resolved
+    interval: 1m
+    input_series:
+      - { series: 'torc_save_failed{instance="a"}', values: '0x2 1x4 0x4' }
+      - { series: 'torc_save_failed{instance="b"}', values: '0x12' }
+      - { series: 'torc_lost_partitions{instance="a"}', values: '0x12' }
+      - { series: 'torc_lost_partitions{instance="b"}', values: '0x2 21x4 0x4' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TorcSaveFailed
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations: { summary: 'the last SAVE or BGSAVE on a failed, so its backup may be stale' }
+      - eval_time: 3m
+        alertname: TorcDataLost
+        exp_alerts:
+          - exp_labels: { severity: page, instance: b }
+            exp_annotations: { summary: 'b has lost the only replica of some partitions' }
+      - eval_time: 10m
+        alertname: TorcSaveFailed
+      - eval_time: 10m
+        alertname: TorcDataLost
