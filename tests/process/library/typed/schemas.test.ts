@@ -331,7 +331,8 @@ it('put strips beside private fields, closures and large records, and keeps what
   const put = async (schema: z.ZodType, value: unknown) => (await store.json('', { schema }).put('k', value), stored());
   const [ann, full] = [{ name: 'ann' }, { name: 'ann', secret: 1 }];
   const user = z.object({ name: z.string() });
-  for (const hide of [(all: unknown) => new Box(all), (all: unknown) => ({ get: () => all })]) {
+  const hiders: ((all: unknown) => object)[] = [(all) => new Box(all), (all) => ({ get: () => all })];
+  for (const hide of hiders) {
     assert.deepEqual(await put(user.transform(hide), full), ann);
     for (const open of [user.loose(), z.unknown()]) assert.deepEqual(await put(open.transform(hide), full), full);
   }
