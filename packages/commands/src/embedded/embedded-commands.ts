@@ -194,8 +194,10 @@ export class EmbeddedCommands {
         },
       });
       blocked.start();
-      withdrawIfInterrupted(call, caller);
-      caller.whenInterrupted(() => blocked.end());
+      caller.whenInterrupted(() => {
+        withdrawRequestsOf(call);
+        blocked.end();
+      });
     });
   }
 
@@ -219,7 +221,7 @@ export class EmbeddedCommands {
     const ring = new RingApi(node.member, clock, { deadlineMs: leftMs });
     call.origin.deadlineMs = clock.monotonicMs() + leftMs;
     caller.mayHaveTakenEffect = true;
-    withdrawIfInterrupted(call, caller);
+    caller.whenInterrupted(() => withdrawRequestsOf(call));
     try {
       const render = await (command.onRing?.(call, ring, ringHost) ??
         new Promise<ReplyRenderer>((resolve) => {
@@ -253,11 +255,9 @@ function placeOf(asked: Asked): CallPlace {
 }
 
 /** The call must have its session to itself. */
-function withdrawIfInterrupted({ ringHost, session }: Call, caller: EmbeddedCaller): void {
-  caller.whenInterrupted(() => {
-    session.departure = 'left';
-    ringHost?.leaders.onClientLeft();
-  });
+function withdrawRequestsOf({ ringHost, session }: Call): void {
+  session.departure = 'left';
+  ringHost?.leaders.onClientLeft();
 }
 
 function leave({ order, place }: Asked): void {
