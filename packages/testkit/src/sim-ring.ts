@@ -46,7 +46,7 @@ export interface SimRingOptions
     Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
     Pick<SimServerSettings, 'clientScope' | 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
-    Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'withoutMajority'>,
+    Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'leaderPlacement' | 'withoutMajority'>,
     Pick<MemberOverrides, 'wrapTransport'>,
     Partial<Pick<NodeOptions, 'levels' | 'limits' | 'treeSizes' | 'workMemory'>> {
   readonly seed?: number | string;
@@ -280,6 +280,7 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
     keyScope = 'ring',
     multiOverSlots = 'each',
     sentinelMinority,
+    leaderPlacement,
     withoutMajority,
     partitionsPerMember,
     wrapTransport,
@@ -291,6 +292,7 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
   ];
   const membership = {
     repairsVoters: options.voters === undefined,
+    leaderPlacement,
     withoutMajority,
     hasReports: options.hasReports === true,
   };

@@ -57,7 +57,9 @@ export class SimulatedTorc implements TestServer {
       const scheduler = new Scheduler();
       return new SimulatedTorc(scheduler, [await startStandaloneNode(scheduler, options)], entryNode);
     }
-    const ring = await SimRing.start({ ...options, ...(layout === 'sharded' && SHARDED), startupMs: STARTUP_MS });
+    // Leaders that follow the clients would turn the entry node into the leader, in the middle of some case.
+    const shape = { ...(layout === 'sharded' && SHARDED), leaderPlacement: 'spread' } as const;
+    const ring = await SimRing.start({ ...options, ...shape, startupMs: STARTUP_MS });
     const leader = ring.leader('');
     const members = ring.world.members.toSorted((a, b) => Number(b.id === leader) - Number(a.id === leader));
     const nodes = members.map(

@@ -44,7 +44,7 @@ export interface MemberOverrides {
   readonly node?: Partial<NodeOptions>;
   readonly membership?: Pick<
     JoinRingOptions,
-    'drainMs' | 'hasReports' | 'partitionsPerMember' | 'repairsVoters' | 'withoutMajority'
+    'drainMs' | 'hasReports' | 'leaderPlacement' | 'partitionsPerMember' | 'repairsVoters' | 'withoutMajority'
   >;
   readonly server?: SimServerSettings;
   readonly diskFaults?: Partial<FaultRates>;
