@@ -47,7 +47,7 @@ export interface SimRingOptions
     Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
     Pick<SimServerSettings, 'clientScope' | 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
-    Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'withoutMajority'>,
+    Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'leaderPlacement' | 'withoutMajority'>,
     Pick<MemberOverrides, 'wrapTransport'>,
     Partial<Pick<NodeOptions, 'levels' | 'limits' | 'treeSizes' | 'workMemory'>> {
   readonly seed?: number | string;
@@ -279,6 +279,7 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
     keyScope = 'ring',
     multiOverSlots = 'each',
     sentinelMinority,
+    leaderPlacement,
     withoutMajority,
     partitionsPerMember,
     wrapTransport,
@@ -290,6 +291,7 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
   ];
   const membership = {
     repairsVoters: options.voters === undefined,
+    leaderPlacement,
     withoutMajority,
     hasReports: options.hasReports === true,
   };

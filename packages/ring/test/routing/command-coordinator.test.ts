@@ -6,6 +6,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
+import { ClientPatience } from '@torc/node/scheduling/client-patience';
 import { Deadlines } from '@torc/node/time/deadlines';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -89,6 +90,8 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
       sendTimeMs: () => clock.monotonicMs(),
       send: (to, { body, count, isRetry, withinMs }) =>
         void (to === 1 ? here : sent).push({ body, count, isRetry, withinMs }),
+      withdraw: () => assert.fail('no client leaves'),
+      patience: new ClientPatience(),
       gapAfter: () => 0,
       wake: () => {},
       prepareLeaderless: () => 'never',
