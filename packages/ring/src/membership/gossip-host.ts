@@ -49,11 +49,14 @@ export class GossipHost {
   #sentBytes = 0;
 
   constructor(deps: GossipHostDeps) {
-    const { clock, peers, ring } = deps;
+    const { boot, clock, peers, probe, random, ring } = deps;
     this.#deps = deps;
     this.#beganMs = clock.monotonicMs();
     this.#gossip = new Gossip({
-      ...deps,
+      clock,
+      probe,
+      random,
+      boot,
       actor: ring.actor,
       send: (to, message) => this.#send(to, message),
       onChange: (entry, before) => this.#changed(entry, before),

@@ -8,7 +8,10 @@ import type { Peers } from './peers.ts';
 
 const TIMEOUT_MS = 2000;
 
-/** With `unsupported`, the member is an embedded node. */
+/** A member with a lower protocol number closes its connection when it gets `query-clients`. */
+const PROTOCOL_OF_CLIENT_QUERIES = 6;
+
+/** With `unsupported`, the member is an embedded node, or its release does not know the request. */
 export type MissingDashboardReportReason = 'unreachable' | 'timed-out' | 'starting' | 'unsupported';
 
 export class PeerDashboardReports {
@@ -31,7 +34,14 @@ export class PeerDashboardReports {
     return this.#request(actor, { kind: 'ask-report', isDetailed });
   }
 
-  /** A member of release 0.5 closes its connection at this request, so check its report first. */
+  /** Checks that the member answers now, and knows `query-clients`. */
+  async obstacleToClientQuery(actor: number): Promise<MissingDashboardReportReason | undefined> {
+    const report = await this.ask(actor, false);
+    if (typeof report === 'string') return report;
+    return this.#peers.protocols.has(actor, PROTOCOL_OF_CLIENT_QUERIES) ? undefined : 'unsupported';
+  }
+
+  /** Call `obstacleToClientQuery` first. */
   queryClients(actor: number, document: Uint8Array): Promise<Uint8Array | MissingDashboardReportReason> {
     return this.#request(actor, { kind: 'query-clients', document });
   }

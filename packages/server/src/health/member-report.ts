@@ -43,8 +43,6 @@ export interface MemberHealthReport {
   readonly evictedKeys?: number;
   readonly clients?: number;
   readonly errorCodes?: readonly ErrorCount[];
-  /** Whether the member accepts `query-clients`. Absent before release 0.6. */
-  readonly servesClientQueries?: true;
   readonly details?: MemberHealthReportDetails;
 }
 
@@ -110,7 +108,6 @@ export class MemberHealthReporter {
       evictedKeys: eviction.evictedKeys,
       clients: info.connections(),
       errorCodes,
-      servesClientQueries: true,
       ...(isDetailed && { details: { ...this.#details(nowMs), eviction } }),
     };
   }

@@ -1,7 +1,6 @@
 /** The messages with which members learn what each database stores and how it is used, and change its layout. */
 import type { Reply, Request } from './envelope.ts';
 
-/** Sent only to nodes that advertise the protocol feature `databases`. */
 export interface DatabaseStatsRequest extends Request {
   readonly kind: 'ask-databases';
 }
@@ -30,7 +29,7 @@ export interface DatabaseStatsReply extends Reply {
   readonly stored: readonly NodeDatabaseStats[];
 }
 
-/** Sends the sender's record of database uses for the receiver to merge. It needs the protocol feature `uses`. */
+/** Sends the sender's record of database uses for the receiver to merge. */
 export interface MergeMultiSlotCommandUsageRequest extends Request {
   readonly kind: 'merge-uses';
   readonly document: Uint8Array;
@@ -45,7 +44,6 @@ export interface MergeMultiSlotCommandUsageReply extends Reply {
 
 export const SHARDING_LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
 
-/** Sent only to nodes that advertise the protocol feature `layout-changes`. */
 export interface ShardingLayoutSwitchRequest extends Request {
   readonly kind: 'prepare-switch';
   readonly step: (typeof SHARDING_LAYOUT_SWITCH_STEPS)[number];

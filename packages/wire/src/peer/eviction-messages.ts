@@ -1,4 +1,4 @@
-/** The messages about eviction. They are sent only to nodes that advertise the protocol feature `eviction`. */
+/** The messages about eviction. */
 import type { MessageHeader, Reply, Request } from './envelope.ts';
 
 /** Sends the sender's eviction settings for the receiver to merge. */

@@ -1,4 +1,4 @@
-/** The messages about default consistency levels. They are sent only to nodes with the protocol feature `roles`. */
+/** The messages about default consistency levels. */
 import type { Reply, Request } from './envelope.ts';
 
 /** Sends the default levels of the databases for the receiver to merge. */

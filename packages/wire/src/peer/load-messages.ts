@@ -1,7 +1,4 @@
-/**
- * The messages with which ring members report their load. They never contain keys, and are sent only to nodes that
- * advertise the protocol feature `load`.
- */
+/** The messages with which ring members report their load. They never contain keys. */
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 
 export interface LoadMetricsRequest extends Request {

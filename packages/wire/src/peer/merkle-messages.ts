@@ -1,7 +1,4 @@
-/**
- * The messages with which a partition's leader compares its Merkle tree with a follower's. The receiver must support
- * the protocol feature `trees`.
- */
+/** The messages with which a partition's leader compares its Merkle tree with a follower's. */
 import type { Reply, Request } from './envelope.ts';
 
 /** Identifies the records to compare and how to hash them. */
@@ -69,7 +66,7 @@ export interface KeyDigestsReply extends Reply {
   readonly isCut: boolean;
 }
 
-/** Requests the digests of consecutive key ranges. The receiver must support the protocol feature `collections`. */
+/** Requests the digests of consecutive key ranges. */
 export interface RangeDigestsRequest extends Request, MerkleTreeScope {
   readonly kind: 'digest-ranges';
   /**

@@ -78,7 +78,7 @@ export interface ListKeysRequest extends Request {
   readonly ranges: readonly RingPositionRange[];
 }
 
-/** Like `list-keys`, for the keys of one type. It is sent only to nodes with the feature `collections`. */
+/** Like `list-keys`, for the keys of one type. */
 export interface ListKeysByTypeRequest extends Omit<ListKeysRequest, 'kind'> {
   readonly kind: 'list-typed-keys';
   /** The type's number in a record (u16). */
@@ -159,10 +159,7 @@ export interface HeartbeatMessage extends MessageHeader {
   readonly nowMs: number;
 }
 
-/**
- * A stall warning: the sender may be silent for a while because of a long event-loop turn. Sent only to nodes that
- * advertise the protocol feature `busy-notices`.
- */
+/** A stall warning: the sender may be silent for a while because of a long event-loop turn. */
 export interface StallWarningMessage extends MessageHeader {
   readonly kind: 'busy';
   /** Counts the sender's warnings since its start, from 1: u53. A warning replaces those with lower numbers. */
@@ -188,7 +185,7 @@ export interface ForwardedCommandsEnvelope extends MessageHeader {
   readonly body: Uint8Array;
 }
 
-/** Carries gossip (`docs/internals/protocols/gossip-messages.md`). Sent only to peers with the feature `gossip`. */
+/** Carries gossip (`docs/internals/protocols/gossip-messages.md`). */
 export interface GossipEnvelope extends MessageHeader {
   readonly kind: 'gossip';
   readonly body: Uint8Array;
@@ -270,7 +267,6 @@ export interface ChangeReplicaStateReply extends Reply {
 
 /**
  * Carries a request of the consensus protocol for topology changes (`docs/internals/protocols/agreement-messages.md`).
- * The receiver must advertise the protocol feature `votes`.
  */
 export interface ConsensusRequest extends Request {
   readonly kind: 'ask-voter';
@@ -295,10 +291,7 @@ export interface MergeAclUsersReply extends Reply {
   readonly document?: Uint8Array;
 }
 
-/**
- * Requests the wall-clock time that the receiver uses for key expiry. Sent only to nodes that advertise the protocol
- * feature `time`.
- */
+/** Requests the wall-clock time that the receiver uses for key expiry. */
 export interface WallTimeRequest extends Request {
   readonly kind: 'ask-time';
 }

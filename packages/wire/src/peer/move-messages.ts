@@ -7,10 +7,7 @@ import type { Reply, Request } from './envelope.ts';
 /** How much disk space a member has for more replicas. Each level is encoded as its index plus one. */
 export const DISK_SPACE_LEVELS = ['enough', 'little', 'none'] as const;
 
-/**
- * Requests a member's replication status for the listed partitions. Sent only to nodes that advertise the protocol
- * feature `moves`.
- */
+/** Requests a member's replication status for the listed partitions. */
 export interface ReplicaStatusRequest extends Request {
   readonly kind: 'survey';
   /** The partitions (u32 each), numbered in the same way as in replication messages. */
@@ -41,10 +38,7 @@ export interface ReplicaStatusReply extends Reply {
   readonly served: readonly PartitionReplicaStatus[];
 }
 
-/**
- * Asks a member for its disk usage, and whether it is ready to be removed from the ring. Sent only to nodes that
- * advertise the protocol feature `members`.
- */
+/** Asks a member for its disk usage, and whether it is ready to be removed from the ring. */
 export interface DrainStatusRequest extends Request {
   readonly kind: 'take-stock';
   readonly partitions: readonly number[];

@@ -1,7 +1,4 @@
-/**
- * The peer messages of publish and subscribe (`docs/internals/pubsub.md`). They are sent only to nodes that advertise
- * the protocol feature `pubsub`.
- */
+/** The peer messages of publish and subscribe (`docs/internals/pubsub.md`). */
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 
 /** The three namespaces of subscriptions: those of SUBSCRIBE, SSUBSCRIBE and PSUBSCRIBE. */

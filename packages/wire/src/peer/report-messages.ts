@@ -10,7 +10,7 @@ export interface DashboardReportRequest extends Request {
   readonly isDetailed: boolean;
 }
 
-/** Runs a part of CLIENT LIST, KILL or UNBLOCK. It is sent only to a member whose report has `servesClientQueries`. */
+/** Runs a part of CLIENT LIST, KILL or UNBLOCK. It is sent only to a member with protocol 6 or later. */
 export interface ClientQueryRequest extends Request {
   readonly kind: 'query-clients';
   /** JSON, as defined in `packages/commands/src/admin/clients/client-query.ts`. The reply is a `report`. */

@@ -1,6 +1,6 @@
 /**
- * The peer messages of Lua scripts and functions (`docs/internals/scripts.md`). The first two are sent only to nodes
- * that advertise the protocol feature `scripts`, and the last two to those with `functions`.
+ * The peer messages of Lua scripts and functions (`docs/internals/scripts.md`). The last two are sent only to nodes
+ * with the feature `functions`.
  */
 import type { Reply, Request } from './envelope.ts';
 

@@ -1,7 +1,4 @@
-/**
- * The messages by which members elect the master for Sentinel clients (`docs/internals/sentinel.md`). They are sent
- * only to nodes that advertise the protocol feature `sentinel`.
- */
+/** The messages by which members elect the master for Sentinel clients (`docs/internals/sentinel.md`). */
 import type { Reply, Request } from './envelope.ts';
 
 export const MEMBER_FITNESSES = ['unavailable', 'maintenance', 'forwarding', 'in-service'] as const;
@@ -30,7 +27,7 @@ export interface MasterReportReply extends Reply, MasterReportFields {
 
 export type MasterReportMessage = MasterReportRequest | MasterReportReply;
 
-/** Says that the ring has Sentinel clients. Needs the feature `roles`. */
+/** Says that the ring has Sentinel clients. */
 interface SentinelClientsRequest extends Request {
   readonly kind: 'note-sentinel-clients';
   /** Whether a Sentinel client has asked for the replicas, and may verify their roles. */

@@ -1,6 +1,6 @@
 /**
- * The peer messages of client-side caching (`docs/internals/tracking.md`). They are sent only to nodes that advertise
- * the protocol feature `tracking`. A subscription and its answers travel on the connection that the subscriber opened.
+ * The peer messages of client-side caching (`docs/internals/tracking.md`). A subscription and its answers travel on the
+ * connection that the subscriber opened.
  */
 import type { MessageHeader } from './envelope.ts';
 

@@ -1,7 +1,4 @@
-/**
- * The messages that rebuild a replica by copying SSTable blocks. They are sent only to nodes that advertise the
- * protocol feature `tables`.
- */
+/** The messages that rebuild a replica by copying SSTable blocks. */
 import type { Reply, Request } from './envelope.ts';
 import type { MerkleTreeScope } from './merkle-messages.ts';
 

@@ -1,7 +1,4 @@
-/**
- * The peer messages of blocking commands (`docs/internals/blocking.md`). They may be lost, and are sent only when every
- * member advertises the protocol feature `collections`.
- */
+/** The peer messages of blocking commands (`docs/internals/blocking.md`). They may be lost. */
 import type { MessageHeader } from './envelope.ts';
 
 export interface BlockingWaitRequest {

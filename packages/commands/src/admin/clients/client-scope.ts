@@ -96,7 +96,7 @@ async function askMembers(
   request: ClientRequest,
   scope: ClientScope,
 ): Promise<ClientQueryResult | string> {
-  const obstacles = await Promise.all(actors.map((actor) => obstacleAt(ring, actor)));
+  const obstacles = await Promise.all(actors.map((actor) => ring.reports.obstacleToClientQuery(actor)));
   const asked: number[] = [];
   for (const [at, actor] of actors.entries()) {
     const obstacle = obstacles[at];
@@ -124,14 +124,6 @@ async function askMembers(
       return 'ERR the ring has too many clients to list: use SCOPE NODE on each node';
   }
   return total;
-}
-
-/** The handshake has no room for another feature, so a member announces this one in its report. */
-async function obstacleAt({ reports }: RingApi, actor: number): Promise<MissingDashboardReportReason | undefined> {
-  const report = await reports.ask(actor, false);
-  if (typeof report === 'string') return report;
-  const { servesClientQueries } = JSON.parse(latin1Text(report)) as { readonly servesClientQueries?: boolean };
-  return servesClientQueries === true ? undefined : 'unsupported';
 }
 
 async function askMember(
