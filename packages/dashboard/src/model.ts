@@ -116,7 +116,7 @@ export interface NodeSummary {
 export interface NodeLoadMetrics {
   readonly commandsPerSecond: number;
   readonly errorsPerSecond: number;
-  /** These four are 0 for a member of release 0.2. A hit is a read of an existing key, a miss one of a missing key. */
+  /** A hit is a read of an existing key, a miss one of a missing key. */
   readonly hitsPerSecond: number;
   readonly missesPerSecond: number;
   readonly evictionsPerSecond: number;

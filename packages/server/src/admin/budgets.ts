@@ -18,7 +18,7 @@ export interface BudgetSurvey {
 /** The fields of a `MemberHealthReport` that this command uses. */
 interface PeerReport {
   readonly runId: string;
-  readonly details?: { readonly budgets?: BudgetReport };
+  readonly details?: { readonly budgets: BudgetReport };
 }
 
 export const torcBudgetsCommand: ServerCommandTableRow = {
@@ -34,7 +34,7 @@ export const torcBudgetsCommand: ServerCommandTableRow = {
     for (const answer of await Promise.all(others.map(({ actor }) => ring.reports.ask(actor, true)))) {
       if (typeof answer === 'string') continue;
       const { runId, details } = JSON.parse(new TextDecoder().decode(answer)) as PeerReport;
-      if (details?.budgets !== undefined) members.push({ runId, ...details.budgets });
+      if (details !== undefined) members.push({ runId, ...details.budgets });
     }
     return jsonOrErrorReply({ members } satisfies BudgetSurvey);
   },

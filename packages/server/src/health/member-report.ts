@@ -37,16 +37,16 @@ export interface MemberHealthReport {
   readonly p99Ms: number;
   readonly diskBytes: number;
   readonly residentBytes: number;
-  /** Release 0.2 omits these five. `hits` and `misses` are INFO's `keyspace_hits` and `keyspace_misses`. */
-  readonly hits?: number;
-  readonly misses?: number;
-  readonly evictedKeys?: number;
-  readonly clients?: number;
-  readonly errorCodes?: readonly ErrorCount[];
+  /** INFO's `keyspace_hits` and `keyspace_misses`. */
+  readonly hits: number;
+  readonly misses: number;
+  readonly evictedKeys: number;
+  readonly clients: number;
+  readonly errorCodes: readonly ErrorCount[];
   readonly details?: MemberHealthReportDetails;
 }
 
-export interface ErrorCount {
+interface ErrorCount {
   /** Null for the errors whose code does not match `ERROR_CODE`. */
   readonly code: string | null;
   readonly count: number;
@@ -69,13 +69,11 @@ export interface MemberHealthReportDetails {
   }[];
   /** The latest decisions of this node's autoscaler. Absent if the node has no scaling policy. */
   readonly decisions?: readonly { readonly timeMs: number; readonly text: string }[];
-  /** Release 0.2 omits these two. */
-  readonly freeDiskBytes?: number | null;
-  readonly eviction?: EvictionStatus;
-  /** The member's part of the reply to TORC.BUDGETS. Absent before release 0.4. */
-  readonly budgets?: BudgetReport;
-  /** Absent before release 0.4. */
-  readonly unknownCommands?: readonly UnknownCommand[];
+  readonly freeDiskBytes: number | null;
+  readonly eviction: EvictionStatus;
+  /** The member's part of the reply to TORC.BUDGETS. */
+  readonly budgets: BudgetReport;
+  readonly unknownCommands: readonly UnknownCommand[];
 }
 
 export class MemberHealthReporter {
@@ -108,11 +106,11 @@ export class MemberHealthReporter {
       evictedKeys: eviction.evictedKeys,
       clients: info.connections(),
       errorCodes,
-      ...(isDetailed && { details: { ...this.#details(nowMs), eviction } }),
+      ...(isDetailed && { details: this.#details(nowMs, eviction) }),
     };
   }
 
-  #details(nowMs: number): MemberHealthReportDetails {
+  #details(nowMs: number, eviction: EvictionStatus): MemberHealthReportDetails {
     const { node, ringHost, stats } = this.#info;
     const decisions = ringHost?.autoscaler?.status.decisions.slice(-DECISIONS);
     return {
@@ -121,6 +119,7 @@ export class MemberHealthReporter {
         space: this.#info.diskSpace.recent(),
       }),
       freeDiskBytes: node.freeDiskBytes() ?? null,
+      eviction,
       budgets: node.evictor.budgetReport(),
       unknownCommands: stats.unknownCommands.entries,
       queuedRepairs: ringHost?.ring.queuedRepairs ?? 0,

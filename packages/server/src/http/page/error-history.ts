@@ -1,6 +1,6 @@
 /** Counts the last hour's error replies by code, from the differences between each node's consecutive reports. */
 import { CHART_HISTORY_MS, type ErrorSummary } from '@torc/dashboard/model';
-import type { ErrorCount, MemberHealthReport } from '../../health/member-report.ts';
+import type { MemberHealthReport } from '../../health/member-report.ts';
 
 /**
  * Additional codes share one row, because scripts can return arbitrary ones. Published in `docs/reference/limits.md`.
@@ -9,7 +9,7 @@ export const MAX_ERROR_CODES = 20;
 
 const MINUTE_MS = 60_000;
 
-type Counters = Pick<MemberHealthReport, 'runId' | 'errors' | 'errorCodes'>;
+type Counters = Pick<MemberHealthReport, 'runId' | 'errorCodes'>;
 type Code = ErrorSummary['code'];
 
 interface Row {
@@ -36,14 +36,14 @@ export class ErrorHistory {
     for (const node of this.#counters.keys()) if (!reports.has(node) && !missing.has(node)) this.#counters.delete(node);
     for (const [node, report] of reports) {
       const before = this.#counters.get(node) ?? report;
-      const baseline = before.runId === report.runId ? countsOf(before) : [];
-      for (const { code, count, command } of countsOf(report)) {
+      const baseline = before.runId === report.runId ? before.errorCodes : [];
+      for (const { code, count, command } of report.errorCodes) {
         const earlier = baseline.find((one) => one.code === code)?.count ?? 0;
         // CONFIG RESETSTAT makes a counter start again.
         const added = count < earlier ? count : count - earlier;
         if (added > 0) this.#count({ code, command, node, lastMs: nowMs }, added);
       }
-      this.#counters.set(node, { runId: report.runId, errors: report.errors, errorCodes: countsOf(report) });
+      this.#counters.set(node, { runId: report.runId, errorCodes: report.errorCodes });
     }
   }
 
@@ -65,9 +65,4 @@ export class ErrorHistory {
       if (counts.size === 0) this.#rows.delete(code);
     }
   }
-}
-
-/** A member of release 0.2 reports only a total. */
-function countsOf({ errors, errorCodes }: Counters): readonly ErrorCount[] {
-  return errorCodes ?? [{ code: null, count: errors, command: null }];
 }

@@ -22,7 +22,7 @@ export class NodeLoadMeter {
     const loads = new Map<string, NodeLoadMetrics>();
     for (const [node, report] of reports) {
       const reading = nextReading(this.#readings.get(node), report);
-      const { p99Ms, diskBytes, residentBytes, clients = 0 } = report;
+      const { p99Ms, diskBytes, residentBytes, clients } = report;
       readings.set(node, reading);
       loads.set(node, { ...reading.rates, clients, p99Ms: p99Ms || null, diskBytes, memoryBytes: residentBytes });
     }
@@ -36,8 +36,7 @@ function nextReading(before: Reading | undefined, report: MemberHealthReport): R
   const spanMs = report.monotonicMs - before.report.monotonicMs;
   if (spanMs < MIN_SPAN_MS) return before;
   // CONFIG RESETSTAT makes a counter go down.
-  const perMs = (counter: Counter): number =>
-    Math.max(0, (report[counter] ?? 0) - (before.report[counter] ?? 0)) / spanMs;
+  const perMs = (counter: Counter): number => Math.max(0, report[counter] - before.report[counter]) / spanMs;
   return { report, rates: ratesOf(perMs) };
 }
 

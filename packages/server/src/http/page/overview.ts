@@ -149,10 +149,8 @@ function nodeViews(
   });
 }
 
-/** A member of release 0.2 reports its free disk space only within `status`. */
 function freeDiskBytesOf(node: string, { reports }: CollectedMemberHealthReports): number | null {
-  const details = reports.get(node)?.details;
-  return details?.freeDiskBytes ?? details?.status.ring?.databases?.freeBytes ?? null;
+  return reports.get(node)?.details?.freeDiskBytes ?? null;
 }
 
 function viewOf({ reports, missing }: CollectedMemberHealthReports, ring: ReportedRingStatus): ClusterView {

@@ -5,8 +5,8 @@ import type { HealthReportDetailsByNode } from './activity.ts';
 
 /** Lists the budgets that the node `self` reports. `maxmemory` is omitted if it has neither a limit nor a policy. */
 export function budgetUses(self: string, details: HealthReportDetailsByNode): BudgetUse[] {
-  const budgets = details.get(self)?.eviction?.budgets ?? [];
-  const reported = [...details.values()].flatMap(({ eviction }) => eviction?.budgets ?? []);
+  const budgets = details.get(self)?.eviction.budgets ?? [];
+  const reported = [...details.values()].flatMap(({ eviction }) => eviction.budgets);
   return budgets
     .filter(({ db, maxBytes, policy }) => db !== null || maxBytes > 0 || policy !== 'noeviction')
     .map(({ db, maxBytes, policy }) => ({ db, maxBytes, policy, liveBytes: highestLiveBytes(reported, db) }));
@@ -18,7 +18,7 @@ export function databaseSummaries(
   budgets: readonly BudgetUse[],
   details: HealthReportDetailsByNode,
 ): DatabaseSummary[] {
-  const reported = [...details.values()].flatMap(({ eviction }) => eviction?.databases ?? []);
+  const reported = [...details.values()].flatMap(({ eviction }) => eviction.databases);
   return databases
     .filter(({ db, keys }) => db === 0 || keys !== 0 || budgets.some((budget) => budget.db === db))
     .map(({ db, layout, leader, keys, bytes }) => ({

@@ -8,7 +8,7 @@ import { withRecentErrors } from '../../../src/http/page/headline.ts';
 /** Adds one report of the node n1. */
 function report(history: ErrorHistory, nowMs: number, counts: Record<string, number>, runId = 'a'): void {
   const errorCodes = Object.entries(counts).map(([code, count]) => ({ code, count, command: 'GET' }));
-  history.add(nowMs, new Map([['n1', { runId, errors: 0, errorCodes }]]), new Map());
+  history.add(nowMs, new Map([['n1', { runId, errorCodes }]]), new Map());
 }
 
 const countsOf = (history: ErrorHistory): string[] => history.summaries.map(({ code, count }) => `${code} ${count}`);
@@ -32,12 +32,6 @@ test('a missed poll, a restart and a reset of the counters lose no errors', () =
   report(history, 3000, { ERR: 20 }, 'b');
   report(history, 4000, { ERR: 3 }, 'b');
   assert.deepEqual(countsOf(history), ['ERR 24']);
-});
-
-test('the errors of a member that reports only a total have no code', () => {
-  const history = new ErrorHistory();
-  for (const errors of [5, 9]) history.add(errors, new Map([['old', { runId: 'a', errors }]]), new Map());
-  assert.deepEqual(countsOf(history), ['null 4']);
 });
 
 test('codes beyond the limit share one row, and rows expire after an hour', () => {

@@ -91,6 +91,11 @@ test('the command rate restarts at 0 after a counter reset or a node restart', (
       p99Ms: 0,
       diskBytes: 0,
       residentBytes: 0,
+      hits: 0,
+      misses: 0,
+      evictedKeys: 0,
+      clients: 0,
+      errorCodes: [],
     };
     return meter.measure(new Map([['n1', report]])).get('n1')?.commandsPerSecond;
   };
