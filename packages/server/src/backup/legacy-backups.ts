@@ -132,7 +132,8 @@ class JointBackup {
     const words = ['TORC.BACKUP', subcommand, String(db), String(first), snapshot];
     const body = encodeForwardedCommand(argsFromValues(words.map(asciiBytes)), 0, 2);
     const deadlineMs = clock.monotonicMs() + host.ring.options.deadlineMs;
-    const settings = { session, writes: false, level: 'quorum', deadlineMs } as const;
+    // CLOSE is sent after the client has left, and must not be withdrawn for that reason.
+    const settings = { session, caller: { departure: undefined }, writes: false, level: 'quorum', deadlineMs } as const;
     return new Promise((resolve) =>
       sendRequestsToLeaders(host.leaders, settings, [{ rangeId, body }], ([outcome]) =>
         resolve(Uint8Array.from(replyFromLeaderResult(outcome as RequestOutcome))),
