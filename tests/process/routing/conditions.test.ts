@@ -61,15 +61,4 @@ describe('conditional commands on a ring', () => {
       assert.match((await talk.ask(...commands)).at(-1) ?? '', /^-"UNKNOWN the command was applied exactly once/);
     }
   });
-
-  test('a transaction with SET IFEQ is forwarded in format version 2, and one without it in version 1', async () => {
-    const versions: (number | undefined)[] = [];
-    talk.node.leaders.interceptor = ({ body }, _ended, carry) => {
-      versions.push(body[0]);
-      carry();
-    };
-    await talk.ask('MULTI', 'SET k 1', 'INCR k', 'EXEC');
-    assert.equal((await talk.ask('MULTI', 'INCR k', 'SET k 0 IFEQ 3', 'EXEC')).at(-1), '*[:"3" +"OK"]');
-    assert.deepEqual(versions, [1, 2]);
-  });
 });

@@ -88,7 +88,7 @@ export class WaitCommandReplicaCounter {
         continue;
       }
       const [count] = outcome.reply.view();
-      // A leader that runs an earlier release replies immediately, without a count.
+      // Only a malformed reply has no count.
       if (count === undefined) break;
       known = Math.max(known, count);
     }
