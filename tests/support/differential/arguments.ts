@@ -150,7 +150,7 @@ function text(random: SeededRandom): string {
  */
 function moment(inMs: boolean, row: Command, random: SeededRandom): string {
   const ahead = ['4102444800', '4102444801', '5000000000'];
-  // Redis accepts 2^63 - 1 as milliseconds, but Torc rejects it as too far ahead. A script tests that difference.
+  // Redis accepts 2^63 - 1 as milliseconds, which Torc clamps to an earlier time. A script tests that difference.
   const wrong = ['0', '-1', 'x', inMs ? '9223372036854775808' : '9223372036854775807'];
   if (random.chance(20)) return random.pick(wrong);
   if (random.chance(20) && row.name !== 'set') return '1';

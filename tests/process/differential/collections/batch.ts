@@ -1,6 +1,7 @@
 /** Generates batches of a suite's commands: alone, inside MULTI, and called by a script. */
 import type { Command } from '@torc/commands/command';
 import type { SeededRandom } from '@torc/testkit/random-choices';
+import { IN_SCRIPTS_SINCE_7_2 } from '../rules.ts';
 import type { Suite, CommandWords } from './suite.ts';
 import { argumentGeneratorFor, randomSuiteCommand } from './suite-command.ts';
 import { ALL_KEYS, ownKeys, rowOf, rowsOf, TYPED_SUITES } from './suites.ts';
@@ -62,7 +63,10 @@ export class BatchGenerator {
     while (steps.length < STEPS) {
       if (random.chance(20)) {
         const calls = Array.from({ length: 2 + random.int(6) }, () => this.#calls()).flat();
-        steps.push({ way: random.pick(['multi', 'script']), calls: calls.filter((call) => !this.#isRandom(call)) });
+        const way = random.pick(['multi', 'script'] as const);
+        const isComparable = (call: CommandWords): boolean =>
+          !this.#isRandom(call) && !(way === 'script' && IN_SCRIPTS_SINCE_7_2.has(rowOf(call)?.name ?? ''));
+        steps.push({ way, calls: calls.filter(isComparable) });
         continue;
       }
       const calls = this.#calls();
