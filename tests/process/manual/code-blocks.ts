@@ -32,7 +32,6 @@ export const FIRST_PAGES = ['README.md', 'docs/start/tutorial.md'] as const;
 /** Commands that are skipped, each with a reason. The test fails if a pattern matches no documented command. */
 export const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
   [/^npm (test|run test:)/, 'this is one of its tests'],
-  [/^TORC_\w+=\S+ (TORC_\w+=\S+ )?(node_modules|…)/, 'the same, with another seed'],
   [/ autoscale demo/, 'tests/process/autoscale/demo.extended.test.ts runs it'],
   [/^npm run pack/, 'tests/process/package/pack.gate.test.ts packs and installs the tarball'],
   [/^npm install --global/, 'tests/process/package/pack.extended.test.ts runs it'],
