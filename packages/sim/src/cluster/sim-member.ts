@@ -252,6 +252,22 @@ export class SimMember {
     this.#prepareRestart(how);
   }
 
+  /**
+   * Stops the process for `stoppedMs` and lets it run for `runningMs`, in turn, as a CPU quota does. This continues
+   * across restarts until `heal`, which lets the current pause finish.
+   */
+  starve(stoppedMs: number, runningMs: number): { heal(): void } {
+    assert(stoppedMs > 0 && runningMs > 0, 'a starved member both stops and runs');
+    const { scheduler, slack } = this.#options;
+    const pause = (): void => {
+      slack?.wake();
+      if (this.#member !== undefined) this.#clock.block(stoppedMs);
+      next = scheduler.at(Math.max(this.#clock.monotonicMs(), scheduler.nowMs() + stoppedMs) + runningMs, pause);
+    };
+    let next = scheduler.at(scheduler.nowMs(), pause);
+    return { heal: () => next.cancel() };
+  }
+
   /** Requests a clean shutdown. The node is down afterwards even if the shutdown fails. */
   stop(): Promise<void> {
     this.#stopping = this.#stopping.then(() => this.#stop());
