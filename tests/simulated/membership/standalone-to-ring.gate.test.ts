@@ -70,7 +70,7 @@ class World {
     this.#server = new RespServer(node, this.#clock, {
       host: '',
       port: 0,
-      maxConnections: 9,
+      maxConnections: 100,
       limits: DEFAULT_RESP_LIMITS,
       version: '0',
       runId: '0',
@@ -173,6 +173,30 @@ test('a client that is blocked on keys in several slots keeps waiting while the 
   world.send('RPUSH c x');
   await world.scheduler.runFor(1000);
   assert.deepEqual(replies, ['*2\r\n$1\r\nc\r\n$1\r\nx\r\n']);
+});
+
+test('a SCAN that is inside a large hash tag while the node becomes a ring misses no key', async () => {
+  const world = new World(4);
+  await world.start();
+  const missing = new Set(Array.from({ length: 6000 }, (_, n) => `{tag}${n}`));
+  world.send([...missing].map((key) => `SET ${key} 1`).join('\r\n'));
+  await world.scheduler.runFor(500);
+  const page = async (cursor: string): Promise<string> => {
+    const replies = world.send(`SCAN ${cursor} COUNT 200`);
+    assert.ok(await world.scheduler.runUntil(() => replies.length > 0, 1000));
+    assert.match(replies[0] ?? '', /^\*2/);
+    const lines = replies.join('').split('\r\n');
+    for (const line of lines) missing.delete(line);
+    return lines[2] ?? '';
+  };
+  let cursor = await page(await page('0'));
+  assert.ok(Number(cursor) > 2 ** 31 && missing.size > 5000);
+  await world.scheduler.settle(world.becomeRing());
+  for (let pages = 0; cursor !== '0'; pages += 1) {
+    assert.ok(pages < 100);
+    cursor = await page(cursor);
+  }
+  assert.equal(missing.size, 0);
 });
 
 test('a tracking client is reset once when its node becomes a ring, and then gets invalidations', async () => {

@@ -9,29 +9,22 @@
  * key, and the token identifies that key. If a token is no longer known, the scan restarts at the first key of its
  * position. Keys may then be repeated, but are never skipped.
  *
- * Tokens wrap around. An old cursor can be mistaken for a newer one at the same position only after `TOKENS` more
- * tokens have been issued, or after `BOOTS` restarts. This limit is documented.
+ * 1. A token is not issued again while its cursor has not come back, however many other scans run meanwhile.
+ * 2. A token is never a cursor that a scan of the ring returns (`@torc/ring/scan/cursor`), which has another order.
  */
 import type { ScanResumePoint } from '@torc/node/store/record-walk';
+import { CURSORS_PER_RING_POSITION, localToken } from '@torc/ring/scan/cursor';
 
-const TOKEN_BITS = 21;
-const TOKEN_RANGE: number = 2 ** TOKEN_BITS;
+/** A token holds a counter, and the node's boot number, which tells it from the tokens before a restart. */
+const TOKENS: number = 2 ** 15;
+const BOOTS = 16;
 
-/**
- * The width in bits of the counter in a SCAN cursor's token. The token identifies a resume point stored on this node.
- * Its low bits hold the counter, and its other bits hold the node's boot number, to tell apart tokens from before a
- * restart.
- */
-const COUNT_BITS = 17;
-const TOKENS: number = 2 ** COUNT_BITS - 1;
-const ACTOR_STRIDE = 50_069;
-const BOOTS: number = 2 ** (TOKEN_BITS - COUNT_BITS);
+/** Actors and boots start their counters far apart. */
+const STRIDE = 12_517;
 
-/**
- * Maximum number of stored SCAN resume points. `MAX_KEY_BYTES` limits the total size of their keys. The oldest resume
- * point is evicted first.
- */
-const MAX_RESUME_POINTS = 16_384;
+/** The stored resume points of cursors that have not come back, and of those that have, which may be sent again. */
+const MAX_OPEN_POINTS = 16_384;
+const MAX_USED_POINTS = 8192;
 const MAX_KEY_BYTES: number = 8 * 1024 * 1024;
 
 const POSITIONS: number = 2 ** 32;
@@ -47,38 +40,37 @@ export interface ScanResumePosition {
 
 export class ScanCursors {
   readonly #bootBits: number;
-  /** The stored SCAN resume points, oldest first. The map's key is the token that is embedded in the cursor. */
-  readonly #resumePoints = new Map<number, ResumePoint>();
+  /** The resume points by token, oldest first. */
+  readonly #open = new Map<number, ResumePoint>();
+  readonly #used = new Map<number, ResumePoint>();
   #keyBytes = 0;
-  #tokenCounter: number;
+  #counter: number;
 
-  /**
-   * `boot` is the node's boot number, which increases with every start. It is encoded in cursors to tell them from
-   * those issued before a restart. Each `actor` starts its tokens elsewhere, because a script may get a cursor from one
-   * leader and pass it to the next.
-   */
+  /** `actor` matters because a script may get a cursor from one leader and pass it to the next. */
   constructor(boot: number, actor = 1) {
-    this.#tokenCounter = ((actor - 1) * ACTOR_STRIDE) % TOKENS;
-    this.#bootBits = (boot % BOOTS) * 2 ** COUNT_BITS;
+    this.#counter = ((actor + Math.floor(boot / BOOTS)) * STRIDE) % TOKENS;
+    this.#bootBits = (boot % BOOTS) * TOKENS;
   }
 
   /** Returns the point at which a cursor resumes, or `undefined` if it is past the last position. */
   start(db: number, cursor: number): ScanResumePosition | undefined {
-    const position = Math.floor(cursor / TOKEN_RANGE);
+    const position = Math.floor(cursor / CURSORS_PER_RING_POSITION);
     if (position >= POSITIONS) return undefined;
-    const place = this.#resumePoints.get(cursor % TOKEN_RANGE);
+    const token = cursor % CURSORS_PER_RING_POSITION;
+    const place = this.#open.get(token) ?? this.#used.get(token);
     if (place === undefined || place.db !== db || place.position !== position) return { position };
+    if (this.#open.delete(token)) this.#used.set(token, place);
     return { position, behind: place.key };
   }
 
   /** Whether the cursor refers to a resume point that is no longer stored, so that its page would repeat keys. */
   isForgotten(db: number, cursor: number): boolean {
-    return cursor % TOKEN_RANGE !== 0 && this.start(db, cursor)?.behind === undefined;
+    return cursor % CURSORS_PER_RING_POSITION !== 0 && this.start(db, cursor)?.behind === undefined;
   }
 
   /** Returns the SCAN cursor that resumes at the first key of a ring position (key hash). */
   atPosition(position: number): number {
-    return position * TOKEN_RANGE;
+    return position * CURSORS_PER_RING_POSITION;
   }
 
   /**
@@ -86,22 +78,23 @@ export class ScanCursors {
    * not fit in the cursor, so it is stored here and the cursor refers to it.
    */
   atPlace(db: number, { position, key }: ScanResumePoint): number {
-    this.#tokenCounter = (this.#tokenCounter % TOKENS) + 1;
-    const token = this.#bootBits + this.#tokenCounter;
-    this.#drop(token);
-    this.#resumePoints.set(token, { db, position, key });
     this.#keyBytes += key.length;
-    for (const [oldest] of this.#resumePoints) {
-      if (this.#resumePoints.size <= MAX_RESUME_POINTS && this.#keyBytes <= MAX_KEY_BYTES) break;
-      this.#drop(oldest);
-    }
-    return position * TOKEN_RANGE + token;
+    this.#trim(this.#used, MAX_USED_POINTS);
+    this.#trim(this.#open, MAX_OPEN_POINTS - 1);
+    let token: number;
+    do {
+      this.#counter = (this.#counter + 1) % TOKENS;
+      token = localToken(this.#bootBits + this.#counter);
+    } while (this.#open.has(token) || this.#used.has(token));
+    this.#open.set(token, { db, position, key });
+    return this.atPosition(position) + token;
   }
 
-  #drop(token: number): void {
-    const place = this.#resumePoints.get(token);
-    if (place === undefined) return;
-    this.#resumePoints.delete(token);
-    this.#keyBytes -= place.key.length;
+  #trim(points: Map<number, ResumePoint>, maxCount: number): void {
+    for (const [token, { key }] of points) {
+      if (points.size <= maxCount && this.#keyBytes <= MAX_KEY_BYTES) return;
+      points.delete(token);
+      this.#keyBytes -= key.length;
+    }
   }
 }

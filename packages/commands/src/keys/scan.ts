@@ -94,7 +94,7 @@ async function scanRing(
   const { type } = asked;
   const isForScript = call.origin.crossSlot !== undefined;
   const scope = isExact || isForScript ? undefined : scanScope?.of(call.db);
-  const request = { bucket: call.db, level: scanConsistencyLevelOf(call), isWanted: scope, type };
+  const request = { bucket: call.db, level: scanConsistencyLevelOf(call), isWanted: scope, type, isExact };
   let page: KeysPage | undefined;
   while (page === undefined) {
     const scanned = await ring.scan({ ...request, cursor: builder.cursor, count: builder.count });

@@ -57,6 +57,13 @@ test('cursors still resume at the right key after their id counter wraps around'
   }
 });
 
+test('a paused scan keeps its place while another scan of the same hash tag wraps the counter', () => {
+  const cursors = new ScanCursors(1);
+  const paused = cursors.atPlace(0, { position: POSITION, key: key(0) });
+  for (let n = 1; n < 140_000; n += 1) cursors.start(0, cursors.atPlace(0, { position: POSITION, key: key(n) }));
+  assert.deepEqual(cursors.start(0, paused)?.behind, key(0));
+});
+
 test('a SCAN cursor of 2^53 or more ends the scan, and a small one that was never issued restarts it', () => {
   const cursors = new ScanCursors(1);
   for (const cursor of [2 ** 53, 2 ** 60, 2 ** 64]) assert.equal(cursors.start(0, cursor), undefined);

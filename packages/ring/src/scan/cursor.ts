@@ -43,6 +43,23 @@ export class Cursors {
   }
 }
 
+/**
+ * A page of the ring ends only at a multiple of four. That leaves other values to the tokens of local scans, which
+ * visit a hash tag in another order, so that a client can take its cursor from a standalone node to the ring.
+ */
+export function pageBoundaryOf(cursor: number): number {
+  return cursor - (cursor % 4);
+}
+
+/** Maps a number below 2^19 to a token. Odd values would be short cursors at position 0. */
+export function localToken(number: number): number {
+  return 4 * number + 2;
+}
+
+export function isLocalCursor(cursor: number): boolean {
+  return cursor % 4 === 2;
+}
+
 export function firstCursorAtRingPosition(position: number): number {
   return position * CURSORS_PER_RING_POSITION;
 }

@@ -1,9 +1,9 @@
 /**
  * Collects one page of a scan: the keys with the lowest cursor values. Keys that share a hash tag are not read in
- * cursor order, so the page is trimmed as it grows, and holds at most about twice its limit. Keys that share a cursor
- * stay on the same page.
+ * cursor order, so the page is trimmed as it grows, and holds at most about twice its limit. Keys that share a page
+ * boundary stay on the same page.
  */
-import { END_CURSOR } from './cursor.ts';
+import { END_CURSOR, pageBoundaryOf } from './cursor.ts';
 
 export class KeyPage {
   /** The cursor at which the next page starts. All keys with a lower cursor value are in this page. */
@@ -37,17 +37,18 @@ export class KeyPage {
 
   /**
    * Drops the keys with the highest cursor values until the page is within its limits on key count and size. The keys
-   * with the lowest cursor value are always kept, so that every page advances the scan.
+   * at the lowest page boundary are always kept, so that every page advances the scan.
    */
   #trim(): void {
     const sorted = this.#entries.toSorted((a, b) => a.cursor - b.cursor);
+    const first = pageBoundaryOf(sorted[0]?.cursor ?? 0);
     let bytes = 0;
     const beyond = sorted.find(({ cursor, key }, at) => {
       bytes += key.length;
-      return (at >= this.#maxKeys || bytes > this.#maxBytes) && cursor !== sorted[0]?.cursor;
+      return (at >= this.#maxKeys || bytes > this.#maxBytes) && pageBoundaryOf(cursor) !== first;
     });
     if (beyond === undefined) return;
-    this.next = beyond.cursor;
+    this.next = pageBoundaryOf(beyond.cursor);
     this.#entries = this.#entries.filter(({ cursor }) => cursor < this.next);
     this.bytes = this.#entries.reduce((sum, { key }) => sum + key.length, 0);
   }

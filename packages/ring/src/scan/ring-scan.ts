@@ -25,6 +25,7 @@ import {
   firstCursorAtRingPosition,
   lastRingPositionInPartition,
   CURSORS_PER_RING_POSITION,
+  isLocalCursor,
 } from './cursor.ts';
 import {
   confirmPartitionsHaveLeaders,
@@ -62,6 +63,8 @@ export interface ScanPageRequest {
   readonly isWanted?: ((position: number) => boolean) | undefined;
   /** Filters keys by the type of their value. */
   readonly type?: ValueType | undefined;
+  /** Whether the scan fails rather than repeat keys. */
+  readonly isExact?: boolean | undefined;
   readonly deadlineMs: number;
 }
 
@@ -105,8 +108,14 @@ export class RingScan {
   async page(operation: ScanPageRequest): Promise<ScannedKeys | RejectedOutcome> {
     let { cursor } = operation;
     if (!Number.isSafeInteger(cursor) || cursor < 0) return rejectedOutcome('bad-cursor', 'invalid scan cursor');
-    const { leaders, router } = this.#deps;
-    const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / CURSORS_PER_RING_POSITION));
+    const { leaders, peers, router } = this.#deps;
+    const position = Math.floor(cursor / CURSORS_PER_RING_POSITION);
+    // Release 0.5 ends its pages anywhere.
+    if (isLocalCursor(cursor) && peers.protocols.allHave(6)) {
+      if (operation.isExact === true) return rejectedOutcome('bad-cursor', 'the scan cursor has expired: start again');
+      return this.page({ ...operation, cursor: firstCursorAtRingPosition(position) });
+    }
+    const partition = leaders.partitions.at(operation.bucket, position);
     if (partition === undefined) return unknownBucketRejection(operation.bucket);
     const impossible = router.routes.impossible(partition, operation.writeLevel ?? operation.level);
     if (impossible !== undefined) return impossible;

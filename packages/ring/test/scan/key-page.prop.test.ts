@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { END_CURSOR } from '../../src/scan/cursor.ts';
+import { END_CURSOR, isLocalCursor, pageBoundaryOf } from '../../src/scan/cursor.ts';
 import { KeyPage } from '../../src/scan/key-page.ts';
 
 /** Cursors often come from a small range, so that several keys share one. */
 const cursors = fc.array(fc.oneof(fc.nat(30), fc.nat()), { maxLength: 200, size: 'max' });
 
-test('a scan page omits no key, and exceeds its size limits only if all its keys map to the same cursor value', () => {
+test('a scan page omits no key, and exceeds its size limits only if all its keys share one page boundary', () => {
   fc.assert(
     fc.property(cursors, fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }), (all, keys, bytes) => {
       const entries = all.map((cursor, n) => ({ cursor, key: Buffer.from(`key ${n}`) }));
@@ -21,9 +21,9 @@ test('a scan page omits no key, and exceeds its size limits only if all its keys
           shown,
           wanted.map(({ key }) => key),
         );
-        const isOneCursor = new Set(wanted.map(({ cursor }) => cursor)).size === 1;
+        const isOneCursor = new Set(wanted.map(({ cursor }) => pageBoundaryOf(cursor))).size === 1;
         assert.ok(isOneCursor || (shown.length <= keys && Buffer.concat(shown).length <= bytes));
-        assert.ok(page.next > from);
+        assert.ok(page.next > from && !isLocalCursor(page.next));
         from = page.next;
       }
     }),
@@ -33,7 +33,7 @@ test('a scan page omits no key, and exceeds its size limits only if all its keys
 test('a scan page holds at most twice its key limit while it is being collected', () => {
   const page = new KeyPage(10, 1 << 20);
   for (let cursor = 5000; cursor > 0; cursor -= 1) {
-    page.add(cursor, Buffer.from(`${cursor}`));
+    page.add(4 * cursor, Buffer.from(`${cursor}`));
     assert.ok(page.length <= 20);
   }
   assert.equal(page.finish().length, 10);
