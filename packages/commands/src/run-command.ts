@@ -26,6 +26,7 @@ export function runCommand(call: Call, command: Command): void {
     call.session.outbox.truncate(savepoint);
     replyWithFailure(call, command, error);
   }
+  if (call.node.clockSaver.isDue) call.waitBatch = Math.max(call.waitBatch, call.node.clockSaver.save());
 }
 
 /** Like `runCommand`, for a command of a transaction or script. Throws if the failure must end that as well. */

@@ -95,6 +95,7 @@ export async function composeNode(
       const wasStandalone = role.isStandalone;
       if (wasStandalone) parts.engine.commitOrThrow();
       role.isStandalone = false;
+      parts.recordStore.clockSaver.disable();
       const joined = join();
       member = joined;
       // A node that was standalone is the only member of its new ring, so no peer has to confirm its disk. Start
@@ -187,7 +188,9 @@ export async function composeNodeParts(
   const boot = Math.max(engine.state(STATE_BOOT_COUNT) + 1, role.boot ?? 1);
   const recordStore = newRecordStore({ ports, engine, stamps, clock, workMemory }, options, actor);
   const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, recordStore });
-  if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker, keyChanges }));
+  if (role.isStandalone)
+    engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, recordStore, broker, keyChanges }));
+  if (!role.isStandalone) recordStore.clockSaver.disable();
   const turnBudget = new TurnBudget(ports.clock, ports.probe, (sinceMs) => pacer.served(sinceMs));
   const scheduler = new CommandScheduler(ports.clock, turnBudget);
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore, scheduler });
@@ -318,7 +321,7 @@ function newRecordStore(
   const random = ports.random.fork('collections');
   const runSize = new RunSizeMeter(ports.clock, engine, parts.workMemory);
   const deps = { engine, stamps, clock, limits, advice, buckets, treeSizes, random, runSize, probe: ports.probe };
-  return new RecordStore({ ...deps, ...recordBugs(ports) }, { actor, lineageFloor });
+  return new RecordStore({ ...deps, monotonicClock: ports.clock, ...recordBugs(ports) }, { actor, lineageFloor });
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): HybridTimestampSource {
@@ -353,15 +356,15 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): TimestampUpperBoundStor
 }
 
 /**
- * Decides which tombstones a standalone node may purge. It has the only copy of the data, so it may purge all of them
- * up to its latest timestamp. Members of a ring must agree on that timestamp: see `tombstone-horizon.ts`.
+ * Decides which tombstones a standalone node may purge. It has the only copy of the data, so it may purge all that
+ * no WATCH needs. Members of a ring must agree on a timestamp: see `tombstone-horizon.ts`.
  */
 async function standaloneForgetRule(
-  parts: Pick<NodeParts, 'engine' | 'clock' | 'stamps' | 'broker' | 'keyChanges'>,
+  parts: Pick<NodeParts, 'engine' | 'clock' | 'recordStore' | 'broker' | 'keyChanges'>,
 ): Promise<TombstonePurgeRule> {
-  const { engine, clock, stamps, broker, keyChanges } = parts;
+  const { engine, clock, recordStore, broker, keyChanges } = parts;
   const wallMs = clock.wallMs();
-  const horizon = (await persistExpiryClock(engine, wallMs)) ? stamps.last : 0;
+  const horizon = (await persistExpiryClock(engine, wallMs)) ? recordStore.purged.standaloneHorizon() : 0;
   // Dropping an expired value in a compaction causes no keyspace event, no invalidation and no update of the live
   // bytes. If any of those is needed, the value is left to background expiry, unless the disk is full.
   const hasEvents = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0;

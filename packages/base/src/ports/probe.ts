@@ -171,6 +171,7 @@ export const PLANTED_BUGS = [
   'collector-ignores-intent',
   'backup-ignores-intents',
   'backup-trusts-pause',
+  'watch-forgets-purged-tombstone',
   'watched-read-from-replica',
   'exec-trusts-leaderless-read',
 ] as const;

@@ -53,11 +53,13 @@ function open(call: Call, opener: typeof openCollection, now: TimeOrClock): Hash
  */
 export function hashFromCollection(call: Call, arg: number, collection: Collection, now: TimeOrClock): Hash {
   const hash = new Hash(collection, now, call.view.expiresAtMs);
-  const { keyLocks, running, slotLocks } = call.node;
+  const { clockSaver, keyLocks, running, slotLocks } = call.node;
   let found: ExpiredHashFields | undefined;
-  let areLocksNotified = false;
+  let [isClockNoted, areLocksNotified] = [call.node.member !== undefined, false];
   hash.onExpired = (field) => {
     (found ??= running.foundExpiredFields(call.db, argBytes(call, arg), hash.nowMs))?.add(field);
+    if (!isClockNoted) clockSaver.noteExpired(hash.lastExpiredAtMs());
+    isClockNoted = true;
     if (!(keyLocks.any || slotLocks.any) || areLocksNotified) return;
     const { bytes, start, end } = argBytes(call, arg);
     const key = new EngineKey().pointAt(call.db, bytes, start, end);

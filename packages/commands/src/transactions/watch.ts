@@ -1,7 +1,7 @@
 /**
  * WATCH and UNWATCH. In a cluster, WATCH asks the leader of each key for the key's version, which is one integer. It is
- * the timestamp of the key's record, negated if the key currently has no value, or 0 if the key has no record at all.
- * EXEC sends these versions to the leader, which compares them with the current ones.
+ * the timestamp of the key's record. For a key without a value it is a timestamp that later writes exceed, negated
+ * (`@torc/node/store/purged-tombstones`). EXEC sends these versions to the leader, which compares them with its own.
  *
  * Equal versions validate the client's reads only if those came from the leader too. Therefore:
  * 1. While a connection watches keys, its reads go to the leader at every level (`../routing/levels.ts`).
@@ -9,6 +9,7 @@
  *    a watched key may guard others.
  * 3. EXEC runs nothing after a failed WATCH, because a client that pipelines may not have seen the error.
  */
+import { FIRST_HASHED_VERSION } from '@torc/node/store/record-store';
 import type { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -40,7 +41,9 @@ const watch: CommandTableRow = {
     const { args, db, reply, session } = call;
     if (session.transaction?.isOpen === true) return reply.error('ERR WATCH inside MULTI is not allowed');
     if (args.count - 1 > MAX_WATCHED_KEYS) return rejectExcessKeys(session)(reply);
-    const versions = Array.from({ length: args.count - 1 }, (_, i) => versionOf(call, copyKeyArg(args, db, i + 1)));
+    const versions = Array.from({ length: args.count - 1 }, (_, i) =>
+      versionToWatch(call, copyKeyArg(args, db, i + 1)),
+    );
     if (call.origin.isForwarded) reply.value(versions.map(({ stamp, wasLive }) => (wasLive ? stamp : 0 - stamp)));
     else remember(session, versions)(reply);
   },
@@ -50,7 +53,14 @@ const watch: CommandTableRow = {
 export function hasWatchedKeyChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
   const now = versionOf(call, key);
   holdReplyUntilReadValueCommits(call);
-  return now.stamp !== stamp || now.wasLive !== wasLive;
+  if (now.wasLive !== wasLive) return true;
+  return wasLive || stamp >= FIRST_HASHED_VERSION ? now.stamp !== stamp : now.stamp > stamp;
+}
+
+function versionToWatch(call: Call, key: EngineKey): WatchedKey {
+  const version = versionOf(call, key);
+  if (version.wasLive) return version;
+  return { ...version, stamp: Math.max(version.stamp, call.node.purged.floorOfLaterWrites(key)) };
 }
 
 function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {

@@ -4,6 +4,7 @@
  * versions of other nodes. All of them share one record view, so that reads and writes allocate nothing.
  */
 import type { Advice } from '@torc/base/advice';
+import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { decodeRecord } from '@torc/base/record/codec';
 import {
@@ -29,6 +30,7 @@ import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/reco
 import type { NodeLimits } from '../limits.ts';
 import type { RunSizeMeter } from '../memory/run-size-meter.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
+import { ExpiryClockSaver } from '../time/expiry-clock-saver.ts';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import { GarbageQueue } from './collections/garbage-queue.ts';
 import { InPlaceRecordPatcher } from './collections/in-place-record-patcher.ts';
@@ -38,6 +40,7 @@ import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
 import { ExpiredKeyAccessReporter } from './expired-key-access-reporter.ts';
 import type { PendingFormats } from './pending-formats.ts';
 import { KeyWriteSignal } from './key-write-signal.ts';
+import { PurgedTombstones } from './purged-tombstones.ts';
 import { RecordMerger } from './record-merger.ts';
 import { RecordPublisher } from './record-publisher.ts';
 import { RecordWriter, type VersionVectorWriterIdentity } from './record-writer.ts';
@@ -51,10 +54,15 @@ import { WriteSet } from './write-set.ts';
 
 /** The 64-bit FNV prime. */
 const DOT_HASH_FACTOR = 0x100_0000_01b3n;
+const DOT_HASH_BITS = 48;
+
+/** The versions of records with siblings begin here, above the timestamps of writes. They have no order. */
+export const FIRST_HASHED_VERSION: number = 2 ** 53 - 2 ** DOT_HASH_BITS;
 
 export interface RecordStoreDeps extends StoredCollectionsDeps {
   readonly engine: Engine;
   readonly clock: ExpiryClock;
+  readonly monotonicClock: Pick<Clock, 'monotonicMs'>;
   readonly limits: NodeLimits;
   readonly advice: Advice;
   readonly runSize: RunSizeMeter;
@@ -80,6 +88,8 @@ export class RecordStore {
   readonly runSize: RunSizeMeter;
   readonly slotLocks: SlotLocks;
   readonly expiries: ExpiredKeyAccessReporter;
+  readonly clockSaver: ExpiryClockSaver;
+  readonly purged: PurgedTombstones;
   readonly pages: StoredPages;
   readonly pendingFormats: PendingFormats = {};
   readonly garbage: GarbageQueue = new GarbageQueue();
@@ -104,6 +114,8 @@ export class RecordStore {
     this.runSize = deps.runSize;
     this.running = new RunningCommand(engine, limits.changeBytes);
     this.expiries = new ExpiredKeyAccessReporter(deps.clock);
+    this.clockSaver = new ExpiryClockSaver(engine, deps.clock);
+    this.purged = new PurgedTombstones(deps);
     const patcher = new InPlaceRecordPatcher(engine, this.running);
     this.pages = new StoredPages(engine, this, patcher, identity.actor);
     this.collections = new StoredCollections(deps, this.pages, this.pendingFormats, identity.actor);
@@ -156,6 +168,7 @@ export class RecordStore {
       // The leader deletes the value after the command, so this read counts as a write.
       if (this.slotLocks.any) this.slotLocks.requireWritable(key);
       this.running.foundExpired(key);
+      this.clockSaver.noteExpired(expiresAtMs);
       this.expiries.onFound?.(key, expiresAtMs);
       return this.#readBehindWinner(key, into);
     }
@@ -210,16 +223,21 @@ export class RecordStore {
    */
   live(bucket: number, record: TorcRecord | undefined): readonly Sibling[] {
     const rule = this.keepsSiblings(bucket) ? 'siblings' : 'latest';
-    return record === undefined ? [] : liveSiblings(record, rule, this.#clock.wallMs());
+    if (record === undefined) return [];
+    const wallMs = this.#clock.wallMs();
+    for (const { expiresAtMs = 0 } of record.siblings)
+      if (expiresAtMs <= wallMs) this.clockSaver.noteExpired(expiresAtMs);
+    return liveSiblings(record, rule, wallMs);
   }
 
   /**
-   * The version that WATCH compares (`stampOfRecord`). A key without a record has the stamp of its last flush, because
-   * it may have been written before that.
+   * The version that WATCH compares (`stampOfRecord`). A key without a record has the stamp of the last flush or
+   * purge, because it may have been written before that.
    */
   stampOf(key: EngineKey): number {
     const stamp = this.#engine.read(key, this.#view) ? this.stampOfRecord(this.#view) : 0;
-    return stamp > ABSENT_RECORD_VERSION_DOT.stamp ? stamp : Math.max(stamp, this.#engine.flushMarks.stampOf(key));
+    if (stamp > ABSENT_RECORD_VERSION_DOT.stamp) return stamp;
+    return Math.max(stamp, this.#engine.flushMarks.stampOf(key), this.purged.latestStampOf(key));
   }
 
   /**
@@ -304,5 +322,6 @@ export class RecordStore {
 /** A polynomial hash that fits wherever a timestamp does. */
 function hashOfDots(siblings: readonly Sibling[]): number {
   const numbers = siblings.flatMap(({ dot }) => [dot.actor, dot.stamp]);
-  return Number(numbers.reduce((hash, next) => BigInt.asUintN(53, hash * DOT_HASH_FACTOR + BigInt(next)), 0n));
+  const hash = numbers.reduce((sum, next) => BigInt.asUintN(DOT_HASH_BITS, sum * DOT_HASH_FACTOR + BigInt(next)), 0n);
+  return FIRST_HASHED_VERSION + Number(hash);
 }

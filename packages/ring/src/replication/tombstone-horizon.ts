@@ -14,12 +14,14 @@
  *    replicas cannot resurrect the deleted value.
  */
 import { Refusal } from '@torc/base/errors';
-import { stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
+import { HYBRID_CLOCK_STAMPS_PER_MS, stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { TombstonePurgeRule } from '@torc/storage/compaction/purge-rule';
 import { runInBackground } from '@torc/storage/background-errors';
+import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
+import type { RingPurges } from '@torc/node/store/purged-tombstones';
 import { persistExpiryClock } from '@torc/node/time/expiry-clock';
 
 /**
@@ -31,7 +33,10 @@ const STEP_MS = { min: 500, max: 60_000 };
 export type TombstoneHorizonGossip = Pick<GossipedMemberStatus, 'oldestStamp' | 'horizon'>;
 
 export interface TombstoneHorizonDeps {
-  readonly node: Pick<NodeParts, 'clock' | 'engine' | 'evictor' | 'ports' | 'stamps'>;
+  readonly node: Pick<
+    NodeParts,
+    'backgroundWriter' | 'clock' | 'engine' | 'evictor' | 'ports' | 'recordStore' | 'stamps'
+  >;
   readonly graceMs: number;
   /**
    * Returns the replication protocol instance, or `undefined` until this node has verified that its disk is current and
@@ -47,7 +52,7 @@ export interface TombstoneHorizonDeps {
   others(): readonly (TombstoneHorizonGossip | undefined)[];
 }
 
-export class TombstoneHorizon {
+export class TombstoneHorizon implements RingPurges {
   readonly #deps: TombstoneHorizonDeps;
   readonly #stepMs: number;
   readonly #purgesByAge: boolean;
@@ -58,6 +63,9 @@ export class TombstoneHorizon {
    * hinted write that is older.
    */
   #durable = 0;
+  /** For each term that this node leads, the results of `inheritedStampOf` by database. */
+  #inherited = new WeakMap<object, Map<number, number>>();
+  #inheritedInLayout: object | undefined;
 
   constructor(deps: TombstoneHorizonDeps) {
     const { engine, ports } = deps.node;
@@ -66,6 +74,38 @@ export class TombstoneHorizon {
     this.#purgesByAge = ports.probe.planted('tombstone-purged-by-age');
     this.#steppedMs = ports.clock.monotonicMs();
     engine.setPurgeRule(() => this.#forgetRule());
+    deps.node.recordStore.purged.ring = this;
+  }
+
+  /** The horizon when the term first needed it. Later purges of the leader's records are its own, which it knows. */
+  inheritedStampOf(key: EngineKey): number {
+    const { scope } = this.#deps.node.backgroundWriter;
+    const partition = scope.partitions.at(key.bucket, key.position);
+    const term = partition === undefined ? undefined : scope.termOf(partition);
+    if (term === undefined) return this.#horizonOf(key);
+    // A change of the layout brings records from other leaders without a new term.
+    if (this.#inheritedInLayout !== scope.partitions) this.#inherited = new WeakMap();
+    this.#inheritedInLayout = scope.partitions;
+    const stamps = this.#inherited.get(term) ?? new Map<number, number>();
+    const stamp = stamps.get(key.bucket) ?? this.#horizonOf(key);
+    this.#inherited.set(term, stamps.set(key.bucket, stamp));
+    return stamp;
+  }
+
+  /** Every member's clock was a grace period beyond its `oldestStamp` when it announced that. */
+  floorOfLaterWrites(key: EngineKey): number {
+    const { graceMs, node } = this.#deps;
+    const oldestStamp = Math.min(this.#facts.oldestStamp, this.#lowest('oldestStamp'));
+    const everywhere = Math.min(oldestStamp + graceMs * HYBRID_CLOCK_STAMPS_PER_MS, node.stamps.last);
+    return Math.max(everywhere, this.#horizonOf(key));
+  }
+
+  /** No replica has purged a later tombstone of the key. */
+  #horizonOf({ bucket, position }: EngineKey): number {
+    const { backgroundWriter, evictor } = this.#deps.node;
+    const partition = backgroundWriter.scope.partitions.at(bucket, position);
+    const horizon = partition === undefined ? 0 : (this.#deps.leadership()?.horizonOf(partition) ?? 0);
+    return Math.max(horizon, evictor.settings.horizonOf(bucket));
   }
 
   /** Compactions drop tombstones whose timestamps are below this value. */

@@ -48,6 +48,7 @@ import { runMemberRemovalWorkload } from '../workloads/member-removal.ts';
 import { runPatchReplicationWorkload } from '../workloads/patch-replication.ts';
 import { runPipelineOrderWorkload } from '../workloads/pipeline-ordering.ts';
 import { runPubSubWorkload } from '../workloads/pubsub.ts';
+import { runPurgedWatchedKeyScenario } from '../workloads/purged-watched-key.ts';
 import { runRenameWhileSharding } from '../workloads/rename-while-sharding.ts';
 import { runMerkleCatchUpWorkload } from '../workloads/merkle-catch-up.ts';
 import {
@@ -579,6 +580,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'collector-ignores-intent': acrossSlots('a hint replaces a head that an intent renames'),
   'backup-ignores-intents': acrossSlots('a backup meets an intent'),
   'backup-trusts-pause': acrossSlots('the pause of a backup expires'),
+  'watch-forgets-purged-tombstone': { name: 'WATCH outlasts a purge', cost: 10, run: runPurgedWatchedKeyScenario },
   'watched-read-from-replica': watchingRun,
   'exec-trusts-leaderless-read': watchingRun,
 };

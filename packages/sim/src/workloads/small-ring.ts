@@ -17,7 +17,7 @@ type Options = Pick<SimCoverageAndFaultProbeOptions, 'always' | 'planted'> &
   Partial<Pick<SimCoverageAndFaultProbeOptions, 'cruelty'>> &
   Pick<
     ClusterWorldOptions,
-    'engineScale' | 'lingersMs' | 'overrides' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'
+    'engineScale' | 'hintPolicy' | 'lingersMs' | 'overrides' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'
   > & {
     /** The rack of each member. */
     readonly racks: readonly string[];

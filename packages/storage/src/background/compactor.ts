@@ -11,7 +11,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
 import { mergePartsOf } from '../compaction/merge-parts.ts';
 import { LowGarbageTables } from '../compaction/table-shrink.ts';
-import type { TombstonePurgeRule } from '../compaction/purge-rule.ts';
+import { raiseStamp, type TombstonePurgeRule } from '../compaction/purge-rule.ts';
 import { OverwrittenBytesEstimator } from '../compaction/overwritten-bytes.ts';
 import { estimateLiveBytes } from '../compaction/range-size.ts';
 import { planCompaction, planConcurrentMerge, type CompactionPlan } from '../compaction/planner.ts';
@@ -96,6 +96,8 @@ export class Compactor {
   /** The last result of `tierBacklog`, which is needed for every log batch. */
   #backlog: { readonly runs: readonly SortedRun[]; readonly merges: number } | undefined;
   readonly replaced: OverwrittenBytesEstimator = new OverwrittenBytesEstimator();
+  /** For each bucket, a stamp that no version exceeds that was purged since the engine was opened. */
+  readonly purgedStamps: Map<number, number> = new Map();
   bytesIn = 0;
   bytesOut = 0;
   steps = 0;
@@ -388,6 +390,7 @@ export class Compactor {
     const parts = mergePartsOf(plan, this.#context.options.compactionThreads, tableBytes);
     const jobs = parts.map((range) => this.#jobOf({ ...plan, range }, rule, tableBytes));
     const result = await this.jobs.run(jobs, addsKeys ? [keyFilter.buffer] : [], (run) => this.paced(run));
+    for (const [bucket, stamp] of result.purgedStamps) raiseStamp(this.purgedStamps, bucket, stamp);
     let dropped: PendingKeyCountChange | undefined;
     let isDurable = false;
     try {

@@ -49,6 +49,7 @@ export class MergeJobs {
       metas,
       bytesIn: results.reduce((sum, { bytesIn }) => sum + bytesIn, 0),
       droppedValues: results.flatMap(({ droppedValues }) => droppedValues),
+      purgedStamps: results.flatMap(({ purgedStamps }) => purgedStamps),
     };
   }
 

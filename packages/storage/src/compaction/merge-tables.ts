@@ -6,11 +6,11 @@
  * record that a newer table replaces may be omitted from any run. All other entries are copied unchanged.
  */
 import { DamageError } from '@torc/base/errors';
-import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import { siblingCount, winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
 import { CURSOR_AT_END, type Cursor, type CursorResultCode, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 import { KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { type TombstonePurgeRule, isPurgeable, purgeRuleOfBucket } from './purge-rule.ts';
+import { type TombstonePurgeRule, isPurgeable, purgeRuleOfBucket, raiseStamp } from './purge-rule.ts';
 
 export interface MergeOutput {
   /**
@@ -66,6 +66,8 @@ export class TableMerge {
    * be reduced for these keys. Dropped tombstones are not listed, because they are not counted.
    */
   readonly purgedKeys: Uint8Array[] = [];
+  /** For each bucket, a stamp that no dropped version exceeds. */
+  readonly purgedStamps: Map<number, number> = new Map();
   readonly #input: Cursor;
   readonly #output: MergeOutput;
   readonly #rule: MergeTombstonePurgeRule;
@@ -127,9 +129,13 @@ export class TableMerge {
   #purge(): void {
     this.purged += 1;
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart } = this.#input;
-    if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
     if (keyEnd - keyStart < KEY_PREFIX_BYTES) throw new DamageError('a stored key', keyStart, 'it is too short');
-    this.purgedKeys.push(keyBytes.slice(keyStart, keyEnd));
+    const stamp =
+      siblingCount(recordBytes, recordStart) === 1
+        ? winningSiblingStamp(recordBytes, recordStart)
+        : this.#ruleOf(keyBytes, keyStart).horizon;
+    raiseStamp(this.purgedStamps, readBucketFromKeyPrefix(keyBytes, keyStart), stamp);
+    if (!winningSiblingIsTombstone(recordBytes, recordStart)) this.purgedKeys.push(keyBytes.slice(keyStart, keyEnd));
   }
 }
 

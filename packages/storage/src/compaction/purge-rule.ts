@@ -43,6 +43,10 @@ export function isPurgeable(recordBytes: Uint8Array, start: number, end: number,
   return siblings.every((sibling) => !isLive(sibling, rule.wallMs) && sibling.dot.stamp <= rule.horizon);
 }
 
+export function raiseStamp(stampsByBucket: Map<number, number>, bucket: number, stamp: number): void {
+  if (stamp > (stampsByBucket.get(bucket) ?? 0)) stampsByBucket.set(bucket, stamp);
+}
+
 /** Decodes a stored record, reporting a decoding error as damage. */
 function decodeStored(bytes: Uint8Array, start: number, end: number): TorcRecord {
   try {

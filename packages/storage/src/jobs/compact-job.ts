@@ -121,6 +121,7 @@ async function merge(
     metas: output.finished,
     bytesIn: work.bytesIn,
     droppedValues: work.purgedKeys,
+    purgedStamps: [...work.purgedStamps],
   };
 }
 

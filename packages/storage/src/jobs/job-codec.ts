@@ -117,6 +117,8 @@ export interface CompactResult {
   readonly bytesIn: number;
   /** The keys of the expired values that the compaction dropped. */
   readonly droppedValues: readonly Uint8Array[];
+  /** See `TableMerge.purgedStamps`. */
+  readonly purgedStamps: readonly (readonly [bucket: number, stamp: number])[];
 }
 
 /**
