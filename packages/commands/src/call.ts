@@ -139,6 +139,8 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   result: unknown;
   /** The last exception that a command threw and that was converted to an error reply. */
   failure: unknown;
+  /** Whether a forwarded command has written a tombstone for a missing key, which `replyIfChanged` does not cover. */
+  deletedMissingKey = false;
   readonly origin: CallOrigin = new CallOrigin();
   readonly slicing: SlicingMode = { mayRunLong: true, deferSteps: undefined, restartInWorker: undefined };
   /** Present if this call runs the queued commands of a transaction. */

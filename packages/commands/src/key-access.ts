@@ -3,6 +3,7 @@
  * command's result depends on, so that the reply is held until that batch is committed.
  */
 import { PAGED_STRING, STRING } from '@torc/base/record/value-type';
+import { isFlushCutoffKey } from '@torc/node/store/flush-cutoffs';
 import { type ConditionalWrite, CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY } from '@torc/node/store/keyspace';
 import type { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
@@ -170,7 +171,29 @@ export function setKeyToArgValue(call: Call, arg: number, valueArg: number, expi
   writeKey(call, arg);
 }
 
-/** Deletes the key, and returns whether it had a value. */
+/** Deletes a key that the client wants to be absent, whatever it holds. Returns whether it had a value. */
+export function deleteKey(call: Call, arg: number): boolean {
+  const removed = removeKey(call, arg);
+  if (!removed) deleteMissingKey(call, arg);
+  return removed;
+}
+
+/**
+ * Call when a command would have deleted any value of the key, but has found none. On a ring, an older write may still
+ * be on its way as a hint, so the deletion is recorded. With siblings, that write would be concurrent and stay anyway.
+ */
+export function deleteMissingKey(call: Call, arg: number): void {
+  const { args, db, keyspace, node } = call;
+  if (call.ringHost === undefined || keyspace.mayBeStale) return;
+  const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
+  if (end - start > node.limits.keyBytes || node.probe.planted('missing-key-not-deleted')) return;
+  if (node.keepsSiblings(db) && !isFlushCutoffKey(args.bytes, start, end)) return;
+  if (!keyspace.recordAbsence(db, args.bytes, start, end)) return;
+  call.deletedMissingKey = true;
+  holdReplyUntilWriteCommits(call);
+}
+
+/** Deletes the key if it has a value, and returns whether it had one. */
 export function removeKey(call: Call, arg: number, db: number = call.db): boolean {
   const { args, view } = call;
   const start = args.starts[arg] as number;

@@ -263,12 +263,10 @@ export class RingApi {
     return this.#member.router.withoutMajority === 'serve';
   }
 
-  /**
-   * Whether this node holds hinted writes that cannot be delivered until their partition has a majority again. Until
-   * then, key scans do not see those writes.
-   */
-  get hasStrandedHints(): boolean {
-    return this.#member.router.hasStrandedHints;
+  /** Resolves to false only if every member confirms that it holds no hints. */
+  async mayHaveHints(): Promise<boolean> {
+    const reports = await this.#member.databases.collect();
+    return [...reports.values()].some((report) => typeof report === 'string' || report.hints > 0);
   }
 
   status(): RingStatus {

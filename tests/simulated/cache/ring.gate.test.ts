@@ -144,7 +144,7 @@ for (const removal of [
   'CONFIG SET maxmemory-policy volatile-lru',
   'TORC.DB CACHE 0 0 noeviction',
 ]) {
-  test(`after ${removal}, hints below the horizon are kept, also from a slow clock`, async () => {
+  test(`after ${removal}, a later write is kept, also from a clock below the horizon`, async () => {
     const { world } = new SimRing({ ...RING, seed: 'removed' });
     const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
     apart.clock.jumpWall(-30_000);
@@ -152,7 +152,6 @@ for (const removal of [
     await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
     const cut = world.network.isolate([apart.host]);
     await world.pass(3000);
-    assert.deepEqual(await sendPipeline(world, apart, 'SET before 1'), ['OK']);
     await world.pass(10_000);
     const { settings } = first.running.node.evictor;
     for (let round = 0; round < 40 && settings.horizonOf(0) === 0; round += 1) {
@@ -164,15 +163,17 @@ for (const removal of [
     assert.ok(apart.running.node.wallMs() < wallMsFromStamp(settings.horizonOf(0)), 'its clock is below the horizon');
     cut.heal();
     await world.pass(5000);
-    assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after'), ['1', '1']);
+    assert.deepEqual(await sendPipeline(world, first, 'GET after'), ['1']);
   });
 }
 
-for (const [policy, outcome, expected] of [
-  ['allkeys-lfu', 'undoes no delete', 'null'],
-  ['noeviction', 'undoes only a delete whose tombstone was already purged', 'old'],
-]) {
-  test(`after a change from allkeys-lru to ${policy}, a late hint ${outcome}`, async () => {
+for (const [change, fault] of [
+  ['CONFIG SET maxmemory 0 maxmemory-policy allkeys-lfu', 'none'],
+  ['CONFIG SET maxmemory 0 maxmemory-policy noeviction', 'restarts'],
+  ['CONFIG SET maxmemory 1gb maxmemory-policy volatile-lru', 'none'],
+  ['TORC.DB CACHE 0 0 noeviction', 'none'],
+] as const) {
+  test(`after ${change}, a late hint undoes no delete`, async () => {
     const { world } = new SimRing({ ...RING, seed: 'deleted' });
     const [first, second, apart] = world.members as [SimMember, SimMember, SimMember];
     await world.start();
@@ -192,11 +193,17 @@ for (const [policy, outcome, expected] of [
       for (const { running } of [first, second]) running.node.engine.parts.records.clear();
     }
     assert.ok(isPurged());
-    await sendPipeline(world, first, `CONFIG SET maxmemory 0 maxmemory-policy ${policy}`, 'SET after new', 'DEL after');
+    await sendPipeline(world, first, change, 'SET after new', 'DEL after');
     await flushAndCompactAllMembers(world);
+    assert.deepEqual(await sendPipeline(world, apart, 'SET later 1'), ['OK']);
+    // The member that is cut off restarts with the old policy.
+    for (const member of fault === 'restarts' ? world.members : []) {
+      member.crash('process');
+      await world.settle(member.start());
+    }
     cut.heal();
     await world.pass(5000);
-    assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after'), [expected, 'null']);
+    assert.deepEqual(await sendPipeline(world, first, 'GET before', 'GET after', 'GET later'), ['null', 'null', '1']);
   });
 }
 

@@ -16,6 +16,7 @@ import type { ClusterWorld } from '@torc/sim/cluster/cluster-world';
 import { convergenceProblems } from '@torc/sim/cluster/convergence';
 import { callMembershipApi } from '@torc/sim/cluster/operator';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
+import { isolateDuringFlush } from '@torc/sim/workloads/flush-scenarios';
 import { generateListElements } from '@torc/sim/workloads/list-client';
 import { BOTH_LAYOUTS, runPipeline, send, SHARDED, textOf, UNSHARDED } from './two-layouts.ts';
 
@@ -255,8 +256,8 @@ test('no record is freed while the reply waits for the commit of the marks', asy
   const { ring, leader } = await startFilled({ allowsTransactions: true });
   const { world } = ring;
   const { engine } = leader.running.node;
-  const cut = ring.cutOff(leader.id);
   const client = send(leader, UNSHARDED, ['FLUSHDB']);
+  const cut = await isolateDuringFlush(world, leader);
   await world.pass(240);
   assert.deepEqual([client.received.length, engine.keyCount(UNSHARDED), engine.valueCount(UNSHARDED)], [1, 0, 101]);
   cut.heal();

@@ -71,7 +71,7 @@ test('a flush does not take its list of keys from a stale replica', async () => 
   const cut = ring.cutOff('n3');
   await ring.world.pass(FAILOVER_MS);
   for (const db of [0, 1, 2, 3]) await expectReplies(ring.pipeline('n1'), [`SELECT ${db}; SET k v`, 'OK']);
-  for (const db of [1, 2, 3]) await expectReplies(ring.pipeline('n3'), [`SELECT ${db}; FLUSHDB`, 'UNAVAILABLE']);
+  for (const db of [0, 1, 2, 3]) await expectReplies(ring.pipeline('n3'), [`SELECT ${db}; FLUSHDB`, 'UNAVAILABLE']);
   cut.heal();
   await ring.world.pass(FAILOVER_MS);
 
@@ -102,14 +102,14 @@ for (const setting of ['0 WRITE local_quorum', '0 READ local_quorum']) {
   });
 }
 
-test('without a leader, scans and flushes at local_quorum need a local majority, like single reads', async () => {
+test('without a leader, a scan at local_quorum needs a local majority, and a flush fails', async () => {
   const ring = await startRing(THREE_DCS, '0 READ local_quorum', '1 WRITE local_quorum');
   const client = ring.pipeline('a1');
   await expectReplies(client, ['SET k v', 'OK']);
   await ring.world.pass(FAILOVER_MS);
   ring.cutOff('a1', 'a2');
   await ring.world.pass(FAILOVER_MS);
-  await expectReplies(client, ['GET k', 'v'], ['KEYS *', 'k'], ['SELECT 1; FLUSHDB', 'OK']);
+  await expectReplies(client, ['GET k', 'v'], ['KEYS *', 'k'], ['SELECT 1; FLUSHDB', 'UNAVAILABLE']);
   await ring.stopNode('a2');
   await ring.world.pass(FAILOVER_MS);
   for (const command of ['FLUSHDB', 'SELECT 0; GET k', 'KEYS *']) await expectReplies(client, [command, 'UNAVAILABLE']);

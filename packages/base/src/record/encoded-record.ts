@@ -74,6 +74,14 @@ export function winningSiblingValueOffset(bytes: Uint8Array, at: number): number
   return value;
 }
 
+/** Returns the length of the winning version's operation id, which ends where its value begins, or 0. */
+export function winningSiblingIdLength(bytes: Uint8Array, at: number): number {
+  const flags = bytes[at + 1] as number;
+  if ((flags & FLAG_OPERATION_ID) === 0) return 0;
+  const fields = at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * VERSION_VECTOR_INTERVAL_BYTES;
+  return bytes[fields + (flags & FLAG_HAS_LAST_WRITE_WINS_STAMP ? FIRST_STAMP_BYTES : 0)] as number;
+}
+
 /** Copies a single-sibling record without its value, turning it into a tombstone. */
 export function writeExpiredRecordAsTombstone(into: Uint8Array, at: number, old: Uint8Array, oldAt: number): void {
   copyBytes(old, oldAt, winningSiblingValueOffset(old, oldAt), into, at);

@@ -11,8 +11,7 @@
  *    the hint, never both.
  * 5. Each node announces a lower bound on the timestamps of its hints, and rejects a peer's hint below that bound.
  * 6. A command may be both forwarded to a leader and stored as a hint. The client then gets the reply for the hint,
- *    even if the leader replies later. For example, the leader may reply that a `DEL` found no key. That `DEL` wrote
- *    nothing on the leader, so its hint will still be merged.
+ *    even if the leader replies later.
  * 7. Delivery is rate-limited only when no new hints are arriving. While they are arriving, delivery must keep up with
  *    them, because commands wait for earlier hints to be delivered.
  * 8. A leader ignores a hint that it cannot merge yet. After a timeout the holder sends only two hints until one is

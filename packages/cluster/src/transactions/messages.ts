@@ -79,7 +79,10 @@ export interface SlotChanges {
   /** The time by which the command decided expiry. */
   readonly wallMs: number;
   readonly writes: readonly KeyWrite[];
-  /** The keys that the command found expired. They are deleted, so that a slower clock cannot revive them. */
+  /**
+   * The keys that the command found expired. They are deleted, so that a slower clock cannot revive them. A key that
+   * `writes` deletes is listed too if it had no value.
+   */
   readonly expired: readonly string[];
   readonly pages: readonly PageChange[];
   readonly events: readonly KeyspaceEvent[];

@@ -1,7 +1,7 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { lookUpStringOrHead, removeKey, writeKey } from '../key-access.ts';
+import { deleteKey, lookUpStringOrHead, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -37,7 +37,7 @@ export const bitop: CommandTableRow = {
     }
     const result = yield* combineSources(call, operation);
     if (result.length === 0) {
-      if (removeKey(call, 2)) notifyKeyspaceEvent(call, 'del', 2);
+      if (deleteKey(call, 2)) notifyKeyspaceEvent(call, 'del', 2);
     } else {
       // The result is as long as the longest source.
       next.value(result, 0, result.length, 0).fromStored(result.length);

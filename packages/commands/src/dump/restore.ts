@@ -8,7 +8,7 @@ import { parseInt64Arg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
 import { CommandAborted, TorcLimitError } from '../errors.ts';
-import { readKey, removeKey, writeKey } from '../key-access.ts';
+import { deleteKey, readKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
@@ -50,7 +50,7 @@ export const restore: CommandTableRow = {
     const events = eventsOf(reader, payload.value);
     const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
     if (!isExpired && (yield* store(call, events, expiresAtMs, existed))) notifyKeyspaceEvent(call, 'restore', 1);
-    else if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
+    else if (deleteKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
     reply.ok();
   }),
 };

@@ -2,7 +2,7 @@
 import { TYPE_NAMES } from '@torc/base/record/value-type';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { inspectKey, removeKey, touchKey } from '../key-access.ts';
+import { deleteKey, inspectKey, touchKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 
@@ -13,7 +13,7 @@ const TOUCHES: ArgumentBatchingSpec = { ...LOOKUPS, run: touchKeys };
 function deleteKeys(call: Call, first: number, end: number): number {
   let removed = 0;
   for (let at = first; at < end; at += 1) {
-    if (!removeKey(call, at)) continue;
+    if (!deleteKey(call, at)) continue;
     removed += 1;
     notifyKeyspaceEvent(call, 'del', at);
   }

@@ -1,7 +1,7 @@
 /** EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT and PERSIST. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { readKey, removeKey } from '../key-access.ts';
+import { deleteMissingKey, readKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { type ExpiryOption, keyExpiryTimeMsOf } from '../values/expiry.ts';
@@ -60,7 +60,9 @@ function expireKey(call: Call, option: ExpiryOption, command: string): void {
   if (amount === undefined) return reply.error(NOT_AN_INTEGER);
   const wallMs = call.node.wallMs();
   const moment = keyExpiryTimeMsOf(option, amount, wallMs, command);
-  if (!readKey(call, 1) || !holds(conditions, keyExpiryOf(view), moment)) return reply.integer(0);
+  const isFound = readKey(call, 1);
+  if (!isFound && moment <= wallMs && call.args.count === 3) deleteMissingKey(call, 1);
+  if (!isFound || !holds(conditions, keyExpiryOf(view), moment)) return reply.integer(0);
   if (moment <= wallMs) removeKey(call, 1);
   else setKeyExpiry(call, moment);
   notifyKeyspaceEvent(call, moment <= wallMs ? 'del' : 'expire', 1);

@@ -4,8 +4,9 @@
  */
 import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
 import { CLIENT_DEPARTED, type RequestOutcome } from '@torc/ring/request';
-import type { RejectedOutcome } from '@torc/control/ring-api';
+import type { Level, RejectedOutcome } from '@torc/control/ring-api';
 import { SMALL_FLUSH } from '@torc/node/store/database-flush';
+import { flushCutoffKeys } from '@torc/node/store/flush-cutoffs';
 import { KeyConflict } from '@torc/node/store/slot-locks';
 import type { EngineKey } from '@torc/storage/key';
 import { KEY_WRITE_PERMISSION } from '../acl/user.ts';
@@ -14,7 +15,7 @@ import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderError, ERROR_PREFIX_BY_REJECTION_CODE, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { scanConsistencyLevelOf, writeLevelIn } from '../routing/levels.ts';
+import { readLevelIn, writeLevelIn } from '../routing/levels.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendFlushToLeaders } from '../routing/send.ts';
@@ -73,8 +74,8 @@ const flushall: CommandTableRow = {
 /** The number of databases that are flushed concurrently. Most are empty, so their cost is only network round trips. */
 const BUCKETS_AT_ONCE = 4;
 
-const STRANDED =
-  'UNAVAILABLE this node holds writes that it accepted without a majority (hints), and a flush would not delete them: retry when a majority of the replicas is up; nothing was deleted';
+/** The levels at which a delete can become a hint. */
+const HINTING_LEVELS: readonly Level[] = [1, 'one', 'local_one', 'local_quorum', 'quorum'];
 
 const INCOMPLETE = 'some keys may not have been deleted: flush again';
 
@@ -103,6 +104,7 @@ function* flushInTransaction(call: Call): TimeSlicedSteps {
   const { db, keyspace, next, reply } = call;
   if (!hasValidMode(call)) return reply.error(SYNTAX_ERROR);
   const { changeBytes } = call.node.limits;
+  if (dropsHints(call)) for (const name of flushCutoffKeys()) keyspace.recordAbsence(db, name, 0, name.length);
   const earlierBytes = keyspace.pendingBytes;
   const remove = ({ bytes, start, end }: EngineKey): boolean => {
     keyspace.write(db, bytes, start, end, next.deletion());
@@ -139,17 +141,35 @@ async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRe
 /** Has the leaders delete all keys of these databases. After an error, some keys may remain. */
 async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonly number[]): Promise<ReplyRenderer> {
   if (!hasValidMode(call)) return renderError(SYNTAX_ERROR);
-  if (ringHost.ring.hasStrandedHints) return renderError(STRANDED);
+  const mayHaveHints = dropsHints(call) && !flushesWithoutLeaders(call) && (await ringHost.ring.mayHaveHints());
+  const flush = async (db: number): Promise<string | undefined> =>
+    (mayHaveHints ? await dropOlderHints(call, ringHost, db) : undefined) ?? flushBucket(call, ringHost, db);
   for (let at = 0; at < dbs.length; at += BUCKETS_AT_ONCE) {
-    const problems = await Promise.all(
-      dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(call, ringHost, db)),
-    );
+    const problems = await Promise.all(dbs.slice(at, at + BUCKETS_AT_ONCE).map(flush));
     const problem = problems.find((one) => one !== undefined);
     if (problem !== undefined) return renderError(`${stripNothingWasWrittenClause(problem)}; ${INCOMPLETE}`);
   }
   // As in Redis, a flush resets every tracking client, whichever keys it has read.
   call.node.keyChanges.reset('flush');
   return (reply) => reply.ok();
+}
+
+function dropsHints({ node, ringHost }: Call): boolean {
+  return ringHost !== undefined && !node.probe.planted('flush-spares-hints');
+}
+
+function flushesWithoutLeaders({ node }: Call): boolean {
+  return node.probe.planted('flush-without-leaders');
+}
+
+/** This must precede the flush itself, which deletes the hints that the leaders have merged until then. */
+async function dropOlderHints(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
+  const departed = departureErrorOf(call);
+  if (departed !== undefined) return departed;
+  const level = HINTING_LEVELS.includes(writeLevelIn(call, db)) ? 'strict' : undefined;
+  const problem = await deleteViaLeaders(call, ringHost, db, flushCutoffKeys(), level);
+  if (problem?.startsWith('UNAVAILABLE') !== true) return problem;
+  return `${stripNothingWasWrittenClause(problem)}; a flush needs the leaders of all partitions, at any level`;
 }
 
 /** Resolves to an error reply if some keys may remain. */
@@ -246,8 +266,9 @@ function scanKeysToDelete(
   { ring }: RingAccess,
   { db, take }: Pick<RingScanOptions, 'db' | 'take'>,
 ): Promise<RejectedOutcome | undefined> {
-  const [level, writeLevel] = [scanConsistencyLevelOf(call, db), writeLevelIn(call, db)];
-  return scanRingKeys(call, ring, { db, level, writeLevel, take });
+  // Only the leaders know all keys.
+  const level = flushesWithoutLeaders(call) ? readLevelIn(call, db) : 'strict';
+  return scanRingKeys(call, ring, { db, level, writeLevel: writeLevelIn(call, db), take });
 }
 
 function hasValidMode(call: Call): boolean {

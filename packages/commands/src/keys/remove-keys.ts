@@ -1,5 +1,6 @@
 /** Deletes the keys that FLUSHDB has found, by sending the deletes to the keys' leaders. */
 import { asciiBytes } from '@torc/base/bytes';
+import type { Level } from '@torc/base/consistency-level';
 import { ringPositionOf } from '@torc/base/position';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -16,13 +17,14 @@ const MAX_TRIES = 5;
 
 /**
  * Deletes the keys by sending the deletes to their leaders. Resolves with an error reply if some keys might not have
- * been deleted.
+ * been deleted. Without a `level`, they have the call's.
  */
 export async function deleteViaLeaders(
   call: Call,
   ringHost: RingAccess,
   db: number,
   keys: readonly Uint8Array[],
+  level?: Level,
 ): Promise<string | undefined> {
   await ringHost.leaders.pauseOf(db);
   const groups = new Map<number, Uint8Array[]>();
@@ -40,13 +42,16 @@ export async function deleteViaLeaders(
   let problem: string | undefined;
   for (let tries = 0; tries < MAX_TRIES && left.length > 0; tries += 1) {
     const requests = left;
-    const outcomes = await sendFlushToLeaders(call, ringHost, db, requests);
+    const outcomes = await sendFlushToLeaders(call, ringHost, db, requests, level);
     const replies = outcomes.map((outcome) =>
       outcome.outcome === 'done' ? asciiBytes(OK_REPLY) : replyFromLeaderResult(outcome),
     );
     const failed = replies.find(isError);
     problem = failed === undefined ? undefined : firstLineOf(failed);
-    left = call.session.departure === 'left' ? [] : requests.filter((_, i) => isError(replies[i] as Uint8Array));
+    // A request has already waited for a majority before it is rejected as unavailable.
+    const isFinal = outcomes.some((one) => one.outcome === 'rejected' && one.code === 'unavailable');
+    left =
+      isFinal || call.session.departure === 'left' ? [] : requests.filter((_, i) => isError(replies[i] as Uint8Array));
   }
   return problem;
 }

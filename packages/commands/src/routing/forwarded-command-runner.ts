@@ -139,6 +139,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     call.keyspace = keyspace;
     call.heldBy = undefined;
     call.failure = undefined;
+    call.deletedMissingKey = false;
     call.origin.partition = partition;
     const command = this.#decode(body);
     if (this.#kind === REQUEST_KIND_REPLICA_READS && reply.end === 0) recordReplicaReads(call);
@@ -152,14 +153,14 @@ export class ForwardedCommandRunner implements CommandRunner {
     const { outbox } = call.session;
     const ranScript = call.origin.scriptContext !== undefined;
     const wantsResend = ranScript && writeResend(call, command);
-    const published = outbox.size > 0;
+    const isUsual = outbox.size === 0 && !call.deletedMissingKey;
     const endedMs = clock.monotonicMs();
     const tookUs = Math.max(0, Math.round((endedMs - beganMs + (waiting?.workedMs ?? 0)) * 1000));
     return {
       reply: encodeResult(call, tookUs),
       endedMs,
       pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
-      isReplyDerivable: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
+      isReplyDerivable: isUsual && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
       ranScript,
       wantsResend,
       keepsLongReply: ranScript || (this.#opensCollections && !this.#dropsLongReplies),

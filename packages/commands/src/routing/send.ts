@@ -1,4 +1,5 @@
 /** Sends forwarded commands to leaders. */
+import type { Level } from '@torc/base/consistency-level';
 import {
   RoutedRequestWithCallback,
   type RequestCaller,
@@ -37,6 +38,7 @@ export function sendFlushToLeaders(
   ringHost: RingAccess,
   db: number,
   requests: readonly HashRangeRequest[],
+  level?: Level,
 ): Promise<readonly RequestOutcome[]> {
   const { session } = call;
   const caller: RequestCaller = {
@@ -47,7 +49,8 @@ export function sendFlushToLeaders(
       session.departure = departure;
     },
   };
-  const settings = { ...requestSettingsOf(call, ringHost, { writes: true, databases: () => [db] }), caller };
+  const usual = requestSettingsOf(call, ringHost, { writes: true, databases: () => [db] });
+  const settings = { ...usual, level: level ?? usual.level, caller };
   return new Promise((resolve) => sendRequestsToLeaders(ringHost.leaders, settings, requests, resolve));
 }
 

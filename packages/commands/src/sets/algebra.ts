@@ -7,7 +7,7 @@ import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionsOfInputKeys, replyWithBulkString } from '../collection-access.ts';
 import { prependReplyHeader } from '../collection-reads/prepend-reply-header.ts';
-import { readKey, removeKey } from '../key-access.ts';
+import { deleteKey, readKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -137,7 +137,7 @@ function storeRow({ name, result, complexity, walk }: Operation): CommandTableRo
       if (destination.count > 0) {
         if (isNew) notifyKeyspaceEvent(call, 'new', 1);
         notifyKeyspaceEvent(call, `${name}store`, 1);
-      } else if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
+      } else if (deleteKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
       call.reply.integer(destination.count);
     }),
   };

@@ -6,7 +6,7 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
 import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
-import { readKey, removeKey } from '../key-access.ts';
+import { deleteKey, readKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -86,7 +86,7 @@ function* replyValues({ reply }: Call, values: Values): TimeSlicedSteps {
 /** A missing value is stored as an empty string. */
 function* storeValues(call: Call, arg: number, values: Values): TimeSlicedSteps {
   if (values.length === 0) {
-    if (removeKey(call, arg)) notifyKeyspaceEvent(call, 'del', arg);
+    if (deleteKey(call, arg)) notifyKeyspaceEvent(call, 'del', arg);
     return call.reply.integer(0);
   }
   if (!readKey(call, arg)) notifyKeyspaceEvent(call, 'new', arg);

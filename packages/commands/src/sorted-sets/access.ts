@@ -3,7 +3,7 @@ import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/so
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { Call } from '../call.ts';
 import { lookUpCollection, newCollection, openCollectionOfAnyType, openCollection } from '../collection-access.ts';
-import { removeKey } from '../key-access.ts';
+import { deleteKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
@@ -42,7 +42,7 @@ export function* storeSortedSet(
   if (result.count > 0) {
     if (!existed) notifyKeyspaceEvent(call, 'new', arg);
     notifyKeyspaceEvent(call, event, arg);
-  } else if (removeKey(call, arg)) notifyKeyspaceEvent(call, 'del', arg);
+  } else if (deleteKey(call, arg)) notifyKeyspaceEvent(call, 'del', arg);
   call.reply.integer(result.count);
 }
 

@@ -3,7 +3,7 @@ import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
-import { readKey, removeKey, writeKey } from '../key-access.ts';
+import { deleteKey, readKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import {
@@ -27,7 +27,7 @@ const delex: CommandTableRow = {
   replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     const { args, reply } = call;
-    if (isUnconditional(args)) return answer(call, removeKey(call, 1));
+    if (isUnconditional(args)) return answer(call, deleteKey(call, 1));
     if (args.count !== 4) return reply.error(wrongArity(delex));
     // As in Redis, the condition is validated only if the key exists.
     if (!readKey(call, 1)) return reply.integer(0);

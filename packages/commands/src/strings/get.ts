@@ -7,6 +7,7 @@ import type { Call } from '../call.ts';
 import {
   countHitOrMiss,
   countWrite,
+  deleteMissingKey,
   CONDITIONAL_WRITE_SKIP,
   lookUpKey,
   lookUpString,
@@ -63,7 +64,8 @@ const getdel: CommandTableRow = {
       next.deletion();
       return CONDITIONAL_WRITE_APPLY;
     });
-    if (old !== undefined) notifyKeyspaceEvent(call, 'del', 1);
+    if (old === undefined) deleteMissingKey(call, 1);
+    else notifyKeyspaceEvent(call, 'del', 1);
     countHitOrMiss(call, 1, old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
@@ -85,6 +87,7 @@ const getex: CommandTableRow = {
   run(call): void {
     const { reply } = call;
     if (!options.parse(call, 2, 'getex')) return reply.error(SYNTAX_ERROR);
+    if (isPastExpiry(call) && !readKey(call, 1)) deleteMissingKey(call, 1);
     if (!lookUpStringOrHead(call, 1)) return reply.null();
     const expiresAtMs = options.expiresAtMs(call, 'getex');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
@@ -92,6 +95,13 @@ const getex: CommandTableRow = {
     if (options.unit !== undefined || options.persists) renew(call, expiresAtMs);
   },
 };
+
+/** An invalid time is no error if the key is missing, as in Redis. */
+function isPastExpiry(call: Call): boolean {
+  const { unit, amountArg } = options;
+  const amount = unit === 'exat' || unit === 'pxat' ? call.int64(amountArg) : undefined;
+  return typeof amount === 'number' && amount > 0 && amount * (unit === 'exat' ? 1000 : 1) <= call.node.wallMs();
+}
 
 /** Sets the expiry time of the key in argument 1, or deletes the key if that time has passed. */
 function renew(call: Call, expiresAtMs: number): void {

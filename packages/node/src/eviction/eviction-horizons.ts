@@ -7,9 +7,11 @@
  * 2. Compaction uses only a horizon that this node has stored durably.
  * 3. A hint that is older than the horizon is merged as a tombstone, as if it had been written and evicted at once. It
  *    therefore cannot resurrect a key whose tombstone has been purged.
- * 4. Once the policy is removed, the horizon has no effect. A timestamp cannot prove that a hint was written under the
- *    policy, because its node's clock may be slow. A late hint can then resurrect a key whose tombstone was purged.
+ * 4. Rule 3 outlasts the policy, because the purged tombstones do not come back. The horizon then stays at least
+ *    `LAG_MS` before the removal, and a hint's age is corrected for a slow clock. A later write is therefore kept.
  */
+import { HYBRID_CLOCK_STAMPS_PER_MS, nodeOfDot } from '@torc/base/record/dot';
+import { lastWriteWinsStamp, type Sibling } from '@torc/base/record/record';
 import { runInBackground } from '@torc/storage/background-errors';
 import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget';
 import type { EvictionParts } from './eviction-parts.ts';
@@ -31,6 +33,7 @@ export class EvictionHorizons {
   readonly #deps: Deps;
   readonly #settings: EvictionSettings;
   readonly #mergesLateHints: boolean;
+  readonly #endsWithPolicy: boolean;
   /** The size of the tombstones that evictions have written since the horizon last rose, by database. */
   readonly #tombstoneBytes = new Map<number, number>();
   #raisedMs: number = Number.NEGATIVE_INFINITY;
@@ -39,11 +42,17 @@ export class EvictionHorizons {
     this.#deps = deps;
     this.#settings = settings;
     this.#mergesLateHints = deps.ports.probe.planted('evicted-key-returns');
+    this.#endsWithPolicy = deps.ports.probe.planted('horizon-ends-with-policy');
   }
 
-  /** Returns the timestamp up to which the database's hints are merged as tombstones. */
-  hintHorizonOf(db: number): number {
-    return this.#mergesLateHints || !this.#isCache(db) ? 0 : this.#settings.horizonOf(db);
+  /** Whether a hint must be merged as a tombstone. Returns `undefined` while its author's clock is being measured. */
+  isLate(db: number, hint: Sibling, ring: EvictionRing | undefined): boolean | undefined {
+    const marginStamps = this.#settings.horizonOf(db) - lastWriteWinsStamp(hint);
+    if (marginStamps < 0 || this.#mergesLateHints) return false;
+    if (this.#isCache(db)) return true;
+    if (this.#endsWithPolicy) return false;
+    const lagMs = ring === undefined ? 0 : ring.clockLagMsOf(nodeOfDot(hint.dot));
+    return lagMs === undefined ? undefined : lagMs * HYBRID_CLOCK_STAMPS_PER_MS <= marginStamps;
   }
 
   /** Returns the durable horizon of each database for compaction, or `undefined` if no database has one. */

@@ -11,6 +11,7 @@
 import { Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { partitionOf } from '@torc/base/position';
+import type { Sibling } from '@torc/base/record/record';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { EngineKey } from '@torc/storage/key';
 import { SHARED_POOL } from '@torc/wire/peer/eviction-messages';
@@ -120,6 +121,11 @@ export class Evictor {
   enterRing(ring: EvictionRing): void {
     this.#ring = ring;
     this.#rearrange();
+  }
+
+  /** See `EvictionHorizons.isLate`. */
+  isLateHint(db: number, hint: Sibling): boolean | undefined {
+    return this.horizons.isLate(db, hint, this.#ring);
   }
 
   status(): EvictionStatus {

@@ -10,8 +10,9 @@ import type { EngineKey } from '@torc/storage/key';
 /**
  * - `write`: a command, a hint or a merge stored a record.
  * - `expiry`: a key's only value had expired, and became a tombstone.
+ * - `absence`: a key without a value was deleted (`absence.ts`).
  */
-export type KeyWriteCause = 'write' | 'expiry';
+export type KeyWriteCause = 'write' | 'expiry' | 'absence';
 
 /** The key is valid only during the call. A listener must not write. */
 export type KeyWriteListener = (key: EngineKey) => void;
@@ -20,8 +21,8 @@ export type KeyWriteListener = (key: EngineKey) => void;
 const LISTENERS = [
   { name: 'tracking', causes: ['write', 'expiry'] },
   { name: 'swap', causes: ['write'] },
-  { name: 'locks', causes: ['write'] },
-  { name: 'transactions', causes: ['write', 'expiry'] },
+  { name: 'locks', causes: ['write', 'absence'] },
+  { name: 'transactions', causes: ['write', 'expiry', 'absence'] },
   { name: 'waiters', causes: ['write'] },
 ] as const;
 
@@ -36,6 +37,7 @@ export class KeyWriteSignal {
   readonly #listeners = new Map<ListenerName, KeyWriteListener | undefined>();
   /** Replaced on every change, because a listener may remove itself during a signal. */
   #active: readonly Subscription[] = [];
+  #isAbsence = false;
 
   /** Installs a part's listener. `undefined` removes it. */
   set(name: ListenerName, listener: KeyWriteListener | undefined): void {
@@ -54,7 +56,17 @@ export class KeyWriteSignal {
   }
 
   signal(key: EngineKey, cause: KeyWriteCause): void {
-    if (this.#active.length > 0) this.#notify(key, cause);
+    if (this.#active.length > 0) this.#notify(key, this.#isAbsence ? 'absence' : cause);
+  }
+
+  /** Runs `work`, whose writes have the cause `absence`. */
+  asAbsence(work: () => void): void {
+    this.#isAbsence = true;
+    try {
+      work();
+    } finally {
+      this.#isAbsence = false;
+    }
   }
 
   #notify(key: EngineKey, cause: KeyWriteCause): void {

@@ -336,4 +336,15 @@ export class Keyspace {
     if (isLive || this.#records.mayBeStale) this.#records.write(key, this.#next.deletion());
     return isLive;
   }
+
+  /**
+   * Writes a tombstone for a key that has no value (`absence.ts`), and returns true. A key that the transaction has
+   * written needs none.
+   */
+  recordAbsence(db: number, bytes: Uint8Array, start: number, end: number): boolean {
+    const [key, records] = [this.#aim(db, bytes, start, end), this.#records];
+    if (records.hasWrite?.(key) === true) return false;
+    records.write(key, this.#next.absence(records.stampOf(key)));
+    return true;
+  }
 }

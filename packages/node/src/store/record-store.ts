@@ -32,6 +32,7 @@ import type { RunSizeMeter } from '../memory/run-size-meter.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { ExpiryClockSaver } from '../time/expiry-clock-saver.ts';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
+import { versionBeforeAbsence } from './absence.ts';
 import { GarbageQueue } from './collections/garbage-queue.ts';
 import { InPlaceRecordPatcher } from './collections/in-place-record-patcher.ts';
 import { StoredCollections, type StoredCollectionsDeps } from './collections/stored-collections.ts';
@@ -245,6 +246,8 @@ export class RecordStore {
    * versions yield a hash of all their dots, because a hint can add an older sibling, or win with an equal timestamp.
    */
   stampOfRecord({ bytes, start, end }: RecordView): number {
+    const unchanged = versionBeforeAbsence(bytes, start);
+    if (unchanged !== undefined) return unchanged;
     if (siblingCount(bytes, start) === 1) return this.stampAliases.clientStampOf(winningSiblingStamp(bytes, start));
     return hashOfDots(decodeRecord(bytes, start, end).siblings);
   }

@@ -163,8 +163,15 @@ export class RecordWriter {
     const found = this.#engine.readForWrite(key, this.#view);
     // A write set has examined the old value when it buffered the write.
     const cause = found && !this.#admission.hasRoom ? this.#expiries.causeIn(this.#view) : undefined;
-    this.#writeOver(key, next, found);
+    if (next.isAbsence) this.#writeAbsence(key, next, found);
+    else this.#writeOver(key, next, found);
     if (cause !== undefined) this.#expiries.onReplaced(key, cause);
+  }
+
+  /** Clients may still have an expired value in their caches, so its removal is an ordinary write. */
+  #writeAbsence(key: EngineKey, next: ValueVersionToWrite, found: boolean): void {
+    if (found && !winningSiblingIsTombstone(this.#view.bytes, this.#view.start)) this.#writeOver(key, next, found);
+    else this.#keyWrites.asAbsence(() => this.#writeOver(key, next, found));
   }
 
   /** `#view` must show the key's record, if `foundBefore` says that there is one. */

@@ -2,6 +2,7 @@
 import { copyBytes, copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
 import type { SiblingWithoutDot } from '@torc/base/record/write';
+import { absenceIdOf } from './absence.ts';
 
 const NO_BYTES = new Uint8Array(0);
 /**
@@ -113,6 +114,16 @@ export class ValueVersionToWrite {
     this.id = undefined;
     this.storedSiblings = 0;
     return this;
+  }
+
+  /** The deletion of a key that has no value (`absence.ts`). `version` is the key's `RecordStore.stampOf`. */
+  absence(version: number): this {
+    return this.deletion().named(absenceIdOf(version));
+  }
+
+  /** No other tombstone is written with an id. */
+  get isAbsence(): boolean {
+    return this.tombstone && this.id !== undefined;
   }
 
   /**

@@ -4,6 +4,7 @@ import type { EvictionRing, SizeReport } from '@torc/node/eviction/eviction-ring
 import { exchangeInRing, type SharedDocumentExchange } from '../documents/shared-document-exchange.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
+import { ClockLags } from './clock-lags.ts';
 
 interface Deps extends PickNodeDependencies<'ring' | 'peers'> {
   readonly node: Pick<NodeParts, 'evictor' | 'ports' | 'stamps'>;
@@ -13,11 +14,13 @@ interface Deps extends PickNodeDependencies<'ring' | 'peers'> {
 export class EvictionPeers implements EvictionRing {
   readonly #deps: Deps;
   readonly #exchange: SharedDocumentExchange;
+  readonly #clockLags: ClockLags;
 
   constructor(deps: Deps) {
     const { node, peers, ring } = deps;
     const { evictor, ports } = node;
     this.#deps = deps;
+    this.#clockLags = new ClockLags({ clock: ports.clock, peers, ring });
     this.#exchange = exchangeInRing({ clock: ports.clock, peers, ring }, evictor.settings.document);
     peers.handlers.onMessage('sizes', (from, report) => {
       evictor.receive(from, report);
@@ -34,6 +37,10 @@ export class EvictionPeers implements EvictionRing {
   isUp(actor: number): boolean {
     const { peers } = this.#deps;
     return peers.isConnected(actor) && !peers.isDown(actor);
+  }
+
+  clockLagMsOf(actor: number): number | undefined {
+    return this.#clockLags.lagMsOf(actor);
   }
 
   expediteDrops(): void {

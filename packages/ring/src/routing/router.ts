@@ -187,12 +187,6 @@ export class Router implements RouterApi, ReplicationObserver {
     return this.#coordinator.oldestSent;
   }
 
-  /** Whether this node holds hints for a partition that currently has no majority. */
-  get hasStrandedHints(): boolean {
-    const partitions = [...(this.#deps.leaders.leadership?.hints.partitions ?? [])];
-    return partitions.some((partition) => !this.routes.hasMajority(partition));
-  }
-
   /** Creates the handler of commands across slots, which sends its own requests through this router. */
   handleTransactions<Handler extends TransactionHandler>(create: (deps: TransactionHandlerDeps) => Handler): Handler {
     const run = (request: RoutedRequest): void => this.run(request);

@@ -57,7 +57,7 @@ export interface ScanPageRequest {
   /** The approximate number of keys to return. */
   readonly count: number;
   readonly level: Level;
-  /** The write level of a flush. A stale replica omits keys, so it may answer only if both levels allow that. */
+  /** The write level of a flush. The scan fails if it can never be met. */
   readonly writeLevel?: Level | undefined;
   /** Filters keys by ring position. It must return the same result for all positions of a partition. */
   readonly isWanted?: ((position: number) => boolean) | undefined;
@@ -199,11 +199,11 @@ export class RingScan {
    * Chooses the node to query for a partition's keys. This is normally the leader. If the consistency level allows any
    * replica, it is the nearest one, which may be this node, and a different one on each retry.
    */
-  #sourceOf({ bucket, level, writeLevel = level }: ScanPageRequest, position: number, attempt: number): Source {
+  #sourceOf({ bucket, level }: ScanPageRequest, position: number, attempt: number): Source {
     const { leaders, ring, router } = this.#deps;
     const partition = leaders.partitions.at(bucket, position) ?? 0;
     const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
-    const fromAnyReplica = [level, writeLevel].every((one) => this.#allowsAnyReplica(one, partition, replicas));
+    const fromAnyReplica = this.#allowsAnyReplica(level, partition, replicas);
     if (!fromAnyReplica) return { actor: router.routes.to(partition) ?? NO_NODE, fromAnyReplica };
     const others = sortedByDistance(ring, reachableReplicas(this.#deps, replicas)).filter((one) => one !== ring.actor);
     const candidates = leaders.hasCompleteReplica(partition) ? [ring.actor, ...others] : others;

@@ -22,10 +22,12 @@ export class CommandEffects {
     this.#wallMs = lock.wallMs;
     const at = (db: number, position: number): Growing<SlotChanges> => this.#in(records.slotAt(db, position));
     const changed = new Set<string>();
-    for (const [key, { bytes, valueStart, valueEnd, expiresAtMs, tombstone, type }] of lock.writes.finalWrites()) {
+    for (const [key, write] of lock.writes.finalWrites()) {
+      const { bytes, valueStart, valueEnd, expiresAtMs, tombstone, type } = write;
       const name = keyNameOf(key);
       const value = tombstone ? undefined : { type, expiresAtMs, bytes: bytes.slice(valueStart, valueEnd) };
       at(key.bucket, key.position).writes.push({ key: name, value });
+      if (write.isAbsence) at(key.bucket, key.position).expired.push(name);
       changed.add(`${key.bucket}:${name}`);
     }
     for (const key of lock.expired) {

@@ -73,9 +73,11 @@ function buffer({ recordStore }: LocalParts, db: number, { writes, expired, page
       if (content === undefined) writeSet.freePage(db, collection, number, storedBytes);
       else writeSet.putPage(db, collection, number, content, storedBytes);
     }
+    const missing = new Set(expired);
     for (const { key, value } of writes) {
-      if (value === undefined) next.deletion();
-      else next.value(value.bytes, 0, value.bytes.length, value.expiresAtMs).typed(value.type);
+      if (value !== undefined) next.value(value.bytes, 0, value.bytes.length, value.expiresAtMs).typed(value.type);
+      else if (missing.has(key)) next.absence(recordStore.stampOf(engineKeyOf(db, key)));
+      else next.deletion();
       // The primary has checked the size of the value.
       writeSet.write(engineKeyOf(db, key), next.fromStored(next.valueEnd));
     }

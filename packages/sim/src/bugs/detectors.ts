@@ -9,6 +9,7 @@ import { SimRandom } from '../random.ts';
 import { TopologyConsensusSimulation } from '../agreement/agreement-run.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { generatePlan } from '../cluster/plan-generator.ts';
+import { type LateHintScenarioName, runLateHintScenario } from '../deletes/late-hint-scenarios.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection-run.ts';
 import { runGossipSimulation } from '../gossip/gossip-run.ts';
 import {
@@ -381,6 +382,10 @@ function flushing(name: FlushScenarioName): BugDetector {
   return { name, cost: 20, run: (seed, planted) => runFlushScenario(name, seed, planted) };
 }
 
+function lateHints(name: LateHintScenarioName): BugDetector {
+  return { name, cost: 20, run: (seed, planted) => runLateHintScenario(name, seed, planted) };
+}
+
 const flushCrashRun: BugDetector = {
   name: 'flush run: keys and counts after a crash',
   cost: 10,
@@ -393,6 +398,11 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
   'evicted-key-returns': { name: 'late hint: an evicted key stays gone', cost: 5, run: runLateHintEviction },
+  'horizon-ends-with-policy': {
+    name: 'late hint: an evicted key stays gone after the policy',
+    cost: 5,
+    run: (seed, planted) => runLateHintEviction(seed, planted, 'CONFIG SET maxmemory 0 maxmemory-policy noeviction'),
+  },
   'database-without-policy-evicted': cacheRun('allkeys-lru'),
   'volatile-policy-evicts-any-key': cacheRun('volatile-lru'),
   'stamp-reused-after-restart': nodeRun,
@@ -561,6 +571,9 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'flush-visible-before-commit': flushing('a flush is rolled back'),
   'hint-ignores-flush': flushing('hints from before and after a flush arrive late'),
   'copies-ignore-flush': flushing('an older hint is read together with a flushed copy'),
+  'missing-key-not-deleted': lateHints('missing keys are deleted before their hints arrive'),
+  'flush-spares-hints': lateHints('a small flush precedes the hints of unknown keys'),
+  'flush-without-leaders': lateHints('a member that is cut off is asked to flush'),
   'stamps-stay-below-flush': flushing('a leader with a fast clock flushes'),
   'flush-count-not-saved': flushCrashRun,
   'flush-marks-not-loaded': flushCrashRun,

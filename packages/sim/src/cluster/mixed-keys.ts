@@ -82,11 +82,12 @@ function mustSee(read: CompletedCall, write: CompletedCall): boolean {
 
 /**
  * Whether the consistency levels of the read and the write guarantee that they share a replica, even without a leader.
- * This requires that the key's replicas did not change in between. Deletes are excluded, because a delete writes
- * nothing if the key is absent.
+ * This requires that the key's replicas did not change in between. With siblings, deletes are excluded, because a
+ * delete then writes nothing if the key is absent.
  */
-function sharesReplica(read: CompletedCall, { dc, level, placedMs, value }: CompletedCall): boolean {
-  if (value === undefined || placedMs === undefined || placedMs !== read.placedMs) return false;
+function sharesReplica(read: CompletedCall, { db, dc, level, placedMs, value }: CompletedCall): boolean {
+  if (value === undefined && db === SIBLING_VALUES_DB) return false;
+  if (placedMs === undefined || placedMs !== read.placedMs) return false;
   if (read.level !== 'local_quorum') return level === 'all' && read.isAtReplica;
   return level === 'each_quorum' || (level === 'local_quorum' && dc === read.dc);
 }

@@ -34,9 +34,14 @@ export async function runCacheWorkload(
 
 /**
  * An isolated member accepts a write as a hint. The others overwrite the key and evict it, and must purge its tombstone
- * although that member is unreachable. When the hint finally arrives, the key must stay absent.
+ * although that member is unreachable. When the hint finally arrives, the key must stay absent, even if the
+ * command `removal` has ended the policy. The member's later write must then be kept.
  */
-export async function runLateHintEviction(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
+export async function runLateHintEviction(
+  seed: number,
+  planted: readonly PlantedBug[],
+  removal?: string,
+): Promise<readonly string[]> {
   const { violations, world } = createSmallRingFixture(seed, 'late hint', {
     planted,
     racks: ['r', 'r', 'r'],
@@ -64,8 +69,14 @@ export async function runLateHintEviction(seed: number, planted: readonly Plante
     for (const { running } of [first, second]) running.node.engine.manualCompaction.start();
   }
   if (!isPurged()) violations.push('the tombstone of an evicted key stays while a member is away');
+  if (removal !== undefined) {
+    await sendPipeline(world, first, removal);
+    await sendPipeline(world, apart, 'SET later kept');
+  }
   cut.heal();
   await world.pass(5000);
+  const [later] = removal === undefined ? ['kept'] : await sendPipeline(world, first, 'GET later');
+  if (later !== 'kept') violations.push('a write that followed the removal of the policy is lost');
   for (const member of world.members) {
     const [value] = await sendPipeline(world, member, 'GET page');
     if (value !== 'null') violations.push(`an evicted key has returned at ${member.id}: ${value}`);

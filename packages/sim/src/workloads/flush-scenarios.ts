@@ -7,6 +7,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringPositionOf } from '@torc/base/position';
 import { readLocalRecord } from '../cluster/buckets.ts';
+import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { FLUSH_WORLD_OPTIONS } from '../cluster/flush-workload.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { TransactionRing, UNSHARDED_DB } from './transaction-ring.ts';
@@ -90,8 +91,8 @@ export const FLUSH_SCENARIOS: Readonly<Record<FlushScenarioName, Scenario>> = {
     const [leader, follower] = world.replicasOf({ db: UNSHARDED_DB, key: 'k0' }) as [SimMember, SimMember];
     await ring.ask(leader, select, ...SET_MANY_KEYS);
     await ring.ask(leader, select, 'GET k0');
-    const cut = world.network.isolate([leader.host]);
     ring.send(leader, select, 'FLUSHDB');
+    const cut = await isolateDuringFlush(world, leader);
     await world.pass(5);
     ring.expect('the key on the leader', String(hasValue(leader, UNSHARDED_DB, 'k0')), 'false');
     ring.expect('a read before the commit', (await ring.begin(leader, select, 'GET k0')).text, undefined);
@@ -147,6 +148,15 @@ export async function runFlushScenario(
   }
   if (!ring.world.probe.counts.has('flush: marks written')) ring.violations.push('no flush marks were written');
   return ring.violations;
+}
+
+/** Cuts off the member that runs a flush, once it has asked the others for hints and before it writes. */
+export function isolateDuringFlush(world: ClusterWorld, member: SimMember): Promise<{ heal(): void }> {
+  const { databases } = member.running;
+  const collect = databases.collect.bind(databases);
+  let cut: { heal(): void } | undefined;
+  databases.collect = () => collect().finally(() => (cut ??= world.network.isolate([member.host])));
+  return world.scheduler.runUntil(() => cut !== undefined, 1000).then(() => cut as { heal(): void });
 }
 
 function hasValue({ running }: SimMember, db: number, key: string): boolean {

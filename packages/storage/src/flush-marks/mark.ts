@@ -106,11 +106,14 @@ export function encodeTombstoneOfHidden(bytes: Uint8Array, start: number, end: n
  * none is left.
  *
  * A leader's write is judged by its own stamp, because a command that was sent before the flush may have run after it.
- * A hint is judged by its rank, because it may repeat a write that a leader ran before the flush.
+ * A hint is judged by its rank, because it may repeat a write that a leader ran before the flush. `hintStamp`
+ * applies only to hints.
  */
-export function withoutFlushedVersions(record: TorcRecord, stamp: number): TorcRecord | undefined {
+export function withoutFlushedVersions(record: TorcRecord, stamp: number, hintStamp = 0): TorcRecord | undefined {
   const isHint = ({ dot }: Sibling): boolean => dot.actor >= actorIdForHintedHandoffWrites(0);
-  const siblings = record.siblings.filter((one) => (isHint(one) ? lastWriteWinsStamp(one) : one.dot.stamp) > stamp);
+  const siblings = record.siblings.filter((one) =>
+    isHint(one) ? lastWriteWinsStamp(one) > Math.max(stamp, hintStamp) : one.dot.stamp > stamp,
+  );
   if (siblings.length === 0) return undefined;
   return siblings.length === record.siblings.length ? record : { vector: record.vector, siblings };
 }

@@ -76,7 +76,7 @@ export interface RecordedWrite {
    * `strict`, or if its reply reported a leader.
    */
   isThroughLeader: boolean;
-  /** True for a delete for which the leader found no value, and therefore wrote nothing. */
+  /** True for a delete that found no value. */
   isVoid: boolean;
   readonly basis: CausalContextValues | undefined;
   readonly sent: number;
@@ -149,15 +149,10 @@ export class KeyHistory {
     this.#raise(write, isThroughLeader);
   }
 
-  /**
-   * Records that a delete was acknowledged but found no value to delete. The leader writes no tombstone in that case.
-   * So an older write can survive this delete, if that write was accepted without a leader and reaches the leader only
-   * afterwards.
-   */
+  /** Records that a delete was acknowledged but found no value. It still supersedes older hints. */
   foundNothing(write: RecordedWrite, at: number): void {
-    write.isVoid = write.isThroughLeader;
-    write.outcome = 'acknowledged';
-    write.over = at;
+    write.isVoid = true;
+    this.acknowledged(write, at);
   }
 
   unknown(write: RecordedWrite): void {
@@ -241,7 +236,7 @@ export class KeyHistory {
 
   /** The deletes that may have taken effect. */
   #deletes(): RecordedWrite[] {
-    return this.#writes.filter(({ value, outcome, isVoid }) => value === null && outcome !== 'rejected' && !isVoid);
+    return this.#writes.filter(({ value, outcome }) => value === null && outcome !== 'rejected');
   }
 
   /**
@@ -273,8 +268,8 @@ export class KeyHistory {
     if (!this.#isOutdated(write, led)) return true;
     // The read returned a value that a later write through a leader should have replaced. Clock skew can explain that
     // only if the value was not known to go through a leader, and several values were written to the key. If it is the
-    // only value, the later write is a delete that must have seen and removed it, whatever the timestamps.
-    return !write.isThroughLeader && this.#byValue.size > 1;
+    // only value, the later write is a delete, which has removed it whatever the timestamps, unless it found nothing.
+    return !write.isThroughLeader && (this.#byValue.size > 1 || this.#deletes().some(({ isVoid }) => isVoid));
   }
 
   #forged(value: string, where: string): ConsistencyAnomaly {

@@ -110,12 +110,14 @@ describe('with faults that skew timestamps', () => {
     assert.equal(history.checkFinalValue('hint')?.fault, 'reordered');
   });
 
-  test('the checker reports a missing hinted-handoff write as lost, even if a later DEL found no key', () => {
-    const history = new KeyHistory('k', true);
-    put(history, 'hint', false);
-    history.foundNothing(history.sent(next(), null, true), next());
-    assert.equal(history.checkFinalValue('hint'), undefined);
-    assert.equal(history.checkFinalValue(null)?.fault, 'lost');
+  test('the checker reports a hint that outlives a DEL that found no key, unless skewed clocks explain it', () => {
+    for (const isSkewed of [false, true]) {
+      const history = new KeyHistory('k', isSkewed);
+      put(history, 'hint', false);
+      history.foundNothing(history.sent(next(), null, true), next());
+      assert.equal(history.checkFinalValue('hint')?.fault, isSkewed ? 'reordered' : 'risen');
+      assert.equal(history.checkFinalValue(null), undefined);
+    }
   });
 
   test('the checker reports a hinted-handoff write that reappears after a strict delete', () => {

@@ -21,6 +21,7 @@ import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '@torc/node/node-parts';
 import { tombstoneOf } from '@torc/node/store/expired-value-tombstone-writer';
+import { flushCutoffKeyOf } from '@torc/node/store/flush-cutoffs';
 import type { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
 import {
@@ -233,14 +234,15 @@ export class PartitionRecordAccess {
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
     const { recordStore, evictor, ports } = node;
     const sent = decodeRecord(bytes, keyEnd, end);
-    const hint = ports.probe.planted('hint-ignores-flush') ? sent : this.withoutFlushed(key, sent);
+    const hint = ports.probe.planted('hint-ignores-flush') ? sent : this.#hintWithoutFlushed(key, sent, node);
     if (hint === undefined) {
       ports.probe.reached('flush: an older hint is dropped');
       return 'had';
     }
     const winner = hint.siblings[0] as Sibling;
+    const isLate = evictor.isLateHint(key.bucket, winner);
+    if (isLate === undefined) return 'loading';
     const merge = (): void => {
-      const isLate = lastWriteWinsStamp(winner) <= evictor.horizons.hintHorizonOf(key.bucket);
       const local = hint.siblings.length > 1 || isLate ? recordStore.record(key) : undefined;
       const merged = withoutDeadSiblings(hint, local, horizon);
       // A hint below the eviction horizon becomes a tombstone, unless the record already includes it. The key may have
@@ -267,6 +269,11 @@ export class PartitionRecordAccess {
       if (error instanceof Refusal) return 'loading';
       throw error;
     }
+  }
+
+  #hintWithoutFlushed(key: EngineKey, hint: TorcRecord, { recordStore }: MergeParts): TorcRecord | undefined {
+    const cutoff = this.#engine.withLoaded(() => recordStore.winnerStampOf(flushCutoffKeyOf(key)));
+    return withoutFlushedVersions(hint, this.#engine.flushMarks.stampOf(key), cutoff);
   }
 
   /** Removes the versions that a flush has deleted. Every record must pass this before it is merged. */

@@ -1,0 +1,96 @@
+/** Deletes and flushes of keys whose only write is an undelivered hint. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type LateHintScenarioName, LATE_HINT_SEEDS, runLateHintScenario } from '@torc/sim/deletes/late-hint-scenarios';
+import { readLocalRecord } from '@torc/sim/cluster/buckets';
+import type { SimMember } from '@torc/sim/cluster/sim-member';
+import { replyText } from '@torc/sim/workloads/list-client';
+import { TransactionRing } from '@torc/sim/workloads/transaction-ring';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { SimRing } from '@torc/testkit/sim-ring';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
+
+const SEEDS: Readonly<Record<LateHintScenarioName, readonly number[]>> = {
+  'missing keys are deleted before their hints arrive': Array.from({ length: LATE_HINT_SEEDS }, (_, seed) => seed),
+  'a small flush precedes the hints of unknown keys': [0, 3, 5],
+  'a member that is cut off is asked to flush': [0, 1],
+};
+
+for (const [name, seeds] of Object.entries(SEEDS) as [LateHintScenarioName, number[]][]) {
+  test(name, async () => {
+    for (const seed of seeds) assert.deepEqual(await runLateHintScenario(name, seed, []), [], `seed ${seed}`);
+  });
+}
+
+/** Opens a connection. The result sends commands, and returns all replies and pushes since its last call. */
+function connect({ world }: TransactionRing, member: SimMember): (...commands: string[]) => Promise<string[]> {
+  const received: string[] = [];
+  const connection = member.connectRaw((reply) => received.push(replyText(reply)));
+  return async (...commands) => {
+    for (const command of commands) connection.send(encodeRespCommand(command.split(' ')));
+    await world.pass(300);
+    return received.splice(0);
+  };
+}
+
+test('deleting a missing key changes nothing for WATCH, tracking, events and key counts', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x, y } = ring.keys;
+  const [watcher, listener] = [connect(ring, ring.bystander), connect(ring, ring.bystander)];
+  const [deleter, tracker] = [connect(ring, ring.followerOf(x)), connect(ring, ring.bystander)];
+  const keys = [x, `${x}old`, `${x}far`];
+  await deleter(`SET ${x}old 1`, `DEL ${x}old`, 'CONFIG SET notify-keyspace-events KEA');
+  await tracker('HELLO 3', 'CLIENT TRACKING ON', ...keys.map((key) => `GET ${key}`));
+  await listener('PSUBSCRIBE __key*');
+  await watcher(`WATCH ${keys.join(' ')}`);
+  const replies = await deleter(`DEL ${x}`, `DEL ${x}`, `GETDEL ${x}old`, `SUNIONSTORE ${x}far ${y}`, 'DBSIZE');
+  assert.deepEqual(replies, ['0', '0', 'null', '0', '0']);
+  assert.deepEqual([await listener(), await tracker()], [[], []]);
+  for (const key of keys) assert.ok(readLocalRecord(ring.leaderOf(x).running.node, { db: 0, key }), key);
+  assert.equal((await watcher('MULTI', `INCR ${x}n`, 'EXEC')).at(-1), '1');
+
+  for (const change of [
+    [`SET ${x} 1`, `DEL ${x}`, `DEL ${x}`],
+    ['MULTI', `SET ${x} 1`, `DEL ${x}`, `DEL ${x}`, 'EXEC'],
+    ['MULTI', `INCR ${x}`, `DEL ${x}`, `INCR ${y}`, 'EXEC'],
+  ]) {
+    await watcher(`WATCH ${x}`);
+    await deleter(...change);
+    assert.equal((await watcher('MULTI', `INCR ${x}n`, 'EXEC')).at(-1), 'null', change.join('; '));
+  }
+  assert.ok((await listener()).length > 0 && (await tracker()).length > 0, 'real changes are reported');
+});
+
+test('a DEL of a missing key replies 0 even if its leader fails before it answers', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x } = ring.keys;
+  const [leader, follower] = [ring.leaderOf(x), ring.followerOf(x)];
+  const client = ring.world.members.find((member) => !ring.replicasOf(x).includes(member)) as SimMember;
+  const pending = ring.send(client, 'TORC.LEVEL WRITE strict', `DEL ${x}`);
+  const isLogged = (): boolean => readLocalRecord(follower.running.node, { db: 0, key: x }) !== undefined;
+  await ring.world.scheduler.runUntil(isLogged, 1000);
+  leader.crash('process');
+  assert.equal(pending.text, undefined);
+  assert.equal(await ring.replyOf(pending), '0');
+});
+
+test('a flush writes nothing to an empty database while no member holds hints', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const written = (): number[] => ring.world.members.map(({ running }) => running.node.engine.publishedRecords);
+  await ring.world.pass(1000);
+  const before = written();
+  assert.equal(await ring.ask(ring.bystander, 'FLUSHALL'), 'OK');
+  for (const [at, count] of written().entries()) assert.ok(count - (before[at] as number) < 20);
+});
+
+test('with siblings, a hint is concurrent with a DEL and stays, but a flush deletes it', async () => {
+  const buckets = DEFAULT_BUCKETS.slice(0, 2).map((bucket) => ({ ...bucket, conflict: 'siblings' as const }));
+  const ring = await SimRing.start({ buckets });
+  const cut = ring.cutOff('n3');
+  await ring.world.pass(3000);
+  assert.deepEqual(await ring.pipeline('n3')('SET k old', 'SELECT 1', 'SET k old'), ['OK', 'OK', 'OK']);
+  assert.deepEqual(await ring.pipeline('n1')('DEL k', 'SELECT 1', 'FLUSHDB'), [0, 'OK', 'OK']);
+  cut.heal();
+  await ring.world.pass(5000);
+  assert.deepEqual(await ring.pipeline('n1')('EXISTS k', 'DBSIZE', 'SELECT 1', 'EXISTS k'), [1, 1, 'OK', 0]);
+});
