@@ -24,6 +24,7 @@ import { type WaitingHints, waitingHints } from './status/hint-status.ts';
 import { type FailureDomainReport, failureDomainReport } from './status/failure-domain-status.ts';
 import { type MoveStatus, moveStatus } from './status/move-status.ts';
 import { QuiesceApi } from './balancing/quiesce-api.ts';
+import { unreachableLeaders } from './status/link-status.ts';
 import { canServeCommands, isInSyncWithMembers, routesToPreferredLeaders } from './status/readiness.ts';
 import { comparePartition, type PartitionComparisonReport } from './status/compare-partition.ts';
 import { explainKeyOnRing } from './status/explain-key-on-ring.ts';
@@ -214,11 +215,17 @@ export class RingApi {
 
   /**
    * Whether clients may be sent to this node. It stays true during elections, because commands simply wait for the new
-   * leader. It becomes false when the node is about to be removed.
+   * leader. It becomes false when the node is about to be removed, and while it has `unreachableLeaders`.
    */
   get isReady(): boolean {
     this.#hasServed ||= canServeCommands(this.#member);
-    return this.#hasServed && this.recoveryStatus === 'sound' && !this.growth.isDraining;
+    if (!this.#hasServed || this.recoveryStatus !== 'sound' || this.growth.isDraining) return false;
+    return this.unreachableLeaders.length === 0;
+  }
+
+  /** The leaders that other members reach, but this one does not. */
+  get unreachableLeaders(): readonly string[] {
+    return unreachableLeaders(this.#member);
   }
 
   /**

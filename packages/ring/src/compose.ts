@@ -133,9 +133,11 @@ function membershipOf(opened: OpenedMember, options: RingOptions): MembershipPar
   const ring = ringView(parts, files);
   const detector = new PeerSilenceDetector();
   const recoveryStatus = recoveryStatusOf(opened, ring, detector);
-  const transport = options.transport(peerIdentity(ring, start, options));
+  const identity = peerIdentity(ring, start, options);
+  const transport = options.transport(identity);
   const [peerPorts, deadlines] = [{ clock, random: random.fork('peers'), transport }, new Deadlines(clock)];
-  const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot: start.boot });
+  const usesRelays = probe.planted('broken-link-not-relayed') ? () => false : (options.usesRelays ?? (() => true));
+  const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, identity, usesRelays });
   const changes = new TopologyEditor({
     clock,
     probe,

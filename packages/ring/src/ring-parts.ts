@@ -49,6 +49,8 @@ export interface RingOptions {
   /** Set if this new member may be joining an existing ring, whose budget its `maxmemory` flags must not change. */
   readonly withholdsFlags?: boolean;
   readonly diskListener?: DiskHistoryListener | undefined;
+  /** Whether other members may relay a connection whose link fails. Default: always. Tests turn it off to cause lag. */
+  readonly usesRelays?: () => boolean;
   /** Creates the peer transport. The node closes it on shutdown. */
   transport(identity: PeerIdentity): Transport;
 }

@@ -44,6 +44,7 @@ test('writes fail over before gossip marks a killed node down, and it is marked 
 
 test('if only the link between two nodes is cut, they see the disconnection, but gossip keeps both alive', async () => {
   const cluster = await startRing('one link');
+  cluster.world.disableRelays();
   cluster.world.network.cut([cluster.sim('a1').host], [cluster.sim('a2').host]);
   await cluster.world.until(() => cluster.node('a1').peers.isDown(2), { withinMs: 1100 });
   await cluster.world.pass(15_000);

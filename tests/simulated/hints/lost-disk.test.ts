@@ -52,6 +52,7 @@ for (const [name, aheadMs, restarts] of [
     assert.equal((await cluster.write('a1', 'k', 'old', 'strict')).outcome, 'applied');
     cluster.sim('a3').loseDisk();
     // Cut this link, so that a2 can learn the old write's timestamp only through a3, which has lost its disk.
+    world.disableRelays();
     world.network.cut([ahead.host], [cluster.sim('a2').host], 'stall');
     await world.settle(Promise.all([cluster.sim('a2').start(), cluster.sim('a3').start()]));
     await cluster.world.until(() => cluster.node('a2').ring.isRebuildingAnywhere);

@@ -101,6 +101,7 @@ it('the excess keeps waiting for admission while the key has no leader, and then
   const pending = Array.from({ length: 50 }, (_, at) => ring.send(ring.bystander, ...transfer(x + at, y)));
   await ring.world.pass(MOMENT_MS);
   const follower = ring.followerOf(y);
+  ring.world.disableRelays();
   ring.world.network.cut([follower.host], [ring.replicasOf(y)[2]?.host ?? '']);
   ring.leaderOf(y).crash('process');
   await ring.release();

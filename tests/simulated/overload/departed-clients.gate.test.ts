@@ -61,6 +61,7 @@ it('a write that waits for a leader neither runs at the next one nor becomes a h
   const ring = await new TransactionRing(1, []).start();
   const { y } = ring.keys;
   const [leader, follower, third] = ring.replicasOf(y) as [SimMember, SimMember, SimMember];
+  ring.world.disableRelays();
   ring.world.network.cut([follower.host], [third.host]);
   leader.crash('process');
   await ring.world.pass(MOMENT_MS);

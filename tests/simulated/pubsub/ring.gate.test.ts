@@ -119,6 +119,7 @@ test('the queue for a stalled peer is bounded, and the other peer gets every mes
   const subscriber = second.connectRaw();
   subscriber.send(encodeRespCommand(['SUBSCRIBE', 'large']));
   await ring.world.pass(100);
+  ring.world.disableRelays();
   ring.world.network.cut([first.host], [third.host]);
   const { broker } = first.running.node;
   const message = { kind: 'channel', channel: Buffer.from('large'), payload: new Uint8Array(100_000) } as const;

@@ -47,6 +47,7 @@ test('no read fails or misses its key while the near replica crashes and returns
   ring.sim('a2').crash('process');
   await timeReads(ring, ask, keys);
   ring.sim('a2').loseDisk();
+  ring.world.disableRelays();
   // The cut keeps its replicas from being rebuilt.
   ring.world.network.cut(['a2'], ['b1', 'b2', 'c1', 'c2']);
   await ring.startNode('a2');

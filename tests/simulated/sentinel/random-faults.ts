@@ -58,11 +58,11 @@ class FaultRun {
     for (const name of this.#names) await this.#subscribe(name);
     let master = await this.#check();
     for (let burst = 0; burst < BURSTS; burst += 1) {
-      let supporters = this.#reachedBy(master);
+      let supporters = this.#neighboursOf(master);
       const before = this.#ring.world.topology;
       for (let left = this.#random.below(3); left >= 0; left -= 1) {
         await this.#fault(master);
-        const reached = this.#reachedBy(master);
+        const reached = this.#neighboursOf(master);
         supporters = supporters.filter((name) => reached.includes(name));
         await this.#ring.world.pass(this.#random.pick([1, 3, 50, 1000, 1200]));
       }
@@ -135,7 +135,14 @@ class FaultRun {
     return agreed;
   }
 
-  #reachedBy(name: string | undefined): string[] {
+  /** The running nodes that a node reaches directly or through relays. */
+  #reachedBy(name: string): string[] {
+    const reached = new Set(this.#neighboursOf(name));
+    for (const relay of reached) for (const other of this.#neighboursOf(relay)) reached.add(other);
+    return [...reached];
+  }
+
+  #neighboursOf(name: string | undefined): string[] {
     if (name === undefined || !this.#switches.has(name)) return [];
     return [...this.#switches.keys()].filter((other) => !this.#cuts.has(`${name} ${other}`));
   }

@@ -90,6 +90,7 @@ test('a quiesced master is replaced, and is elected again only if no node is in 
 test('a node that alone cannot reach the master reports it as down, and does not replace it', async () => {
   const ring = await SimRing.start(ONE_PARTITION);
   const heard = await listen(ring, 'n2', 'SUBSCRIBE +switch-master +sdown -sdown');
+  ring.world.disableRelays();
   ring.world.network.cut(['n1'], ['n2']);
   await ring.world.pass(20_000);
   ring.world.network.heal();

@@ -225,6 +225,7 @@ test('late copies of hints do not restore the keys of an emptied database after 
   const db = [1, 2, 3, 4, 5, 6].find((one) => followersOf(one).length >= 2) ?? assert.fail();
   const [from = '', to = ''] = followersOf(db);
   const keys = Array.from({ length: 20 }, (_, n) => `key${n}`);
+  world.disableRelays();
   const stall = world.network.cutOneWay([ring.sim(from).host], [ring.sim(to).host]);
   await world.settle(Promise.all(keys.map((key) => ring.startWrite(from, key, 'v', 'local_quorum', { db }))));
   await world.pass(20);

@@ -35,6 +35,7 @@ test('a key in doubt serves reads and blind writes as without a leader, and its 
 test("a command waits for its node's undelivered hints in the slots that it uses", async () => {
   const { ring, world, x, y, z } = await start();
   const client = ring.followerOf(y);
+  world.disableRelays();
   const cut = world.network.cut([client.host], [ring.leaderOf(y).host]);
   await ring.writeHint(y, '10');
   assert.equal((await ring.begin(client, ...incrementAll(x, z))).text, '1 1');
@@ -59,6 +60,7 @@ test('a script does not wait for undelivered hints in a slot that only its trial
 test('a command that waits for undelivered hints times out, although its attempts report progress', async () => {
   const { ring, world, x, y } = await start();
   const client = ring.followerOf(y);
+  world.disableRelays();
   world.network.cut([client.host], [ring.leaderOf(y).host]);
   await ring.writeHint(y, '10');
   const script = `redis.call('INCR', KEYS[1]) return redis.call('INCR', '${y}')`;
@@ -94,6 +96,7 @@ test('WAIT and the level `all` cover every written slot', async () => {
   assert.equal(await ask(...incrementAll(x, y), 'WAIT 2 200'), '2');
   ring.hold('resolve', y);
   const transaction = await ring.begin(ring.leaderOf(x), 'TORC.LEVEL WRITE all', ...incrementAll(x, y));
+  world.disableRelays();
   const cut = world.network.cut([ring.leaderOf(y).host], [ring.followerOf(y).host]);
   await ring.release();
   assert.equal(await ask(...incrementAll(x, y), 'WAIT 2 200'), '1');

@@ -99,6 +99,7 @@ export const PLANTED_BUGS = [
   'topology-used-before-majority',
   'topology-lost-epochs-reused',
   'topology-voter-in-two-groups',
+  'broken-link-not-relayed',
   'detector-on-wall-clock',
   'accusation-undeniable',
   'tombstone-purged-by-age',

@@ -16,6 +16,7 @@ import { type ShardingLayoutStatus, shardingLayoutStatus } from './database-stat
 import { type FailureDomainReport, failureDomainReport } from './failure-domain-status.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type UnmetLevel, unmetLevels } from './level-status.ts';
+import { type RelayedLink, relayedLinks, unreachableLeaders } from './link-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 
 export interface MemberStatus {
@@ -124,6 +125,10 @@ export interface RingStatus {
   readonly protocol?: number;
   /** The members that this node refuses because of their release. Absent if there are none. */
   readonly refusedPeers?: readonly { readonly node: string; readonly protocol: number }[];
+  /** This node's connections that other members relay. Absent if there are none. */
+  readonly relayedLinks?: readonly RelayedLink[];
+  /** The leaders that run, but that this node cannot reach by any route. Absent if there are none. */
+  readonly unreachableLeaders?: readonly string[];
   /** Present from the loss of a partition's only replica until the operator accepts it. */
   readonly dataLoss?: DataLoss;
 }
@@ -142,6 +147,7 @@ export function ringStatus(member: RingMember): RingStatus {
     node: ring.nameOf(actor),
     protocol,
   }));
+  const [relayed, unreachable] = [relayedLinks(member), unreachableLeaders(member)];
   const dataLoss = dataLossOf(member.node.engine);
   return {
     clusterId,
@@ -168,6 +174,8 @@ export function ringStatus(member: RingMember): RingStatus {
     unmetLevels: unmetLevels(member),
     protocol: PROTOCOL,
     ...(refusedPeers.length > 0 && { refusedPeers }),
+    ...(relayed.length > 0 && { relayedLinks: relayed }),
+    ...(unreachable.length > 0 && { unreachableLeaders: unreachable }),
     ...(dataLoss && { dataLoss }),
   };
 }

@@ -47,14 +47,18 @@ export class Heartbeats {
       this.#deps.handlers.round();
       // Skip the heartbeat for a peer that has an outstanding gossip ping, which serves the same purpose.
       for (const link of links.values()) {
-        if (link.isWanted && !detector.hasPendingRequest(link.actor)) this.send(link);
+        // The answer to a ping arrives on another connection, so a quiet connection still needs its own heartbeat.
+        const isUntested = link.askedMs > nowMs && nowMs - link.answeredMs > ROUND_MS;
+        if (link.isWanted && (isUntested || !detector.hasPendingRequest(link.actor))) this.send(link);
         link.isWanted = false;
       }
     });
   }
 
   send(link: Link): void {
-    this.#deps.detector.recordRequest(link.actor, this.#deps.clock.monotonicMs());
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#deps.detector.recordRequest(link.actor, nowMs);
+    link.askedMs = Math.min(link.askedMs, nowMs);
     if (link.connection !== undefined && link.isOpen) this.#deps.io.send(link.connection, this.#ownBeat());
   }
 

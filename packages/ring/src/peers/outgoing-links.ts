@@ -1,7 +1,7 @@
 /** Keeps one connection open to each other member, reconnects with a backoff, and receives the replies on it. */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import type { Connection, PeerIdentity, Transport } from '@torc/base/ports/transport';
+import type { Connection, ConnectionHandler, PeerIdentity, Transport } from '@torc/base/ports/transport';
 import { protocolOf } from '@torc/base/protocol';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { minProtocolOf } from '@torc/cluster/format-upgrades';
@@ -11,6 +11,8 @@ import type { PendingRequest, NoReplyReason } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { memberActorIdOf } from './unknown-peers.ts';
 import type { MessageIo } from './message-io.ts';
+import type { Tunnel } from './tunnel.ts';
+import type { TunnelHost } from './tunnel-host.ts';
 
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
@@ -20,6 +22,8 @@ export interface Link {
   readonly actor: number;
   readonly address: string;
   connection: Connection | undefined;
+  /** The same object as `connection`, if that began as a tunnel. */
+  tunnel?: Tunnel | undefined;
   /** The latest result of `connectBulk`, for statistics. A closed connection has no queue. */
   bulk?: Connection;
   isOpen: boolean;
@@ -28,6 +32,12 @@ export interface Link {
    * gossip suspects that the peer is down.
    */
   isWanted: boolean;
+  /** When the oldest unanswered heartbeat on this connection was sent. Infinite if there is none. */
+  askedMs: number;
+  /** When the peer last answered on this connection. The failure detector counts all of the peer's connections. */
+  answeredMs: number;
+  /** The number of open direct connections that broke since `LinkDetour` last looked. */
+  resets: number;
   backoffMs: number;
   retry: Timer | undefined;
   readonly waiting: Map<number, PendingRequest>;
@@ -41,6 +51,7 @@ export interface OutgoingLinksDeps {
   readonly detector: PeerSilenceDetector;
   readonly handlers: PeerHandlers;
   readonly io: MessageIo;
+  readonly tunnels: TunnelHost;
   /** Called before the `reached` event. */
   readonly onOpened: (link: Link) => void;
   /** Called before the `lost` event, if the peer or this node has left the ring. */
@@ -88,7 +99,8 @@ export class OutgoingLinks {
     for (const [actor, address] of members) {
       if (this.links.has(actor)) continue;
       const closed = { connection: undefined, isOpen: false, isWanted: false, retry: undefined };
-      const link: Link = { actor, address, backoffMs: FIRST_BACKOFF_MS, waiting: new Map(), ...closed };
+      const health = { askedMs: Number.POSITIVE_INFINITY, answeredMs: Number.NEGATIVE_INFINITY, resets: 0 };
+      const link: Link = { actor, address, backoffMs: FIRST_BACKOFF_MS, waiting: new Map(), ...closed, ...health };
       this.links.set(actor, link);
       this.#connect(link);
     }
@@ -115,6 +127,12 @@ export class OutgoingLinks {
     const link = this.links.get(actor);
     if (link?.isOpen !== true) return undefined;
     const ignore = (): void => {};
+    if (link.tunnel?.isRelayed === true) {
+      const tunnel = this.#deps.tunnels.open(actor, link.tunnel.via, 'bulk');
+      tunnel.handler = { opened: ignore, received: ignore, drained: ignore, closed };
+      link.bulk = tunnel;
+      return tunnel;
+    }
     const connection = this.#deps.transport.connect(link.address, 'bulk', {
       opened: () => {
         if (memberActorIdOf(this.#deps.ring.topology, connection.peer) !== actor) connection.close();
@@ -125,6 +143,21 @@ export class OutgoingLinks {
     });
     link.bulk = connection;
     return connection;
+  }
+
+  /** Replaces the link's connection with an open tunnel. */
+  adopt(link: Link, tunnel: Tunnel): void {
+    this.#abandon(link);
+    link.connection = tunnel;
+    link.tunnel = tunnel;
+    tunnel.handler = this.#handlerOf(link, () => tunnel);
+    tunnel.handler.opened();
+  }
+
+  /** Replaces the link's connection with a new direct one. */
+  redial(link: Link): void {
+    this.#abandon(link);
+    this.#connect(link);
   }
 
   /**
@@ -178,12 +211,20 @@ export class OutgoingLinks {
   }
 
   #connect(link: Link): void {
-    const { transport, clock } = this.#deps;
-    const connection = transport.connect(link.address, 'urgent', {
+    const handler = this.#handlerOf(link, () => connection);
+    const connection: Connection = this.#deps.transport.connect(link.address, 'urgent', handler);
+    link.connection = connection;
+  }
+
+  #handlerOf(link: Link, connectionOf: () => Connection): ConnectionHandler {
+    const { clock } = this.#deps;
+    return {
       opened: () => {
+        const connection = connectionOf();
         if (memberActorIdOf(this.#deps.ring.topology, connection.peer) !== link.actor) return connection.close();
         if (!this.admit(link.actor, connection)) return connection.close();
         link.isOpen = true;
+        link.askedMs = Number.POSITIVE_INFINITY;
         this.#deps.detector.recordMessage(link.actor, this.#deps.clock.monotonicMs());
         this.#deps.onOpened(link);
         this.#deps.handlers.emit('reached', link.actor);
@@ -191,7 +232,9 @@ export class OutgoingLinks {
       received: (bytes, start, end) => this.#received(link, bytes, start, end),
       drained: () => {},
       closed: (reason, refusedPeer) => {
+        const connection = connectionOf();
         if (link.connection !== connection) return;
+        if (reason === 'reset' && link.isOpen && link.tunnel === undefined) link.resets += 1;
         const { peer } = connection;
         this.#noteRefusal(link, peer && protocolOf(peer.features) < this.minProtocol ? peer : refusedPeer);
         if (reason === 'refused' || reason === 'incompatible')
@@ -200,8 +243,13 @@ export class OutgoingLinks {
         this.#connectLater(link);
         this.#deps.handlers.emit('lost', link.actor);
       },
-    });
-    link.connection = connection;
+    };
+  }
+
+  #abandon(link: Link): void {
+    const wasOpen = link.isOpen;
+    this.#drop(link, 'lost');
+    if (wasOpen) this.#deps.handlers.emit('lost', link.actor);
   }
 
   #connectLater(link: Link): void {
@@ -215,6 +263,7 @@ export class OutgoingLinks {
   #drop(link: Link, why: NoReplyReason): void {
     const { connection } = link;
     link.connection = undefined;
+    link.tunnel = undefined;
     link.isOpen = false;
     this.#allUpUntilMs = Number.NEGATIVE_INFINITY;
     link.retry?.cancel();
@@ -228,7 +277,13 @@ export class OutgoingLinks {
       link.connection?.close();
       return;
     }
-    this.#deps.detector.recordMessage(link.actor, this.#deps.clock.monotonicMs());
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#deps.detector.recordMessage(link.actor, nowMs);
+    // The peer sends changed keys unasked, so they do not show that it receives anything.
+    if (message.kind !== 'changed-keys') {
+      link.askedMs = Number.POSITIVE_INFINITY;
+      link.answeredMs = nowMs;
+    }
     // Reset the backoff here, not on open, or a peer that accepts and then closes would be retried without a pause.
     link.backoffMs = FIRST_BACKOFF_MS;
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);

@@ -13,6 +13,7 @@ import { memberActorIdOf, unknownPeerHandler } from './unknown-peers.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { MessageIo } from './message-io.ts';
 import type { OutgoingLinks } from './outgoing-links.ts';
+import type { TunnelHost } from './tunnel-host.ts';
 
 /** Maximum number of one peer's requests that are in progress on this node. */
 const MAX_SERVED = 4096;
@@ -26,6 +27,7 @@ export interface PeerListenerDeps {
   readonly io: MessageIo;
   readonly outgoing: OutgoingLinks;
   readonly heartbeats: Heartbeats;
+  readonly tunnels: TunnelHost;
 }
 
 export class PeerListener {
@@ -48,6 +50,8 @@ export class PeerListener {
     if (from === undefined)
       return unknownPeerHandler(connection, this.#deps, (reply) => void io.send(connection, reply));
     const protocol = protocolOf(connection.peer?.features ?? []);
+    /** Set once the connection has turned out to carry a tunnel. */
+    let carrier: ConnectionHandler | undefined;
     return {
       opened: () => {
         if (outgoing.admit(from, connection)) outgoing.dialBack(from);
@@ -57,9 +61,15 @@ export class PeerListener {
         // Ignore the message and close the connection if the sender has no link. That happens only if the sender
         // or this node has been removed from the cluster. A member that is too old is treated alike.
         const isWelcome = outgoing.links.has(from) && protocol >= outgoing.minProtocol;
+        if (carrier !== undefined && isWelcome) return carrier.received(bytes, start, end);
         const message = isWelcome ? io.decode(bytes, start, end) : undefined;
         if (message === undefined) {
           connection.close();
+          return;
+        }
+        if (message.kind === 'open-tunnel') {
+          carrier = this.#deps.tunnels.take(from, connection, message);
+          if (carrier === undefined) connection.close();
           return;
         }
         this.#deps.detector.recordMessage(from, this.#deps.clock.monotonicMs());
@@ -70,8 +80,9 @@ export class PeerListener {
         if ('remainingMs' in message) this.#serve(from, connection, message);
         else if (!this.#deps.handlers.deliver(from, message)) connection.close();
       },
-      drained: () => {},
-      closed: () => {
+      drained: () => carrier?.drained(),
+      closed: (reason) => {
+        carrier?.closed(reason);
         this.inbound.onClosed(connection);
         this.#publishing.onClosed(connection);
       },

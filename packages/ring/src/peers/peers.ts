@@ -1,13 +1,14 @@
 /**
  * The interface through which a node sends requests and messages to the other members. It composes the connections
- * that this node opens (`outgoing-links.ts`), those that it accepts (`peer-listener.ts`), and the heartbeats.
+ * that this node opens (`outgoing-links.ts`), those that it accepts (`peer-listener.ts`), and the heartbeats. Where a
+ * link fails, other members relay the connection (`route-finder.ts`).
  *
  * A node sends requests on the connection that it opened, and replies return on it. Nothing is retried here, because a
  * request whose connection is lost may have been executed.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import type { Connection, Transport } from '@torc/base/ports/transport';
+import type { Connection, PeerIdentity, Transport } from '@torc/base/ports/transport';
 import type { StallWarningTracker } from '@torc/cluster/failure/stall-warning-tracker';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import type { PeerMessage } from '@torc/wire/peer/messages';
@@ -30,6 +31,8 @@ import {
 } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { InboundConnections } from './inbound-connections.ts';
+import { RouteFinder } from './route-finder.ts';
+import { TunnelHost } from './tunnel-host.ts';
 
 /** Maximum number of requests to one peer that await a reply. */
 const MAX_WAITING = 16_384;
@@ -45,7 +48,9 @@ export interface PeersDeps {
   readonly stamps: HybridTimestampSource;
   readonly detector: PeerSilenceDetector;
   readonly deadlines: Deadlines;
-  readonly boot: number;
+  readonly identity: PeerIdentity;
+  /** See `RingOptions.usesRelays`. */
+  usesRelays(): boolean;
 }
 
 export class Peers {
@@ -57,6 +62,7 @@ export class Peers {
   readonly #links: ReadonlyMap<number, Link>;
   readonly #heartbeats: Heartbeats;
   readonly #listener: PeerListener;
+  readonly #routes: RouteFinder;
   readonly inbound: InboundConnections;
   readonly busy: StallWarningTracker;
   readonly stallWarnings: EventLoopStallWarningExchange;
@@ -70,10 +76,12 @@ export class Peers {
     this.#deps = deps;
     this.busy = deps.detector.busy;
     const { clock, random, transport } = ports;
-    const { boot, detector, ring, stamps } = deps;
+    const { detector, identity, ring, stamps } = deps;
+    const { boot } = identity;
     const { busy, handlers } = this;
     this.stallWarnings = new EventLoopStallWarningExchange({ clock, ring, stamps, peers: this, busy });
     const io = (this.#io = new MessageIo(stamps, this.stallWarnings));
+    const tunnels = this.#makeTunnelHost();
     this.#outgoing = new OutgoingLinks({
       clock,
       random,
@@ -82,8 +90,12 @@ export class Peers {
       detector,
       handlers,
       io,
+      tunnels,
       onOpened: (link) => this.#heartbeats.send(link),
-      onRemoved: (actor) => this.#listener.forget(actor),
+      onRemoved: (actor) => {
+        this.#listener.forget(actor);
+        this.#routes.forget(actor);
+      },
       onTooOld: (actor) => this.inbound.of(actor)?.close(),
     });
     this.#links = this.#outgoing.links;
@@ -99,7 +111,11 @@ export class Peers {
       io,
       outgoing: this.#outgoing,
       heartbeats: this.#heartbeats,
+      tunnels,
     });
+    const isEnabled = (): boolean => deps.usesRelays();
+    const outgoing = this.#outgoing;
+    this.#routes = new RouteFinder({ clock, self: ring.actor, busy, outgoing, tunnels, peers: this, isEnabled });
     this.inbound = this.#listener.inbound;
     ring.onChange(() => this.#outgoing.sync());
   }
@@ -119,18 +135,24 @@ export class Peers {
     return this.#links.get(actor)?.isOpen === true;
   }
 
+  /** How long this node's connection to the peer has been closed, or has left a heartbeat unanswered. */
+  unansweredMs(actor: number): number {
+    return Math.max(this.#ports.clock.monotonicMs() - (this.#links.get(actor)?.askedMs ?? Number.POSITIVE_INFINITY), 0);
+  }
+
   /** Whether every peer is connected and up. */
   areAllUp(nowMs: number): boolean {
     return this.#outgoing.areAllUp(nowMs);
   }
 
   links(): readonly PeerLinkStats[] {
-    return Array.from(this.#links.values(), ({ actor, isOpen, connection, bulk, waiting }) => ({
+    return Array.from(this.#links.values(), ({ actor, isOpen, connection, tunnel, bulk, waiting }) => ({
       actor,
       isOpen,
       queuedBytes: connection?.queuedBytes ?? 0,
       bulkQueuedBytes: bulk?.queuedBytes ?? 0,
       waiting: waiting.size,
+      ...(tunnel?.isRelayed === true && { relay: { via: tunnel.via, isRecovering: this.#routes.isRecovering(actor) } }),
     }));
   }
 
@@ -225,7 +247,22 @@ export class Peers {
 
   close(): void {
     this.#heartbeats.close();
+    this.#routes.close();
     this.#outgoing.close();
+  }
+
+  #makeTunnelHost(): TunnelHost {
+    const { clock, random, transport } = this.#ports;
+    const { identity, ring } = this.#deps;
+    return new TunnelHost({
+      clock,
+      random: random.fork('tunnels'),
+      transport,
+      ring,
+      identity,
+      isNeighbour: (actor) => this.#routes.isNeighbour(actor),
+      accept: (connection) => this.#listener.accept(connection),
+    });
   }
 
   #nextId(): number {
@@ -241,4 +278,6 @@ export interface PeerLinkStats {
   readonly bulkQueuedBytes: number;
   /** Requests that have no reply yet. */
   readonly waiting: number;
+  /** Present while the members `via` relay the connection. With `isRecovering`, the direct link is on probation. */
+  readonly relay?: { readonly via: readonly number[]; readonly isRecovering: boolean };
 }

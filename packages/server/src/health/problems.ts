@@ -3,6 +3,7 @@ import { countWithNounText, durationText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 import { dataLossProblems, unmetLevelProblems, unreadablePartitionProblems } from './availability.ts';
+import { brokenLinkProblems, brokenLinkWarnings } from './broken-links.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
@@ -71,6 +72,7 @@ export function ringProblems(view: ClusterView): string[] {
   return [
     ...problems,
     ...others.flatMap(downMemberProblem),
+    ...brokenLinkProblems(view),
     ...unreadablePartitionProblems(view),
     ...unmetLevelProblems(view),
     ...shardingLayoutChangeProblems(ring.databases?.closed ?? []),
@@ -94,6 +96,7 @@ export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = ()
   const own = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : nodeWarnings(node, one)));
   return [
     ...own,
+    ...brokenLinkWarnings(view),
     ...differingFlagWarnings(view),
     ...crossSlotWarnings(view),
     ...contentionWarnings(view.answers.values(), showsPrefixes),

@@ -293,6 +293,16 @@ export const EVENTS = {
     text: 'peer is reachable again',
     fields: { peer: 'member name', downMs: 'how long the peer was unreachable' },
   },
+  'link-relayed': {
+    level: 'warn',
+    text: 'link to a running peer is broken: other members relay the connection',
+    fields: { peer: 'member name', via: 'members that relay the connection' },
+  },
+  'link-restored': {
+    level: 'info',
+    text: 'link to a peer works again, and is no longer relayed',
+    fields: { peer: 'member name', brokenMs: 'how long the link was not used' },
+  },
   'member-down': {
     level: 'warn',
     text: 'member marked down by gossip: its heartbeats stopped, and it did not refute the suspicion',

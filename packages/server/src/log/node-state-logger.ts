@@ -9,6 +9,7 @@ import type { RingApi, RingStats } from '@torc/control/ring-api';
 import type { NodeStats } from '@torc/node/node';
 import { MembershipChangeLogger } from './membership-change-logger.ts';
 import { GossipLogger } from './gossip-logger.ts';
+import { RelayLogger } from './relay-logger.ts';
 import { ReplicaMoveLogger } from './replica-move-logger.ts';
 import type { NodeLog } from './node-log.ts';
 import { DebouncedCondition } from './debounced-condition.ts';
@@ -75,6 +76,7 @@ export class NodeStateLogger {
   /** Tracks when each member goes down and comes back. Members that have never been reached are not included. */
   readonly #peerOutages = new Map<number, DebouncedCondition>();
   readonly #gossip: GossipLogger;
+  readonly #relays: RelayLogger;
   readonly #moves: ReplicaMoveLogger;
   readonly #changes: MembershipChangeLogger;
   readonly #full = new DebouncedCondition(DISK_RECOVERY_MS);
@@ -100,6 +102,7 @@ export class NodeStateLogger {
     this.#clock = clock;
     this.#log = log;
     this.#gossip = new GossipLogger(log);
+    this.#relays = new RelayLogger(log);
     this.#moves = new ReplicaMoveLogger(log);
     this.#changes = new MembershipChangeLogger(log);
     this.#node = node;
@@ -158,6 +161,7 @@ export class NodeStateLogger {
     for (const actor of open) if (!this.#peerOutages.has(actor)) this.#peerOutages.set(actor, new DebouncedCondition());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#pollPeer(actor, node, isUp);
     this.#gossip.poll({ gossip, members }, this.#clock.monotonicMs());
+    this.#relays.poll({ links, members }, this.#clock.monotonicMs());
     this.#moves.poll({ changes, members, moves }, this.#clock.monotonicMs());
     this.#changes.poll(changes, members);
     if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {

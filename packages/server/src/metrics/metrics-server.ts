@@ -111,7 +111,7 @@ async function answerOf(url: string, { observed: { ring }, page, rollout }: Sour
         ? { status: 200, text: 'ready\n' }
         : {
             status: 503,
-            text: `not ready: ${ring?.growth.isDraining === true ? 'the node is leaving the ring' : whyNotReady(ring?.recoveryStatus)}\n`,
+            text: `not ready: ${ring?.growth.isDraining === true ? 'the node is leaving the ring' : whyNotReady(ring)}\n`,
           };
     case '/caught-up':
       return verdict('caught up', 'not caught up', await rollout.whyNotCaughtUp());
@@ -132,7 +132,9 @@ function verdict(yes: string, no: string, whyNot: string | undefined): Answer {
   return whyNot === undefined ? { status: 200, text: `${yes}\n` } : { status: 503, text: `${no}: ${whyNot}\n` };
 }
 
-function whyNotReady(recoveryStatus: string | undefined): string {
+function whyNotReady(ring: MetricSources['ring']): string {
+  const { recoveryStatus, unreachableLeaders = [] } = ring ?? {};
+  if (unreachableLeaders.length > 0) return `no route to the leaders on ${unreachableLeaders.join(', ')}`;
   return recoveryStatus === 'sound'
     ? 'waiting for partition leaders'
     : `the node's recovery status is ${recoveryStatus}; it must be "sound" for the node to be ready`;

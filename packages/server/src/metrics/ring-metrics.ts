@@ -229,6 +229,11 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
         [{ member: nameOf(actor), connection: 'bulk' }, bulkQueuedBytes],
       ]),
   },
+  torc_ring_peer_relayed: {
+    help: '1 while the link to a member is broken, and other members relay the connection.',
+    labels: ['member'],
+    read: ({ links, nameOf }) => links.map(({ actor, relay }) => [{ member: nameOf(actor) }, relay ? 1 : 0]),
+  },
   torc_ring_peer_requests_waiting: {
     help: 'Requests sent to a member that are waiting for a reply. Grows when that member is slow.',
     labels: ['member'],

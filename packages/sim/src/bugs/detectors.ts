@@ -66,6 +66,7 @@ import {
 import { type FlushScenarioName, runFlushScenario } from '../workloads/flush-scenarios.ts';
 import { runListCopyWorkload } from '../workloads/list-copy.ts';
 import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
+import { runBrokenLinkScenario } from '../workloads/broken-link.ts';
 import { runStaleWatchedReadScenario } from '../workloads/stale-watched-read.ts';
 import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
 
@@ -512,6 +513,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'topology-used-before-majority': agreementRun,
   'topology-lost-epochs-reused': agreementRun,
   'topology-voter-in-two-groups': agreementRun,
+  'broken-link-not-relayed': { name: 'every member serves with a broken link', cost: 5, run: runBrokenLinkScenario },
   'detector-on-wall-clock': gossipRun,
   'accusation-undeniable': gossipRun,
   'tombstone-purged-by-age': resurrectionRun,

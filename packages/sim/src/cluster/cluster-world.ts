@@ -167,6 +167,11 @@ export class ClusterWorld {
     }
   }
 
+  /** Keeps the present members from relaying broken links, so that a cut between two of them causes lag or hints. */
+  disableRelays(): void {
+    for (const member of this.members) member.usesRelays = false;
+  }
+
   get probe(): SimCoverageAndFaultProbe {
     return this.#options.probe;
   }

@@ -97,6 +97,8 @@ export class SimMember {
   lostAtMs = -1;
   /** The protocol number that this member announces when it next starts, to imitate another release. */
   protocol: number = PROTOCOL;
+  /** See `ClusterWorld.disableRelays`. */
+  usesRelays = true;
   /** Overrides for the randomly chosen engine options. They take effect when the node next starts. */
   engineOptions: Partial<NodeOptions['engine']> = {};
   readonly #options: SimMemberOptions;
@@ -335,6 +337,7 @@ export class SimMember {
       spareAfterMs,
       partitionsPerMember,
       drainMs: DRAIN_MS,
+      usesRelays: () => this.usesRelays,
       transport: (identity) => {
         const features = [...protocolFeatures(this.protocol), ...identity.features.slice(protocolFeatures().length)];
         const opened = network.open({ host, clock, identity: { ...identity, features } });

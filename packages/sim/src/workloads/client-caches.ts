@@ -52,6 +52,7 @@ async function runDuring(
 ): Promise<void> {
   const victim = random.pick(world.members);
   const other = random.pick(world.members.filter((member) => member !== victim));
+  world.disableRelays();
   if (fault === 'lag' || fault === 'failover') world.network.cut([victim.host], [other.host], 'stall');
   if (fault === 'isolation') world.network.isolate([victim.host]);
   await world.settle(workload.run(25, PACE));

@@ -72,6 +72,7 @@ export const FLUSH_SCENARIOS: Readonly<Record<FlushScenarioName, Scenario>> = {
     const hostsBut = (...others: SimMember[]): string[] =>
       members.filter((member) => !others.includes(member)).map(({ host }) => host);
     await ring.ask(follower, `SET ${x}other 1`);
+    ring.world.disableRelays();
     network.cut([holder.host], hostsBut(holder, follower));
     const cut = network.cut([holder.host], [follower.host]);
     await ring.world.pass(FAILOVER_MS);

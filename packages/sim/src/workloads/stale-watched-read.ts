@@ -49,6 +49,7 @@ async function missWriteBeforeWatch(
   { world, workload, leader, follower, bystander }: Ring,
   level: Level,
 ): Promise<void> {
+  world.disableRelays();
   const cuts = [world.network.cut([follower.host], [leader.host])];
   await workload.append(leader, KEY);
   await workload.appendUnderWatch(bystander, {

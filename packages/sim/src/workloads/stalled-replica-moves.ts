@@ -20,6 +20,7 @@ export async function runStalledReplicaMovesWorkload(
   await world.start();
   await world.pass(2000);
   away.crash('process');
+  world.disableRelays();
   world.network.cut(['a2'], ['a3', 'a4'], 'refuse');
   world.network.cut(['a3'], ['a4'], 'refuse');
   await world.pass(4000);

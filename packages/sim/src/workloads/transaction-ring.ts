@@ -161,6 +161,7 @@ export class TransactionRing {
   /** Delays all messages between a key's leader and its followers. */
   cutLeaderFromFollowers(key: string): void {
     const [leader, ...followers] = this.replicasOf(key).map(({ host }) => host);
+    this.world.disableRelays();
     this.world.network.cut([leader as string], followers);
   }
 

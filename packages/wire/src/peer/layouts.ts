@@ -30,6 +30,7 @@ import { TOPIC_KINDS } from './pubsub-messages.ts';
 import { SCRIPT_SUBCOMMANDS } from './script-messages.ts';
 import { MEMBER_FITNESSES } from './sentinel-messages.ts';
 import { type ConfirmedLeadership, STREAM_RESET_REASONS } from './tracking-messages.ts';
+import { type PeerRoute, TUNNEL_FRAME_TYPES } from './tunnel-messages.ts';
 import type { BlockingWaitRefusedByNonLeader, BlockingWaitRequest } from './wait-messages.ts';
 import type { KeyDigestsReply, RangeDigestsReply, MerkleNodesReply, MerkleTreeScope } from './merkle-messages.ts';
 
@@ -83,6 +84,8 @@ const served = list(
   struct<PartitionReplicaStatus>({ partition: u32, placement: u32, caughtUp: list(u32, 'replicas') }),
   'replicas',
 );
+const actors = list(u32, 'replicas');
+const routes = list(struct<PeerRoute>({ target: u32, via: actors }), 'replicas');
 const waitIds = list(u53, 'pageEntries');
 const waits = list(struct<BlockingWaitRequest>({ wait: u53, since: u53, body: document }), 'pageEntries');
 const refusedWaits = list(struct<BlockingWaitRefusedByNonLeader>({ wait: u53, leader: u53 }), 'pageEntries');
@@ -209,6 +212,10 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   'master-reported': [181, struct({ ...reply, ...masterReport })],
   'note-sentinel-clients': [182, struct({ ...request, knowReplicas: booleanField })],
   'sentinel-clients-noted': [183, struct(reply)],
+  'ask-routes': [200, struct({ ...request, targets: actors })],
+  routes: [201, struct({ ...reply, routes })],
+  'open-tunnel': [202, struct({ tunnel: u32, path: actors, hello: document })],
+  tunnel: [203, struct({ type: oneOf(TUNNEL_FRAME_TYPES, 'frame type'), count: u32, body: payload })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
   surveyed: [71, struct({ ...reply, room: oneOf(DISK_SPACE_LEVELS, 'room'), hasOldCopies: booleanField, served })],
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],

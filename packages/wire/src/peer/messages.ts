@@ -33,6 +33,7 @@ import type { ScriptMessage } from './script-messages.ts';
 import type { SentinelMessage } from './sentinel-messages.ts';
 import type { TrackingMessage } from './tracking-messages.ts';
 import type { SstableSliceTransferRequest, SstableSliceTransferReply } from './transfer-messages.ts';
+import type { TunnelMessage } from './tunnel-messages.ts';
 import type { MerkleMessage } from './merkle-messages.ts';
 import type { BlockingWaitMessage } from './wait-messages.ts';
 
@@ -333,6 +334,7 @@ export type PeerMessage =
   | BlockingWaitMessage
   | TrackingMessage
   | SentinelMessage
+  | TunnelMessage
   | WallTimeRequest
   | WallTimeReply
   | DrainStatusRequest

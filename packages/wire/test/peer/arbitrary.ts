@@ -7,6 +7,7 @@ import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
 import { MEMBER_FITNESSES } from '../../src/peer/sentinel-messages.ts';
 import { STREAM_RESET_REASONS } from '@torc/wire/peer/tracking-messages';
 import { SCRIPT_SUBCOMMANDS } from '@torc/wire/peer/script-messages';
+import { TUNNEL_FRAME_TYPES } from '@torc/wire/peer/tunnel-messages';
 import fc from 'fast-check';
 
 const upTo = (largest: number): fc.Arbitrary<number> =>
@@ -181,6 +182,10 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   }),
   'report-master': fields({ kind: only('report-master'), ...request, ...masterReport }),
   'master-reported': fields({ kind: only('master-reported'), ...reply, ...masterReport }),
+  'ask-routes': fields({ kind: only('ask-routes'), ...request, targets: few(u32) }),
+  routes: fields({ kind: only('routes'), ...reply, routes: few(fields({ target: u32, via: few(u32) })) }),
+  'open-tunnel': fields({ kind: only('open-tunnel'), stamp: u53, tunnel: u32, path: few(u32), hello: bytes }),
+  tunnel: fields({ kind: only('tunnel'), stamp: u53, type: fc.constantFrom(...TUNNEL_FRAME_TYPES), count: u32, body: bytes }),
   'note-sentinel-clients': fields({ kind: only('note-sentinel-clients'), ...request, knowReplicas: fc.boolean() }),
   'sentinel-clients-noted': fields({ kind: only('sentinel-clients-noted'), ...reply }),
   'subscribe-keys': fields({ kind: only('subscribe-keys'), stamp: u53, bootId: u32, sentMs: u53 }),

@@ -1,0 +1,219 @@
+/**
+ * Decides when this node's connection to one peer goes through a tunnel, and when it returns to the direct link
+ * (`docs/internals/broken-links.md`). `round` drives it, four times a second.
+ *
+ * 1. A tunnel replaces a connection only if the peer itself answers through the tunnel, several times, while the
+ *    connection stays silent. A dead, paused or overloaded peer answers on neither, or on the connection first.
+ * 2. If a new direct connection works too, the old one was merely stuck, and is reopened. That is tried only once.
+ * 3. The connection returns once the direct link has been as fast as the tunnel throughout a probation, which doubles
+ *    with each relapse.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import type { StallWarningTracker } from '@torc/cluster/failure/stall-warning-tracker';
+import type { Link, OutgoingLinks } from './outgoing-links.ts';
+import type { Tunnel } from './tunnel.ts';
+import type { TunnelCarrier } from './tunnel-carrier.ts';
+import type { TunnelHost } from './tunnel-host.ts';
+
+/** A connection is failing once a heartbeat on it has been unanswered for two rounds. */
+const UNANSWERED_MS = 450;
+
+/** A direct link is also failing while it has been reset this often within `RESETS_WITHIN_MS`. */
+const MAX_RESETS = 3;
+const RESETS_WITHIN_MS = 5000;
+
+/** The round trips through a new tunnel, and the least time after its opening, before it replaces a connection. */
+const CONFIRMING_PINGS = 3;
+const CONFIRMING_MS = 200;
+
+/** Tunnels that are being opened at once, each through another neighbour. */
+const MAX_CANDIDATES = 4;
+
+/** A candidate or a probe that takes longer to answer is closed. */
+const ANSWER_WITHIN_MS = 3000;
+
+const PROBE_INTERVAL_MS = 1000;
+
+/** A round trip on the direct link may be this much slower than one through the tunnel. A lost packet costs more. */
+const LATENCY_MARGIN_MS = 100;
+
+/** A failing tunnel is given up for a direct link that has worked for this long. */
+const SHORT_PROBATION_MS = 450;
+const FIRST_PROBATION_MS = 5000;
+const MAX_PROBATION_MS = 60_000;
+
+/** A link's past failures are forgotten after it has been direct for this long. */
+const FORGET_AFTER_MS = 120_000;
+
+export interface LinkDetourDeps {
+  readonly clock: Clock;
+  readonly self: number;
+  readonly busy: StallWarningTracker;
+  readonly outgoing: Pick<OutgoingLinks, 'adopt' | 'redial'>;
+  readonly tunnels: TunnelHost;
+}
+
+interface Candidate {
+  readonly tunnel: Tunnel;
+  readonly sinceMs: number;
+}
+
+export class LinkDetour {
+  readonly #deps: LinkDetourDeps;
+  readonly #link: Link;
+  #candidates: Candidate[] = [];
+  /** The first candidate that has opened, and the time from which it may replace the connection. */
+  #winner: (Candidate & { readonly confirmedMs: number }) | undefined;
+  /** The direct connection that tests the link, while there is a tunnel. */
+  #probe: TunnelCarrier | undefined;
+  #probedMs = Number.NEGATIVE_INFINITY;
+  #probeWorksSinceMs: number | undefined;
+  #probationMs = FIRST_PROBATION_MS;
+  #returnedMs = Number.NEGATIVE_INFINITY;
+  #progress = 0;
+  #resetsMs: number[] = [];
+  #isFailing = false;
+
+  constructor(deps: LinkDetourDeps, link: Link) {
+    this.#deps = deps;
+    this.#link = link;
+  }
+
+  get needsRoute(): boolean {
+    return this.#isFailing && this.#winner === undefined;
+  }
+
+  /** Whether the direct link works at the moment, and is on probation. */
+  get isRecovering(): boolean {
+    return this.#probeWorksSinceMs !== undefined;
+  }
+
+  /** The members through which the peer can be reached: none for a direct link. `undefined` if there is no route. */
+  route(nowMs: number): readonly number[] | undefined {
+    if (!this.#fails(nowMs)) return this.#tunnel?.via ?? [];
+    return this.#winner?.tunnel.via;
+  }
+
+  /** Tries a route that a neighbour has offered. */
+  tryRoute(via: readonly number[]): void {
+    if (!this.needsRoute || this.#candidates.length >= MAX_CANDIDATES) return;
+    if (this.#candidates.some(({ tunnel }) => tunnel.via[0] === via[0])) return;
+    const { clock, tunnels } = this.#deps;
+    const sinceMs = clock.monotonicMs();
+    const tunnel = tunnels.open(this.#link.actor, via, 'urgent', () => this.#onOpened({ tunnel, sinceMs }));
+    this.#candidates.push({ tunnel, sinceMs });
+  }
+
+  round(nowMs: number): void {
+    const [link, tunnel] = [this.#link, this.#tunnel];
+    if (tunnel !== undefined && tunnel.progress !== this.#progress) link.askedMs = Number.POSITIVE_INFINITY;
+    this.#progress = tunnel?.progress ?? 0;
+    for (; link.resets > 0; link.resets -= 1) this.#resetsMs = [nowMs, ...this.#resetsMs].slice(0, MAX_RESETS);
+    this.#isFailing = this.#fails(nowMs);
+    this.#dropCandidates(nowMs);
+    if (this.#winner !== undefined) this.#confirm(this.#winner, nowMs);
+    else if (tunnel !== undefined) this.#testDirectLink(tunnel, nowMs);
+    else this.#closeProbe();
+  }
+
+  close(): void {
+    this.#isFailing = false;
+    this.#dropCandidates(0);
+    this.#closeProbe();
+  }
+
+  get #tunnel(): Tunnel | undefined {
+    return this.#link.tunnel?.isRelayed === true ? this.#link.tunnel : undefined;
+  }
+
+  #fails(nowMs: number): boolean {
+    const { actor, askedMs, isOpen } = this.#link;
+    if (!isOpen || this.#isOftenReset(nowMs)) return true;
+    if (nowMs - askedMs < UNANSWERED_MS) return false;
+    // A large message of either side delays the answer.
+    return this.#deps.busy.waitedMs([{ node: actor }, { node: this.#deps.self }], askedMs, nowMs) >= UNANSWERED_MS;
+  }
+
+  #isOftenReset(nowMs: number): boolean {
+    return nowMs - (this.#resetsMs[MAX_RESETS - 1] ?? Number.NEGATIVE_INFINITY) < RESETS_WITHIN_MS;
+  }
+
+  /** Closes the candidates that have failed, or all if the connection works again. */
+  #dropCandidates(nowMs: number): void {
+    if (this.#candidates.length === 0) return;
+    this.#candidates = this.#candidates.filter(({ tunnel, sinceMs }) => {
+      const waitedMs = tunnel.peer === undefined ? nowMs - sinceMs : tunnel.relayed.latencyMs(nowMs);
+      if (!this.#isFailing || waitedMs >= ANSWER_WITHIN_MS) tunnel.close();
+      return !tunnel.isClosed;
+    });
+    if (this.#winner?.tunnel.isClosed !== true) return;
+    this.#winner = undefined;
+    // The probe was opened for the winner, and no other tunnel can move to it.
+    this.#closeProbe();
+  }
+
+  #onOpened(candidate: Candidate): void {
+    const { tunnel, sinceMs } = candidate;
+    const nowMs = this.#deps.clock.monotonicMs();
+    for (const other of this.#candidates) if (other.tunnel !== tunnel) other.tunnel.close();
+    this.#candidates = [candidate];
+    // On a slow machine, the probe gets as much time for its handshake as the tunnel took.
+    this.#winner = { ...candidate, confirmedMs: nowMs + Math.max(CONFIRMING_MS, nowMs - sinceMs) };
+    tunnel.relayed.ping(CONFIRMING_PINGS);
+    this.#openProbe(tunnel, nowMs);
+  }
+
+  #confirm({ tunnel, confirmedMs }: Candidate & { readonly confirmedMs: number }, nowMs: number): void {
+    if (nowMs < confirmedMs || tunnel.relayed.pongs < CONFIRMING_PINGS) return;
+    const isRelapse = nowMs - this.#returnedMs < FORGET_AFTER_MS;
+    const isDirectLinkUp = this.#probe?.isClosed === false && this.#probe.pongs > 0;
+    if (isDirectLinkUp && !isRelapse && !this.#isOftenReset(nowMs)) return this.#redial(nowMs);
+    if (!isRelapse && this.#tunnel === undefined) this.#probationMs = FIRST_PROBATION_MS;
+    [this.#candidates, this.#winner, this.#resetsMs, this.#isFailing] = [[], undefined, [], false];
+    this.#deps.outgoing.adopt(this.#link, tunnel);
+  }
+
+  #testDirectLink(tunnel: Tunnel, nowMs: number): void {
+    const probe = this.#probe;
+    if (probe === undefined || probe.isClosed || probe.latencyMs(nowMs) >= ANSWER_WITHIN_MS) {
+      this.#closeProbe();
+      if (nowMs - this.#probedMs >= PROBE_INTERVAL_MS) this.#openProbe(tunnel, nowMs);
+      return;
+    }
+    const limitMs = tunnel.relayed.latencyMs(nowMs) + LATENCY_MARGIN_MS;
+    const works = probe.pongs > 0 && probe.latencyMs(nowMs) <= limitMs;
+    this.#probeWorksSinceMs = works ? (this.#probeWorksSinceMs ?? nowMs) : undefined;
+    const workedMs = nowMs - (this.#probeWorksSinceMs ?? nowMs);
+    // A stopped peer is equally slow on both paths, so the probe must also be prompt.
+    const isPrompt = probe.latencyMs(nowMs) < UNANSWERED_MS;
+    if (isPrompt && this.#isFailing && workedMs >= SHORT_PROBATION_MS) return this.#redial(nowMs);
+    if (isPrompt && workedMs >= this.#probationMs) return this.#moveBack(tunnel, probe, nowMs);
+    probe.ping();
+    tunnel.relayed.ping();
+  }
+
+  #moveBack(tunnel: Tunnel, probe: TunnelCarrier, nowMs: number): void {
+    [this.#probe, this.#probeWorksSinceMs, this.#returnedMs] = [undefined, undefined, nowMs];
+    this.#probationMs = Math.min(2 * this.#probationMs, MAX_PROBATION_MS);
+    tunnel.moveTo(probe);
+    this.#deps.tunnels.moveAll(this.#link.actor);
+  }
+
+  #redial(nowMs: number): void {
+    this.#returnedMs = nowMs;
+    this.close();
+    this.#deps.outgoing.redial(this.#link);
+  }
+
+  #openProbe(tunnel: Tunnel, nowMs: number): void {
+    this.#closeProbe();
+    this.#probedMs = nowMs;
+    this.#probe = this.#deps.tunnels.openDirect(this.#link.actor, tunnel);
+    this.#probe.ping();
+  }
+
+  #closeProbe(): void {
+    this.#probe?.close();
+    [this.#probe, this.#probeWorksSinceMs] = [undefined, undefined];
+  }
+}

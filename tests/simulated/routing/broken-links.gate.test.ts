@@ -1,0 +1,204 @@
+/** Other members relay a connection whose link fails (`docs/internals/broken-links.md`). */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { relayedLinks, unreachableLeaders } from '@torc/control/status/link-status';
+import { runBrokenLinkScenario } from '@torc/sim/workloads/broken-link';
+import { type PlainReply, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
+
+const SERVES_WITHIN_MS = 3000;
+
+/** Starts a ring, and names the leader of the key `k`, its followers, and the members without a replica. */
+async function start(options: SimRingOptions = {}): Promise<[SimRing, string, string, string, ...string[]]> {
+  const ring = await SimRing.start({ partitionBits: 4, partitionsPerMember: 1, ...options });
+  const names = new Set([ring.leader('k'), ...ring.replicas('k'), ...ring.world.members.map(({ id }) => id)]);
+  return [ring, ...([...names] as [string, string, string])];
+}
+
+function relays(ring: SimRing): string[] {
+  return ring.world.members
+    .flatMap(({ id, member }) => (member ? relayedLinks(member) : []).map(({ peer, via }) => [id, ...via, peer].join('>')))
+    .sort();
+}
+
+function electionCount(ring: SimRing): number {
+  return ring.world.members.reduce((sum, { running }) => sum + running.leaders.counts.terms, 0);
+}
+
+/** Increments keys of many partitions through every member, and asserts exact replies without delay. */
+async function assertServes(ring: SimRing): Promise<void> {
+  const increments = ['k', 'a', 'b', 'c', 'd', 'e', 'f', 'g'].map((key) => `INCR ${key}`);
+  let before: PlainReply[] | undefined;
+  for (const { id } of ring.world.members) {
+    const beganMs = ring.world.scheduler.nowMs();
+    const replies = await ring.pipeline(id)(...increments);
+    assert.deepEqual(replies, before?.map((count) => Number(count) + 1) ?? replies.map(Number), id);
+    assert.ok(ring.world.scheduler.nowMs() - beganMs < 200, `${id} answers at once`);
+    before = replies;
+  }
+}
+
+test('the checker passes with relays, and fails without', async () => {
+  assert.deepEqual(await runBrokenLinkScenario(2, []), []);
+  assert.notDeepEqual(await runBrokenLinkScenario(2, ['broken-link-not-relayed']), []);
+});
+
+for (const kind of ['stall', 'refuse'] as const) {
+  for (const way of ['both directions', 'from the leader', 'to the leader']) {
+    test(`every member serves within 3 s after a link fails: ${kind}, ${way}`, async () => {
+      const [ring, leader, cut, third] = await start();
+      const { network } = ring.world;
+      const beganMs = ring.world.scheduler.nowMs();
+      if (way !== 'to the leader') network.cutOneWay([leader], [cut], kind);
+      if (way !== 'from the leader') network.cutOneWay([cut], [leader], kind);
+      const ask = ring.pipeline(cut);
+      while (typeof (await ask('INCR k'))[0] !== 'number') assert.ok(ring.world.scheduler.nowMs() - beganMs < 2000);
+      await ring.world.pass(Math.max(beganMs + 2000 - ring.world.scheduler.nowMs(), 0));
+      await assertServes(ring);
+      assert.deepEqual(relays(ring), [`${leader}>${third}>${cut}`, `${cut}>${third}>${leader}`].sort());
+    });
+  }
+}
+
+test('a healed link is used again without an election, a failed write or a lost message', async () => {
+  const [ring, leader, cut] = await start();
+  const fault = ring.world.network.cut([leader], [cut]);
+  await ring.world.pass(SERVES_WITHIN_MS);
+  const pushes: PlainReply[] = [];
+  await ring.pipeline(leader, (push) => pushes.push(push))('SUBSCRIBE news');
+  await ring.world.pass(100);
+  let closedCount = 0;
+  for (const id of [leader, cut])
+    for (const event of ['lost', 'left', 'publisher-left'] as const)
+      ring.node(id).peers.handlers.on(event, () => (closedCount += 1));
+  const elections = electionCount(ring);
+  fault.heal();
+  const ask = ring.pipeline(cut);
+  let count = 0;
+  for (let directCount = 0; directCount < 20; directCount += Number(relays(ring).length === 0)) {
+    count += 1;
+    assert.deepEqual(await ask('INCR k', `PUBLISH news ${count}`), [count, 1]);
+    await ring.world.pass(20);
+    assert.ok(count < 500, 'the relay ends');
+  }
+  assert.deepEqual(
+    pushes,
+    Array.from({ length: count }, (_, n) => ['message', 'news', String(n + 1)]),
+  );
+  assert.deepEqual([closedCount, electionCount(ring)], [0, elections]);
+});
+
+test('a link that is broken from the start is relayed, also after a restart of either end or of the relay', async () => {
+  const ring = new SimRing({ partitionBits: 4, partitionsPerMember: 1, unsharded: [] });
+  ring.world.network.cut(['n1'], ['n2']);
+  await ring.start();
+  await assertServes(ring);
+  for (const id of ['n1', 'n2', 'n3']) {
+    ring.sim(id).crash('process');
+    await ring.world.pass(1500);
+    assert.deepEqual(relays(ring), [], `no tunnel survives ${id}`);
+    await ring.startNode(id);
+    await ring.world.pass(SERVES_WITHIN_MS);
+    await assertServes(ring);
+  }
+});
+
+const SHAPES = {
+  'two broken links': (a: number, b: number) => a !== 0 || b > 2,
+  'a star': (a: number) => a === 0,
+  'a chain': (a: number, b: number) => b === a + 1,
+};
+
+for (const [shape, isLinked] of Object.entries(SHAPES)) {
+  test(`a sharded ring of five serves all commands as ${shape}`, async () => {
+    const [ring] = await start({ nodes: 5 });
+    for (let a = 0; a < 5; a += 1)
+      for (let b = a + 1; b < 5; b += 1) if (!isLinked(a, b)) ring.world.network.cut([`n${a + 1}`], [`n${b + 1}`]);
+    await ring.world.pass(SERVES_WITHIN_MS);
+    await assertServes(ring);
+    for (const { id } of ring.world.members) {
+      const commands = ['WATCH a', 'MULTI', 'DEL x y', 'EXEC', 'MSETNX x 1 y 2', 'EVAL "return 1" 1 k', 'DBSIZE'];
+      assert.deepEqual((await ring.pipeline(id)(...commands)).slice(4), [1, 1, 10], id);
+      assert.equal(((await ring.pipeline(id)('KEYS *'))[0] as PlainReply[]).length, 10);
+    }
+  });
+}
+
+test('a value larger than the window passes a relay in both directions', async () => {
+  const [ring, leader, cut] = await start();
+  ring.world.network.cut([leader], [cut]);
+  await ring.world.pass(SERVES_WITHIN_MS);
+  const value = 'abcdefg'.repeat(800_000);
+  assert.equal((await ring.write(cut, 'k', value, 'all')).outcome, 'applied');
+  assert.ok((await ring.read(cut, 'k', 'strict')).values[0] === value);
+});
+
+test('a flapping link stays relayed', async () => {
+  const [ring, leader, cut] = await start();
+  for (let flap = 0; flap < 5; flap += 1) {
+    const fault = ring.world.network.cut([leader], [cut]);
+    await ring.world.pass(2500);
+    fault.heal();
+    if (flap > 0) await assertServes(ring);
+    await ring.world.pass(2500);
+    if (flap > 0) assert.equal(relays(ring).length, 2);
+  }
+});
+
+test('a link that is reset again and again is relayed', async () => {
+  const [ring, leader, cut] = await start();
+  for (let resets = 0; resets < 10; resets += 1) {
+    ring.world.network.reset([leader], [cut]);
+    await ring.world.pass(300);
+  }
+  assert.equal(relays(ring).length, 2);
+  await assertServes(ring);
+});
+
+test('a single stuck connection is reopened', async () => {
+  const [ring, leader, cut] = await start();
+  const [own] = ring.node(cut).peers.connectionsTo(ring.sim(leader).actor);
+  assert.ok(own !== undefined);
+  own.send = () => 'sent';
+  const beganMs = ring.world.scheduler.nowMs();
+  await ring.pipeline(cut)('INCR k');
+  await ring.world.pass(Math.max(beganMs + 2000 - ring.world.scheduler.nowMs(), 0));
+  await assertServes(ring);
+  assert.deepEqual(relays(ring), []);
+});
+
+test('a member that is cut off, paused or restarted is not relayed', async () => {
+  const [ring, leader, other] = await start();
+  const assertDirectFor = async (ms: number): Promise<void> => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+      await ring.world.pass(100);
+      assert.deepEqual(relays(ring), []);
+    }
+  };
+  const fault = ring.cutOff(leader);
+  await assertDirectFor(5000);
+  assert.ok(ring.node(other).peers.isDown(ring.sim(leader).actor));
+  assert.deepEqual([leader, other].flatMap((id) => unreachableLeaders(ring.node(id))), []);
+  fault.heal();
+  await assertDirectFor(2000);
+  ring.sim(other).clock.block(2000);
+  await assertDirectFor(3500);
+  ring.sim(other).crash('power');
+  await assertDirectFor(1000);
+  await ring.startNode(other);
+  await assertDirectFor(2000);
+});
+
+test('a member of release 0.5 relays nothing, and the member without a route reports its leader', async () => {
+  const [ring, leader, cut, third] = await start();
+  await ring.stopNode(third);
+  await ring.startNode(third, 5);
+  await ring.world.pass(1000);
+  const fault = ring.world.network.cut([leader], [cut]);
+  await ring.world.pass(5000);
+  assert.deepEqual(relays(ring), []);
+  assert.deepEqual(unreachableLeaders(ring.node(cut)), [leader]);
+  assert.deepEqual(unreachableLeaders(ring.node(third)), []);
+  fault.heal();
+  await ring.world.pass(1000);
+  assert.deepEqual(unreachableLeaders(ring.node(cut)), []);
+});
