@@ -182,7 +182,7 @@ test('a member that is cut off, paused or restarted is not relayed', async () =>
   await assertDirectFor(2000);
   ring.sim(other).clock.block(2000);
   await assertDirectFor(3500);
-  ring.sim(other).crash('power');
+  ring.sim(other).crash('dropped');
   await assertDirectFor(1000);
   await ring.startNode(other);
   await assertDirectFor(2000);

@@ -26,7 +26,7 @@ const RESETS_WITHIN_MS = 5000;
 const CONFIRMING_PINGS = 3;
 const CONFIRMING_MS = 200;
 
-/** Tunnels that are being opened at once, each through another neighbour. */
+/** Tunnels that are being opened at once, each along another route. */
 const MAX_CANDIDATES = 4;
 
 /** A candidate or a probe that takes longer to answer is closed. */
@@ -96,8 +96,9 @@ export class LinkDetour {
 
   /** Tries a route that a neighbour has offered. */
   tryRoute(via: readonly number[]): void {
-    if (!this.needsRoute || this.#candidates.length >= MAX_CANDIDATES) return;
-    if (this.#candidates.some(({ tunnel }) => tunnel.via[0] === via[0])) return;
+    if (!this.needsRoute || this.#candidates.some(({ tunnel }) => tunnel.via.join() === via.join())) return;
+    // A neighbour may have offered a link before it noticed that the link fails. Such a tunnel never opens.
+    if (this.#candidates.length >= MAX_CANDIDATES) this.#candidates.pop()?.tunnel.close();
     const { clock, tunnels } = this.#deps;
     const sinceMs = clock.monotonicMs();
     const tunnel = tunnels.open(this.#link.actor, via, 'urgent', () => this.#onOpened({ tunnel, sinceMs }));

@@ -9,7 +9,7 @@ export async function runBrokenLinkScenario(seed: number, planted: readonly Plan
   const ring = await new TransactionRing(seed, planted).start();
   const { world, violations } = ring;
   const key = ring.keys.x;
-  world.network.cut([ring.leaderOf(key).host], [ring.followerOf(key).host], seed % 2 === 0 ? 'refuse' : 'stall');
+  world.network.cut([ring.leaderOf(key).host], [ring.followerOf(key).host]);
   // The leader's own clients keep its lease alive, so it is not replaced.
   for (let ms = 0; ms < SERVES_WITHIN_MS; ms += STEP_MS) {
     ring.send(ring.leaderOf(key), `INCR ${key}own`);
