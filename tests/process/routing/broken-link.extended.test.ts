@@ -31,7 +31,7 @@ test('all nodes serve while the link between two leaders drops every packet', { 
   const incrementEverywhere = async (): Promise<void> => {
     for (const client of clients) {
       count += 1;
-      const replies = await Promise.all([...'abcdefghijkl'].map((key) => client.command('INCR', key)));
+      const replies = await Promise.all('a b c d e f g h i j k l'.split(' ').map((key) => client.command('INCR', key)));
       assert.deepEqual(new Set(replies), new Set([count]));
     }
   };

@@ -16,7 +16,9 @@ async function start(options: SimRingOptions = {}): Promise<[SimRing, string, st
 
 function relays(ring: SimRing): string[] {
   return ring.world.members
-    .flatMap(({ id, member }) => (member ? relayedLinks(member) : []).map(({ peer, via }) => [id, ...via, peer].join('>')))
+    .flatMap(({ id, member }) =>
+      (member ? relayedLinks(member) : []).map(({ peer, via }) => [id, ...via, peer].join('>')),
+    )
     .sort();
 }
 
@@ -177,7 +179,10 @@ test('a member that is cut off, paused or restarted is not relayed', async () =>
   const fault = ring.cutOff(leader);
   await assertDirectFor(5000);
   assert.ok(ring.node(other).peers.isDown(ring.sim(leader).actor));
-  assert.deepEqual([leader, other].flatMap((id) => unreachableLeaders(ring.node(id))), []);
+  assert.deepEqual(
+    [leader, other].flatMap((id) => unreachableLeaders(ring.node(id))),
+    [],
+  );
   fault.heal();
   await assertDirectFor(2000);
   ring.sim(other).clock.block(2000);

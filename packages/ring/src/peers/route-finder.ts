@@ -1,6 +1,6 @@
 /**
- * Finds routes to the peers whose links fail, by asking the members that this node reaches directly. Each offers its own
- * route, which may itself be a tunnel, so routes grow by a member at a time. Nothing is sent while all links work.
+ * Finds routes to the peers whose links fail, by asking the members that this node reaches directly. Each offers its
+ * own route, which may itself be a tunnel, so routes grow by a member at a time. Nothing is sent while all links work.
  */
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import type { PeerRoute } from '@torc/wire/peer/tunnel-messages';

@@ -11,15 +11,18 @@ export async function runBrokenLinkScenario(seed: number, planted: readonly Plan
   const key = ring.keys.x;
   world.network.cut([ring.leaderOf(key).host], [ring.followerOf(key).host]);
   // The leader's own clients keep its lease alive, so it is not replaced.
-  for (let ms = 0; ms < SERVES_WITHIN_MS; ms += STEP_MS) {
-    ring.send(ring.leaderOf(key), `INCR ${key}own`);
-    await world.pass(STEP_MS);
-  }
-  let count = 0;
-  for (const member of world.members) {
-    const reply = await ring.ask(member, `INCR ${key}`);
-    if (reply === String(count + 1)) count += 1;
-    else violations.push(`INCR through ${member.id} answered ${reply} with one broken link, instead of ${count + 1}`);
+  const passWithLoad = async (ms: number): Promise<void> => {
+    for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
+      ring.send(ring.leaderOf(key), `INCR ${key}own`);
+      await world.pass(STEP_MS);
+    }
+  };
+  await passWithLoad(SERVES_WITHIN_MS);
+  for (const [at, member] of world.members.entries()) {
+    const reply = ring.send(member, `INCR ${key}count`);
+    await passWithLoad(2 * STEP_MS);
+    if (reply.text !== String(at + 1))
+      violations.push(`INCR through ${member.id} answered ${reply.text ?? 'nothing'} instead of ${at + 1}`);
   }
   return violations;
 }
