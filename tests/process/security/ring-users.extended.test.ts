@@ -80,7 +80,8 @@ describe('a ring of three with a password', { skip: skipUnlessTorc }, () => {
       [await canLogIn(ring.node(3).port, 'app two'), await canLogIn(ring.node(3).port, 'app one')],
       [true, false],
     );
-    assert.equal(await asAdmin(3, 'ACL SETUSER app off'), 'OK');
+    assert.match(await asAdmin(3, 'ACL SETUSER app off'), /^-UNKNOWN .* in effect on this node/);
+    assert.equal(await canLogIn(ring.node(3).port, 'app two'), false);
     await Promise.all([1, 2].map((number) => ring.node(number).restart()));
     await Promise.all(ring.nodes.map(waitUntilJoined));
     await until('the change', LIMIT_MS, async () => !(await everywhere('app two')).includes(true));

@@ -5,7 +5,7 @@ import type { AclUserWithRights } from './rights.ts';
 /**
  * An `AclUserWithRights` remains the same object while its user exists. A change resolves with the names of the
  * affected users once it is durable. If it rejects with a `RuleError`, `UsersError` or `DiskError`, nothing has
- * changed.
+ * changed. After an `UnconfirmedUsersChange`, the change is in effect.
  */
 export interface UserStore {
   readonly catalog: CommandCatalog;
@@ -33,6 +33,20 @@ export interface UserStore {
 /** An error for an invalid ACL file or a rejected change to the ACL users. Its message suggests a fix. */
 export class UsersError extends Error {
   override readonly name = 'UsersError';
+}
+
+/** The change is in effect and durable on this node, but a majority of the ring has not confirmed it. */
+export class UnconfirmedUsersChange extends Error {
+  override readonly name = 'UnconfirmedUsersChange';
+  /** The affected users. */
+  readonly names: readonly string[];
+
+  constructor(names: readonly string[]) {
+    super(
+      'the change of users is in effect on this node, but a majority of the nodes has not confirmed it, so it may be lost: repeat it when they are back',
+    );
+    this.names = names;
+  }
 }
 
 export class RuleError extends Error {

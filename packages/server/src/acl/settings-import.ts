@@ -14,7 +14,6 @@ import { DEFAULT_USER, INITIAL_DEFAULT_USER, type User, userRules, withOnlyPassw
 import { hashPassword } from './passwords.ts';
 import {
   INITIAL_USER_IMPORT_TIMESTAMP,
-  nextUserChangeTimestamp,
   type UserEntry,
   type UsersDocument,
   withUserChanges,
@@ -65,8 +64,9 @@ export function importConfiguredUsers(
   const changes = [...users]
     .map(([name, user]) => [name, user && userRules(user)] as const)
     .filter(([name, rules]) => rules !== document.get(name)?.rules);
-  const stamp = document.size === 0 ? INITIAL_USER_IMPORT_TIMESTAMP : nextUserChangeTimestamp(document, wallMs);
-  return { document: withUserChanges(document, new Map(changes), stamp), imported };
+  if (document.size > 0) return { document: withUserChanges(document, new Map(changes), 'settings', wallMs), imported };
+  const stamp = INITIAL_USER_IMPORT_TIMESTAMP;
+  return { document: new Map(changes.map(([name, rules]) => [name, { stamp, rules }])), imported };
 }
 
 /** Like `importConfiguredUsers`, for the new directory of a node that may be joining a ring. */

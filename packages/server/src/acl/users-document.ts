@@ -6,15 +6,14 @@
  * 2. For each user name, the whole entry with the highest timestamp wins. In a tie a deletion wins, then the entry
  *    whose rule text sorts last.
  * 3. A deleted user stays as a tombstone, so a node that was down does not restore the user.
- * 4. A change gets a timestamp above every entry on its node, so it overrides them regardless of clock skew.
+ * 4. A change gets a timestamp above the entry that it replaces, regardless of clock skew.
+ * 5. Of concurrent changes to one user, a deletion wins, and then an edit that a majority has stored. The size of the
+ *    timestamp's step expresses that rank, so that members of release 0.5 merge to the same result.
  */
 import { CodecError } from '@torc/base/errors';
 
 export interface UserEntry {
-  /**
-   * The timestamp of the last change to this user. It is the wall-clock time in ms since 1970, or a higher value if
-   * that was necessary to exceed all earlier timestamps.
-   */
+  /** Orders the changes to this user. */
   readonly stamp: number;
   /** The user's ACL rules as text, formatted by `userRules`. `undefined` for a deleted user. */
   readonly rules: string | undefined;
@@ -30,6 +29,18 @@ export type UserChanges = ReadonlyMap<string, string | undefined>;
  * ring is newer, and overrides them.
  */
 export const INITIAL_USER_IMPORT_TIMESTAMP = 1;
+
+/** A step outranks this many concurrent changes with the step 1. */
+const MAJORITY_STEP = 1000;
+const DELETION_STEP = 100_000 * MAJORITY_STEP;
+/** Timestamps have at most 15 digits. Above this one, every step is 1. */
+const LAST_RANKED_STAMP = 9e14;
+
+/**
+ * The source of a change: a command that has first merged the users of a `majority`, one on a `minority`, or the
+ * `settings` of a starting node. Those must win without a majority, because they are the way out of a lockout.
+ */
+export type UserChangeSource = 'majority' | 'minority' | 'settings';
 
 const HEAD = 'torc users 1\n';
 const LINE = /^(?:user ([1-9]\d{0,14}) ([^ ]+) (.+)|deleted ([1-9]\d{0,14}) ([^ ]+))$/s;
@@ -49,14 +60,22 @@ function wins(entry: UserEntry, over: UserEntry | undefined): boolean {
   return over.rules !== undefined && (entry.rules === undefined || entry.rules > over.rules);
 }
 
-export function nextUserChangeTimestamp(document: UsersDocument, wallMs: number): number {
-  let stamp = Math.max(Math.floor(wallMs), INITIAL_USER_IMPORT_TIMESTAMP + 1);
-  for (const entry of document.values()) stamp = Math.max(stamp, entry.stamp + 1);
-  return stamp;
-}
-
-export function withUserChanges(document: UsersDocument, changes: UserChanges, stamp: number): UsersDocument {
-  return new Map([...document, ...[...changes].map(([name, rules]) => [name, { stamp, rules }] as const)]);
+export function withUserChanges(
+  document: UsersDocument,
+  changes: UserChanges,
+  source: UserChangeSource,
+  wallMs: number,
+): UsersDocument {
+  const stampOf = (name: string, rules: string | undefined): number => {
+    const replaced = document.get(name)?.stamp ?? INITIAL_USER_IMPORT_TIMESTAMP;
+    if (replaced > LAST_RANKED_STAMP) return replaced + 1;
+    // The edits of release 0.5 and of settings carry the time, so a deletion must exceed that too.
+    if (rules === undefined) return Math.max(replaced, Math.floor(wallMs)) + DELETION_STEP;
+    if (source === 'settings') return Math.max(replaced + MAJORITY_STEP, Math.floor(wallMs));
+    return replaced + (source === 'majority' ? MAJORITY_STEP : 1);
+  };
+  const entries = [...changes].map(([name, rules]) => [name, { stamp: stampOf(name, rules), rules }] as const);
+  return new Map([...document, ...entries]);
 }
 
 /** Serializes the document as a byte string. Equal documents have equal texts. */

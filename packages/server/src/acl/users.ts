@@ -6,6 +6,8 @@
  * 3. A peer's change takes effect immediately, even on a full disk: revoking a password must not wait for free space.
  * 4. An `AclUserWithRights` remains the same object while its user exists, so connections see every change.
  * 5. An ACL file that would lock out all users is rejected, so an accidentally empty file cannot disable the ring.
+ * 6. A change takes effect even without a majority, so that a password can be revoked during an outage. It is reported
+ *    as done only if a majority has stored it.
  */
 import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
 import { type AclUserWithRights, CompiledAclRights } from '@torc/commands/acl/rights';
@@ -18,7 +20,7 @@ import {
   userRules,
   withOnlyPassword,
 } from '@torc/commands/acl/user';
-import { type UserStore, RuleError, UsersError } from '@torc/commands/acl/user-store';
+import { type UserStore, RuleError, UnconfirmedUsersChange, UsersError } from '@torc/commands/acl/user-store';
 import { type ChangeSource, type DocumentStorage, SharedDocument } from '@torc/node/documents/shared-document';
 import type { SharedDocumentExchange } from '@torc/ring/documents/shared-document-exchange';
 import { parseAclFile, readAclFile, writeAclFile } from './acl-file.ts';
@@ -37,7 +39,7 @@ import {
 import {
   serializeUsersDocument,
   mergeUsers,
-  nextUserChangeTimestamp,
+  type UserChangeSource,
   type UsersDocument,
   withUserChanges,
 } from './users-document.ts';
@@ -73,7 +75,7 @@ type Edits = ReadonlyMap<string, User | undefined>;
  */
 type Watcher = (names: readonly string[], cause: ChangeSource) => void;
 
-type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'spread'>;
+type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajority'>;
 
 export class Users implements UserStore {
   readonly document: SharedDocument<StoredUsers>;
@@ -257,31 +259,32 @@ export class Users implements UserStore {
     plan: () => { readonly edits: Edits; readonly imported?: AclSettingsDigests },
   ): Promise<readonly string[]> {
     let names: readonly string[] = [];
+    const hasMajority = this.#exchange === undefined || (await this.#exchange.readMajority());
     await this.document.commit((stored) => {
       const { edits, imported = stored.imported } = plan();
       if (edits.size === 0) return undefined;
       names = [...edits.keys()];
-      const document = this.#withEdits(edits);
+      const document = this.#withEdits(edits, hasMajority ? 'majority' : 'minority');
       // An edit of `default` must take effect here too, so it ends the withholding. The other local users are then
       // shared, because they may be the only ones who can log in.
       return edits.has(DEFAULT_USER)
         ? { document: mergeUsers(document, localUsersOf(stored, this.#configured)), imported }
         : { ...withUsersDocument(stored, document, this.#configured), imported };
     });
-    await this.#exchange?.spread();
+    const isStored = (await this.#exchange?.writeMajority()) ?? true;
+    if (!hasMajority || !isStored) throw new UnconfirmedUsersChange(names);
     return names;
   }
 
   /**
-   * Returns the stored ACL users with the edits applied. If nodes edit a user concurrently, the edit with the higher
-   * timestamp wins. An edit gets a new timestamp even if it changes nothing on this node, so that it overrides earlier
-   * edits that this node has not received yet.
+   * Returns the stored ACL users with the edits applied. An edit gets a new timestamp even if it changes nothing on
+   * this node, so that repeating it with a majority overrides the edits of a minority.
    */
-  #withEdits(edits: Edits): UsersDocument {
+  #withEdits(edits: Edits, source: UserChangeSource): UsersDocument {
     const { document } = this.#stored;
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
     for (const [name, rules = ''] of changes) if (name.length + rules.length > MAX_USER_BYTES) throw tooLong();
-    const edited = withUserChanges(document, changes, nextUserChangeTimestamp(document, this.#deps.wallMs()));
+    const edited = withUserChanges(document, changes, source, this.#deps.wallMs());
     if (serializeUsersDocument(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.document.bytes.length))
       return edited;
     throw new UsersError(

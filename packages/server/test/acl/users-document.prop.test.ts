@@ -6,7 +6,6 @@ import * as fc from 'fast-check';
 import {
   serializeUsersDocument,
   mergeUsers,
-  nextUserChangeTimestamp,
   parseUsersDocument,
   withUserChanges,
   type UsersDocument,
@@ -17,6 +16,7 @@ const rules = fc.constantFrom(undefined, 'on -@all', 'off ~\x85 -@all');
 const document = fc
   .array(fc.tuple(name, fc.record({ stamp: fc.integer({ min: 1, max: 3 }), rules })))
   .map((entries): UsersDocument => new Map(entries));
+const source = fc.constantFrom('majority', 'minority', 'settings');
 const RUNS = { numRuns: 500, seed: 1 };
 
 test('merging the user lists of nodes is commutative, associative and idempotent', () => {
@@ -36,8 +36,8 @@ test('merging the user lists of nodes is commutative, associative and idempotent
 
 test('a changed user wins a merge with its previous version, whatever the wall clock says', () => {
   fc.assert(
-    fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
-      const after = withUserChanges(before, new Map([[who, now]]), nextUserChangeTimestamp(before, wallMs));
+    fc.property(document, name, rules, source, fc.nat(5), (before, who, now, from, wallMs) => {
+      const after = withUserChanges(before, new Map([[who, now]]), from, wallMs);
       assert.equal(mergeUsers(before, after).get(who)?.rules, now);
     }),
     RUNS,

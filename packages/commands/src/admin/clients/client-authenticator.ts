@@ -13,7 +13,7 @@ import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
 import { AclLog, type DenialReason } from '../../acl/acl-log.ts';
 import { LoginDelays } from '../../acl/login-delays.ts';
 import type { AclUserWithRights } from '../../acl/rights.ts';
-import type { UserStore } from '../../acl/user-store.ts';
+import { UnconfirmedUsersChange, type UserStore } from '../../acl/user-store.ts';
 import { DEFAULT_USER } from '../../acl/user.ts';
 import type { Session } from '../../session.ts';
 import { clientListLine, type ClientRegistry } from './client-info.ts';
@@ -108,10 +108,16 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
   async change(session: Session, command: string, change: () => Promise<readonly string[]>): Promise<number> {
     const by = { user: escapeByteString(userNameOf(session)), client: session.address(), command };
     this.#changing.add(session);
+    const audit = (names: readonly string[]): void => {
+      if (names.length > 0) this.#audit?.changed({ ...by, users: formatUserNamesForLog(names) });
+    };
     try {
       const names = await change();
-      if (names.length > 0) this.#audit?.changed({ ...by, users: formatUserNamesForLog(names) });
+      audit(names);
       return names.length;
+    } catch (error) {
+      if (error instanceof UnconfirmedUsersChange) audit(error.names);
+      throw error;
     } finally {
       this.#changing.delete(session);
     }

@@ -1,7 +1,13 @@
 /** Runs a change to the ACL users for a command, and converts the outcome into a reply. */
 import { escapeByteString } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
-import { type UserStore, RuleError, UNMATCHED_PARENTHESIS_ERROR, UsersError } from '../../acl/user-store.ts';
+import {
+  type UserStore,
+  RuleError,
+  UNMATCHED_PARENTHESIS_ERROR,
+  UnconfirmedUsersChange,
+  UsersError,
+} from '../../acl/user-store.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import type { AdminCall } from '../admin-server.ts';
 
@@ -34,6 +40,7 @@ export async function changeUsers(
 }
 
 function errorText(error: unknown): string {
+  if (error instanceof UnconfirmedUsersChange) return `UNKNOWN ${error.message}`;
   if (error instanceof UsersError) return `ERR ${escapeByteString(utf8ByteString(error.message))}`;
   if (error instanceof DiskError) {
     const code = error.code === 'full' ? 'DISKFULL' : 'IOERR';
