@@ -137,8 +137,8 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
   {
     commands: ['db'],
     means: [
-      'the databases were listed or changed, or began to change (with --no-wait)',
-      'the change was refused or cancelled',
+      'the databases were listed or changed, or began to change (with --no-wait); settings may be pending on absent members (without --timeout)',
+      'the change was refused or cancelled, or was still pending after --timeout',
       USAGE_OR_UNREACHABLE,
     ],
   },

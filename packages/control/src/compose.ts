@@ -44,7 +44,7 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
     affinity,
     leaderPlacement,
   });
-  const sentinelMaster = new SentinelMaster({ clock, ring, peers, router, bootId: start.bootId });
+  const sentinelMaster = new SentinelMaster({ clock, probe, ring, peers, router, bootId: start.bootId });
   serving.connect();
   for (const driver of [mover, layouts]) driver.begin();
   const leave = async (): Promise<void> => {

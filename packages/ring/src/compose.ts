@@ -122,7 +122,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
   const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, scans, transactions };
   const state = { peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
-  return { parts: { ...core, ...services, ...state }, connect, handOver, disconnect };
+  return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
 }
 
 function membershipOf(opened: OpenedMember, options: RingOptions): MembershipParts {
@@ -236,12 +236,12 @@ function exchangesOf(
   { ring, peers }: Pick<RingParts, 'ring' | 'peers'>,
   { users, functions }: RingOptions,
 ): Pick<RingParts, 'uses' | 'levels' | 'users' | 'functions'> {
-  const { clock } = parts.ports;
+  const deps = { clock: parts.ports.clock, probe: parts.ports.probe, peers, ring };
   return {
-    uses: new MultiSlotUsageExchange({ clock, peers, ring }, parts.uses),
-    levels: new RingLevels({ clock, node: parts, peers, ring }),
-    users: users && exchangeInRing({ clock, peers, ring }, users),
-    functions: functions && exchangeInRing({ clock, peers, ring }, functions),
+    uses: new MultiSlotUsageExchange(deps, parts.uses),
+    levels: new RingLevels({ ...deps, node: parts }),
+    users: users && exchangeInRing(deps, users),
+    functions: functions && exchangeInRing(deps, functions),
   };
 }
 

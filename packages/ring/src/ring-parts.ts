@@ -5,6 +5,7 @@ import type { SharedDocumentReplica } from '@torc/node/documents/shared-document
 import type { TorcNode } from '@torc/node/node';
 import { LeaderToClientAffinity } from './routing/leader-to-client-affinity.ts';
 import { MultiSlotUsageExchange } from './documents/multi-slot-usage-exchange.ts';
+import type { EvictionPeers } from './eviction/eviction-peers.ts';
 import type { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
 import type { HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
@@ -65,6 +66,8 @@ export interface RingParts {
   readonly functions: SharedDocumentExchange | undefined;
   readonly uses: MultiSlotUsageExchange;
   readonly levels: RingLevels;
+  /** Returns `undefined` until the member connects to its peers. */
+  readonly eviction: () => EvictionPeers | undefined;
   readonly scripts: ScriptBroadcast;
   readonly horizon: TombstoneHorizon;
   readonly recoveryStatus: RecoveryStatus;

@@ -162,6 +162,9 @@ class FaultRun {
 
 function isMajority(names: readonly string[], topology: Topology): boolean {
   const replicas = topology.classes.flatMap(({ placements }) => placements.flatMap((one) => one.replicas));
-  const votes = usesReplicaVotes(topology) ? replicas.filter(({ counted }) => counted) : topology.members;
-  return 2 * votes.filter(({ actor }) => names.includes(memberOf(topology, actor)?.id ?? '')).length > votes.length;
+  const hasMost = (votes: readonly { readonly actor: number }[]): boolean =>
+    2 * votes.filter(({ actor }) => names.includes(memberOf(topology, actor)?.id ?? '')).length > votes.length;
+  return (
+    hasMost(replicas.filter(({ counted }) => counted)) && (usesReplicaVotes(topology) || hasMost(topology.members))
+  );
 }

@@ -238,6 +238,6 @@ function planIn(reply: Reply): BackupPlan {
   return jsonIn(reply) as BackupPlan;
 }
 
-function jsonIn(reply: Reply): unknown {
+export function jsonIn(reply: Reply): unknown {
   return JSON.parse(Buffer.from(reply as Uint8Array).toString('utf8'));
 }

@@ -12,11 +12,12 @@ import {
   shardingWarnings,
   shardingSafetyText,
 } from '../layout/sharding-warnings.ts';
+import { pendingMemberLines, waitForPendingMembers } from '../layout/pending-members.ts';
 import { waitForShardingLayoutChanges, pendingShardingLayoutChangeLines } from '../layout/wait-for-layouts.ts';
 import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { parseLevel } from '../flags/data-flags.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
-import { parseSize } from '../flags/flag-values.ts';
+import { parseDuration, parseSize } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -33,6 +34,7 @@ type DbFlags = NodeConnectionFlags & {
   readonly policy?: string;
   readonly read?: string;
   readonly write?: string;
+  readonly timeout?: number;
 };
 
 const DEFAULT_POLICY = 'allkeys-lru';
@@ -59,6 +61,11 @@ export function dbCommand(): Command {
     )
     .option('--read <level>', 'for "levels": the level of reads, or "default" for that of each node', parseDefaultLevel)
     .option('--write <level>', 'for "levels": the level of writes, or "default"', parseDefaultLevel)
+    .option(
+      '--timeout <time>',
+      'for "levels", "cache" and "uncache": wait this long for every member to store the change, and fail if one has not',
+      parseDuration,
+    )
     .option('--force', 'shard a database although it has run commands that would then fail', false)
     .option('--no-wait', 'exit as soon as the change has started')
     .option('--json', 'print the output as JSON', false);
@@ -72,7 +79,8 @@ export function dbCommand(): Command {
       ['torc db cache 15 --max 10gb', 'evict the least recently used keys of database 15 above 10 GiB'],
       ['torc db uncache 15', 'stop doing so'],
       ['torc db levels 15 --write strict', 'reject its writes without a majority'],
-      ['torc db levels 15 --write default', 'use the --write-level of each node again'],
+      ['torc db levels 15 --read strict --timeout 1m', 'fail unless every member has the level within a minute'],
+      ['torc db levels 15 --read default --write default', 'use the levels of each node again'],
     ],
     notes: [
       'A change of layout needs every member to be up, and continues if you interrupt this command. Clients wait once or twice, usually for well under a second. "cancel" ends a change that has not taken effect. After a change, the ring may be unable to return to an earlier release.',
@@ -86,19 +94,21 @@ function run(action: Action, list: string | undefined, flags: DbFlags, command: 
   if (action !== 'levels' && levels.length > 0) command.error('error: --read and --write belong to torc db levels');
   if (action !== 'cache' && (flags.max ?? flags.policy) !== undefined)
     command.error('error: --max and --policy belong to torc db cache');
+  if (flags.timeout !== undefined && levels.length === 0 && action !== 'cache' && action !== 'uncache')
+    command.error('error: --timeout belongs to changes with torc db levels, cache and uncache');
   if (action === 'list' && list !== undefined) command.error('error: torc db list takes no databases');
   if (action === 'list' || (action === 'levels' && levels.length === 0))
     return runAndPrintExpectedErrors(() => show(flags, ['LIST']));
   if (list === undefined) return command.error(`error: missing databases: use torc db ${action} 1-15, for example`);
   if (action === 'cancel') return runAndPrintExpectedErrors(() => show(flags, ['CANCEL', list]));
   if (action === 'clear-uses') return runAndPrintExpectedErrors(() => show(flags, ['CLEARUSES', list]));
-  if (action === 'uncache') return runAndPrintExpectedErrors(() => show(flags, ['UNCACHE', list]));
-  if (action === 'levels') return runAndPrintExpectedErrors(() => show(flags, ['LEVELS', list, ...levels]));
+  if (action === 'uncache') return runAndPrintExpectedErrors(() => changeSettings(flags, 'UNCACHE', list));
+  if (action === 'levels') return runAndPrintExpectedErrors(() => changeSettings(flags, 'LEVELS', list, ...levels));
   if (action === 'cache') {
     const { max, policy = DEFAULT_POLICY } = flags;
     if (max === undefined)
       return command.error(`error: missing budget: use torc db cache ${list} --max 10gb, for example`);
-    return runAndPrintExpectedErrors(() => show(flags, ['CACHE', list, String(max), policy]));
+    return runAndPrintExpectedErrors(() => changeSettings(flags, 'CACHE', list, String(max), policy));
   }
   return runAndPrintExpectedErrors(async () => {
     const refusal = action === 'shard' ? await checkDatabasesSafeToShard(flags, list) : undefined;
@@ -117,6 +127,19 @@ async function show(flags: NodeConnectionFlags, words: readonly string[]): Promi
   if ('refused' in all) return printMembershipChangeRefusal(all, flags.json);
   print(all, flags);
   return 0;
+}
+
+/** A majority suffices, so that settings can be changed during an outage. Only `--timeout` asks for every member. */
+async function changeSettings(flags: DbFlags, action: string, list: string, ...values: string[]): Promise<number> {
+  const wanted = parseDatabaseList(list);
+  const stored = await sendAdminCommandForJson<readonly DatabaseStatus[]>(flags, 'TORC.DB', action, list, ...values);
+  if ('refused' in stored) return printMembershipChangeRefusal(stored, flags.json);
+  const all = await waitForPendingMembers(new MembershipChangePoller(flags), stored, wanted, flags.timeout ?? 0);
+  print(all, flags);
+  const pending = pendingMemberLines(all.filter(({ db }) => wanted.includes(db)));
+  const advice = flags.timeout === undefined ? '; add --timeout to wait for that' : '';
+  for (const line of pending) process.stderr.write(`torc: ${line}: the change completes on reconnection${advice}\n`);
+  return pending.length > 0 && flags.timeout !== undefined ? 1 : 0;
 }
 
 async function change(flags: DbFlags, list: string, layout: ShardingLayout): Promise<number> {
@@ -149,6 +172,7 @@ function listText(all: readonly DatabaseStatus[]): string {
   const notes = [
     'KEYS and SIZE are estimates for one copy. SIZE counts recent writes before compression.',
     ...pendingShardingLayoutChangeLines(all),
+    ...pendingMemberLines(all),
     ...shardingWarnings(all),
     ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];

@@ -17,8 +17,8 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
   readonly nodes: number;
   /** The number of members that did not report their load. The load figures are computed from the remaining members. */
   readonly silent: number;
-  /** Set if some members are silent, but the others hold most of the ring's replicas. */
-  readonly coversMostReplicas?: true;
+  /** Present if some members are silent: whether the others hold most of the ring's replicas. */
+  readonly coversMostReplicas?: boolean;
   /** The replication factor, below which the ring cannot shrink. Releases before 0.4 do not report it. */
   readonly replicas?: number;
   /** Members that store no data, because their data centre has no replicas. Absent if there are none. */
@@ -271,7 +271,7 @@ function paused({ changedMs, lookedMs }: AutoscalerState, pauseMs: number, text:
 }
 
 function hasMajority({ coversMostReplicas, nodes, silent }: ClusterLoadMetrics): boolean {
-  return 2 * silent < nodes || coversMostReplicas === true;
+  return coversMostReplicas ?? 2 * silent < nodes;
 }
 
 function hold(reason: DecisionReason, text: string): ScalingDecision {

@@ -218,4 +218,5 @@ test('a ring with half of its members down grows only if the others hold most re
   const seen = { nodes: 4, silent: 2, replicas: 5, isReplicated: false };
   assert.equal(decisionAfterCalmDay(seen).reason, 'no-majority');
   assert.equal(decisionAfterCalmDay({ ...seen, coversMostReplicas: true }).action, 'add');
+  assert.equal(decisionAfterCalmDay({ ...seen, silent: 1, coversMostReplicas: false }).reason, 'no-majority');
 });

@@ -70,13 +70,13 @@ export class ScalableRingAdapter implements ScalableRing {
     );
     const haveAllAnswered = loads.length === members.length;
     const isReplicated = haveAllAnswered && areWhole && loads.every(({ lagging }) => lagging === 0);
-    const coversMostReplicas = !haveAllAnswered && isMajority(this.#ring.votesByReplicas, (one) => byActor.has(one));
+    const coversMostReplicas = isMajority(this.#ring.votesByReplicas, (one) => byActor.has(one));
     const empty = membersWithoutReplicas({ classes, members });
     const storing = [...byActor].filter(([actor]) => !empty.some((one) => one.actor === actor)).map(([, load]) => load);
     return {
       observation: {
         ...loadObservation(members.length, loads, storing),
-        ...(coversMostReplicas && { coversMostReplicas }),
+        ...(!haveAllAnswered && { coversMostReplicas }),
         replicas: replicationFactorOf({ classes }).replicaCount,
         ...(empty.length > 0 && { withoutReplicas: empty.map(({ id, dc }) => ({ node: id, dc })) }),
         isChanging,

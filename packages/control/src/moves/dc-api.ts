@@ -9,6 +9,8 @@ import {
   startDcEvacuationFenceOrFailback,
 } from '@torc/cluster/moves/dc-requests';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
+import { mayFenceOthers } from '@torc/cluster/quorum/possible-fence';
+import { votesByReplicas } from '@torc/cluster/quorum/ring-majority';
 import { type DcOutOfServiceState, outOfServiceDcs } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import {
@@ -123,6 +125,8 @@ export class DcApi {
         requireLossAccepted(planDcEvacuationFenceOrFailback(topology, request, survey.sound), acceptsLoss);
       this.#planOf(request, survey);
       allowed(ring.topology);
+      const [danger] = secondMajorityWarnings(ring.topology, request, survey.sound);
+      if (danger !== undefined && !acceptsLoss) throw new MemberChangeRefusal('invalid', danger);
       if (survey.gone !== undefined && !(await changes.recover(survey.gone))) {
         throw new MemberChangeRefusal(
           'unavailable',
@@ -152,7 +156,11 @@ export class DcApi {
       before: (last.classes[at]?.homes?.[0] ?? last.classes[at]?.placements[0]?.replicas)?.length ?? 0,
       after: homes?.[0]?.length ?? 0,
     }));
-    const warnings = reversal === undefined ? plan.warnings : [reversal.warning, ...plan.warnings];
+    const warnings = [
+      ...(reversal === undefined ? [] : [reversal.warning]),
+      ...plan.warnings,
+      ...secondMajorityWarnings(last, request, sound),
+    ];
     return { ...plan, warnings, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
   }
 
@@ -168,6 +176,18 @@ export class DcApi {
       gone: action === 'fence' && voters.verdict === 'possible' ? voters.silent : undefined,
     };
   }
+}
+
+/** This also covers a fence that risks no writes, because the affected partitions have no reachable replica at all. */
+function secondMajorityWarnings(
+  topology: Topology,
+  { action, dc }: DcEvacuationFenceOrFailbackRequest,
+  sound: ReadonlySet<number>,
+): string[] {
+  if (action !== 'fence' || mayFenceOthers(votesByReplicas(topology), sound)) return [];
+  return [
+    `the unavailable members hold most replicas, so they keep their own majority if they still run: make sure that ${dc} is stopped, and use --accept-loss`,
+  ];
 }
 
 function requireLossAccepted(

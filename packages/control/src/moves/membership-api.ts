@@ -75,6 +75,8 @@ const SHARDING_MS = 3000;
 /** Stall warnings measure work in bytes. With this cost per member and partition, they begin at 16 members. */
 const PLANNING_BYTES = 128;
 
+const MAY_BE_FENCED =
+  'a majority cannot be reached: the unreachable members hold half of the replicas or more, and may have fenced this node. Reconnect them, or fence or remove them if they are lost';
 const NO_MAJORITY =
   'timed out waiting for a majority of the voters; the change may still take effect: check torc status and torc moves, then try again';
 
@@ -417,7 +419,7 @@ export class MembershipApi {
         );
       if (await this.#member.changes.propose(change, deadlineMs)) return;
     } while (await this.#pauseBeforeRetry(deadlineMs));
-    throw new MemberChangeRefusal('unavailable', NO_MAJORITY);
+    throw new MemberChangeRefusal('unavailable', this.#member.changes.mayBeFenced ? MAY_BE_FENCED : NO_MAJORITY);
   }
 
   /** Pauses before a retry. Resolves to false if there is no time left for one. */

@@ -3,12 +3,13 @@
  *
  * A report is sent until the peer has confirmed it on the current connection. A stable ring sends nothing.
  */
-import { isMajority, smallestMajorityOf, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
+import { mayBeFencedBy } from '@torc/cluster/quorum/possible-fence';
+import { isRingMajority, type RingVotes, smallestMajorityOf } from '@torc/cluster/quorum/ring-majority';
 import { type Fitness, MasterElection, type MasterReport, NO_ACTOR } from '@torc/cluster/sentinel/master-election';
 import { lastResortLeadersOf, membersInService } from '@torc/cluster/topology/out-of-service';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { MasterReportMessage } from '@torc/wire/peer/sentinel-messages';
-import { ringVotesOf } from '@torc/ring/membership/ring-votes';
+import { ringVoteCounter } from '@torc/ring/membership/ring-votes';
 import type { Router } from '@torc/ring/routing/router';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 import { SentinelClients } from './sentinel-clients.ts';
@@ -16,7 +17,7 @@ import { SentinelClients } from './sentinel-clients.ts';
 const REPLY_MS = 2000;
 const LAST_POSITION = 2 ** 32 - 1;
 
-interface SentinelMasterDeps extends PickNodeDependencies<'clock' | 'peers' | 'ring'> {
+interface SentinelMasterDeps extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
   readonly router: Pick<Router, 'leaderOf' | 'partitionAt'>;
   readonly bootId: number;
 }
@@ -25,6 +26,7 @@ export class SentinelMaster {
   readonly clients: SentinelClients;
   readonly #deps: SentinelMasterDeps;
   readonly #election: MasterElection;
+  readonly #countVotes: ReturnType<typeof ringVoteCounter>;
   /** For each peer, the report that it has confirmed, or that is on its way. */
   readonly #sent = new Map<number, MasterReport>();
   #reachable: ReadonlySet<number> = new Set();
@@ -36,6 +38,7 @@ export class SentinelMaster {
     const { handlers } = deps.peers;
     this.#deps = deps;
     this.clients = new SentinelClients(deps);
+    this.#countVotes = ringVoteCounter(deps);
     this.#election = new MasterElection(deps.ring.actor);
     handlers.onRequest('report-master', (from, request) => {
       this.#update({ from, message: request });
@@ -62,14 +65,17 @@ export class SentinelMaster {
     return this.#election.hasMajority;
   }
 
-  /** Whether the members that this node cannot reach are enough to elect a master. In an even split they are not. */
+  /**
+   * Whether the members that this node cannot reach are enough to elect a master, if necessary after a fence. In an
+   * even split of a single data centre they are not.
+   */
   get mayOthersElect(): boolean {
     return this.#mayOthersElect;
   }
 
   /** The fewest members that can elect a master. */
   get quorum(): number {
-    return smallestMajorityOf(this.#votes());
+    return Math.max(...this.#votes().map(smallestMajorityOf));
   }
 
   /** All members, the preferred master first. The replicas of slot 0 come first, because they can lead database 0. */
@@ -120,15 +126,18 @@ export class SentinelMaster {
     this.#reachable = reachable;
     const fitness = this.#onChange === undefined ? 'unavailable' : this.#fitnessInTopology(ring.actor);
     const votes = this.#votes();
-    this.#mayOthersElect = isMajority(votes, (actor) => !reachable.has(actor));
+    const unreachable = new Set(members.filter((actor) => !reachable.has(actor)));
+    this.#mayOthersElect =
+      isRingMajority(votes, (actor) => unreachable.has(actor)) ||
+      mayBeFencedBy(ring.topology, unreachable, ring.votesByReplicas);
     election.update({ members, votes, reachable, fitness, wallMs: clock.wallMs() });
     for (const peer of members) this.#sendReport(peer);
     if (this.actor !== previous || this.hasMajority !== hadMajority || this.#mayOthersElect !== couldOthersElect)
       this.#onChange?.();
   }
 
-  #votes(): VoteCounts {
-    return ringVotesOf(this.#deps, membersInService(this.#deps.ring.topology));
+  #votes(): RingVotes {
+    return this.#countVotes(membersInService(this.#deps.ring.topology));
   }
 
   #sendReport(peer: number): void {

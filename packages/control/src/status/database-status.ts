@@ -13,6 +13,7 @@ import type { TorcNode } from '@torc/node/node';
 import type { MemberDatabaseStatsReport } from '../databases/database-survey.ts';
 import { storedDatabaseSizes, tableBytesOfDatabase } from '../databases/stored-databases.ts';
 import { memberOf, type RingMember } from '../member.ts';
+import { pendingMembersOf } from './pending-settings.ts';
 
 export { SHARDING_LAYOUTS, type ShardingLayout } from '@torc/cluster/topology/database-layout';
 export { placementClassIndexOf, indexInPlacementClass } from '@torc/cluster/ring/partition-number';
@@ -38,6 +39,8 @@ export interface DatabaseStatus {
   readonly cache?: Omit<BudgetStatus, 'db'>;
   /** The database's own default consistency levels. Absent if it has none. */
   readonly levels?: Partial<Levels>;
+  /** The members that have not confirmed the database's current levels or budget. Absent if there are none. */
+  readonly pendingMembers?: readonly string[];
   /** Present while a change of the layout is unfinished. */
   readonly change?: ShardingLayoutChangeStatus;
 }
@@ -64,11 +67,13 @@ export interface ShardingLayoutChangeStatus {
 
 /** `reports` holds the answers of the members, by actor. */
 export function databaseStatus(
-  { node, ring, router }: RingMember,
+  member: RingMember,
   { db, name, placementClass }: Bucket,
   reports: ReadonlyMap<number, MemberDatabaseStatsReport>,
 ): DatabaseStatus {
+  const { node, ring, router } = member;
   const { topology } = ring;
+  const pendingMembers = pendingMembersOf(member, db);
   const layout = shardingLayoutOf(topology, db);
   const ofClass = placementClassNamed(topology, placementClass).placements;
   const placements = layout === 'unsharded' ? ofClass.slice(db, db + 1) : ofClass;
@@ -90,6 +95,7 @@ export function databaseStatus(
     use: layout === 'unsharded' ? node.uses.of(db) : null,
     ...cacheFieldOf(node, db),
     ...levelsFieldOf(node, db),
+    ...(pendingMembers.length > 0 && { pendingMembers }),
   };
 }
 

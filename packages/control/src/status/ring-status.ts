@@ -18,6 +18,7 @@ import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type UnmetLevel, unmetLevels } from './level-status.ts';
 import { type RelayedLink, relayedLinks, unreachableLeaders } from './link-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
+import { type PendingSettings, pendingSettings } from './pending-settings.ts';
 
 export interface MemberStatus {
   readonly node: string;
@@ -121,6 +122,8 @@ export interface RingStatus {
   readonly contendedKeys?: readonly ContendedKey[];
   /** Absent in replies from release 0.5 and earlier. */
   readonly unmetLevels?: readonly UnmetLevel[];
+  /** The settings that members have not confirmed to this node. Absent in replies from release 0.5 and earlier. */
+  readonly pendingSettings?: readonly PendingSettings[];
   /** The node's protocol number. Absent in replies from release 0.5 and earlier. */
   readonly protocol?: number;
   /** The members that this node refuses because of their release. Absent if there are none. */
@@ -172,6 +175,7 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(hasCrossSlotActivity(crossSlot) && { crossSlot }),
     ...(contendedKeys.length > 0 && { contendedKeys }),
     unmetLevels: unmetLevels(member),
+    pendingSettings: pendingSettings(member),
     protocol: PROTOCOL,
     ...(refusedPeers.length > 0 && { refusedPeers }),
     ...(relayed.length > 0 && { relayedLinks: relayed }),

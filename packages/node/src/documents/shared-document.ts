@@ -41,6 +41,8 @@ export interface DocumentDefinition<T> {
   readonly fileBody?: DocumentCodec<T>;
   /** Must be commutative, associative and idempotent in the part that `wire` encodes. */
   readonly merge: (own: T, other: T) => T;
+  /** Names the settings of `own` that `older` lacks, or has in another version. Omitted if they have no names. */
+  readonly changedSettings?: (own: T, older: T) => readonly string[];
   /**
    * The effect of a file that is damaged, or that a later release wrote.
    *
@@ -70,7 +72,10 @@ export interface DocumentStorage<T> {
 export type ChangeSource = 'here' | 'peer';
 
 /** The part of a document that the exchange with peers needs. */
-export type SharedDocumentReplica = Pick<SharedDocument<unknown>, 'name' | 'bytes' | 'isSilent' | 'merge'>;
+export type SharedDocumentReplica = Pick<
+  SharedDocument<unknown>,
+  'name' | 'bytes' | 'isSilent' | 'merge' | 'hasChangedSince'
+>;
 
 interface Version<T> {
   readonly value: T;
@@ -132,6 +137,17 @@ export class SharedDocument<T> {
   /** Whether this node should start no exchange, unless a caller asks for a majority. */
   get isSilent(): boolean {
     return this.#definition.isSilentWhileEmpty === true && isSameEncoding(this.bytes, this.#emptyBytes);
+  }
+
+  /**
+   * Whether a setting differs from the wire encoding `older`, or from the empty document if that is `undefined`.
+   * `names` selects settings, if they have names.
+   */
+  hasChangedSince(older: Uint8Array | undefined, names?: readonly string[]): boolean {
+    const { changedSettings, empty, wire } = this.#definition;
+    if (isSameEncoding(this.bytes, older ?? this.#emptyBytes)) return false;
+    const changed = changedSettings?.(this.value, older === undefined ? empty : wire.decode(older));
+    return changed?.some((name) => names?.includes(name) ?? true) ?? true;
   }
 
   /** Merges `other` into the document. Resolves when the result is durable, or rejects with a `DiskError`. */

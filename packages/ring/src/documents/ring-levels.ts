@@ -19,7 +19,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 const REPLY_MS = 2000;
 const STARTUP_READ_MS = 1000;
 
-type Deps = PickNodeDependencies<'clock' | 'peers' | 'ring'> & { readonly node: Pick<NodeParts, 'levels'> };
+type Deps = PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> & { readonly node: Pick<NodeParts, 'levels'> };
 
 export class RingLevels {
   readonly #deps: Deps;
@@ -76,6 +76,11 @@ export class RingLevels {
     ]);
     const unmet = unmetRequirement([...node.levels.requirements, ...flags.flat()], count);
     return unmet && `${unmet}, but the ring would have ${count}`;
+  }
+
+  /** See `SharedDocumentExchange.pendingMembers`. */
+  pendingMembers(names?: readonly string[]): number[] {
+    return this.#exchange.pendingMembers(names);
   }
 
   close(): void {

@@ -9,18 +9,20 @@
  * 3. If a document has a feature, nothing is sent to a peer that does not announce it.
  * 4. Only members that store the document count towards a majority. A connected member that lacks the feature, such as
  *    an embedded node, is excluded. An unreachable member is assumed to store it.
+ * 5. A change is *pending* on a member until that member has confirmed it. Confirmations are kept only in memory, so
+ *    after a start the whole document is pending on the members that this node has not reached yet.
  */
 import { CodecError, DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS } from '@torc/base/ports/transport';
-import { isMajority, oneVoteEach, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
+import { isRingMajority, oneVoteEach, type RingVotes } from '@torc/cluster/quorum/ring-majority';
 import { runInBackground } from '@torc/storage/background-errors';
 import {
   isSameEncoding,
   type SharedDocumentName,
   type SharedDocumentReplica,
 } from '@torc/node/documents/shared-document';
-import { ringVotesOf } from '../membership/ring-votes.ts';
+import { ringVoteCounter } from '../membership/ring-votes.ts';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -50,18 +52,21 @@ export interface SharedDocumentExchangeDeps {
   readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
   readonly actor: number;
   readonly others: () => readonly number[];
-  readonly votes: () => VoteCounts;
+  readonly votes: () => RingVotes;
   readonly replica: SharedDocumentReplica;
+  /** A planted bug. */
+  readonly hidesPending?: boolean;
 }
 
 /** Synchronizes a member's copy of a document with the rest of its ring. */
 export function exchangeInRing(
-  deps: PickNodeDependencies<'clock' | 'peers' | 'ring'>,
+  deps: PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'>,
   replica: SharedDocumentReplica,
 ): SharedDocumentExchange {
-  const { clock, peers, ring } = deps;
-  const members = { actor: ring.actor, others: () => ring.others, votes: () => ringVotesOf(deps) };
-  return new SharedDocumentExchange({ clock, peers, replica, ...members });
+  const { clock, peers, probe, ring } = deps;
+  const members = { actor: ring.actor, others: () => ring.others, votes: ringVoteCounter(deps) };
+  const hidesPending = probe.planted('settings-never-pending');
+  return new SharedDocumentExchange({ clock, peers, replica, hidesPending, ...members });
 }
 
 export class SharedDocumentExchange {
@@ -71,6 +76,8 @@ export class SharedDocumentExchange {
   readonly #confirmed = new Map<number, Uint8Array>();
   /** Peers that have replied at least once since startup, or could not be contacted. */
   readonly #tried = new Set<number>();
+  /** Peers that have not completed an exchange since one failed, or since their connection was lost. */
+  readonly #failed = new Set<number>();
   readonly #retrying = new Set<number>();
   #greetings = 0;
   #onTried: () => void = () => {};
@@ -83,12 +90,28 @@ export class SharedDocumentExchange {
     this.#protocol = PROTOCOLS[deps.replica.name];
     handlers.onRequest(this.#protocol.request, (from, { document }) => this.#serve(from, document));
     handlers.on('reached', (peer) => this.#onReached(peer));
-    handlers.on('lost', (peer) => this.#noteTried(peer));
+    handlers.on('lost', (peer) => {
+      this.#failed.add(peer);
+      this.#noteTried(peer);
+    });
   }
 
   /** Whether the first exchange with a peer that has just connected is still running. */
   get isGreeting(): boolean {
     return this.#greetings > 0;
+  }
+
+  /**
+   * The members on which the document is pending, or one of the named settings. A connected member is omitted until an
+   * exchange with it fails: only the node that made a change sends it at once, and the others ask up to `RETRY_MS`
+   * later.
+   */
+  pendingMembers(names?: readonly string[]): number[] {
+    const { hidesPending, others, peers, replica } = this.#deps;
+    if (hidesPending === true) return [];
+    return others()
+      .filter((actor) => !peers.isConnected(actor) || (this.#isKeeper(actor) && this.#failed.has(actor)))
+      .filter((actor) => replica.hasChangedSince(this.#confirmed.get(actor), names));
   }
 
   /** Used at startup. Resolves after one exchange with every reachable peer, or after `CATCH_UP_MS`. */
@@ -120,7 +143,7 @@ export class SharedDocumentExchange {
   readMajority(): Promise<boolean> {
     const { peers, votes } = this.#quorum();
     const merged = new Set([this.#deps.actor]);
-    const isEnough = (): boolean => isMajority(votes, (actor) => merged.has(actor));
+    const isEnough = (): boolean => isRingMajority(votes, (actor) => merged.has(actor));
     return new Promise((resolve) => {
       if (isEnough()) resolve(true);
       const exchanges = peers.map(async (actor) => {
@@ -139,7 +162,7 @@ export class SharedDocumentExchange {
     const { peers, votes } = this.#quorum();
     const outcomes = await Promise.all(peers.map((actor) => this.#exchange(actor)));
     const storing = [this.#deps.actor, ...peers.filter((_, at) => outcomes[at])];
-    return isMajority(votes, (actor) => storing.includes(actor));
+    return isRingMajority(votes, (actor) => storing.includes(actor));
   }
 
   close(): void {
@@ -153,7 +176,10 @@ export class SharedDocumentExchange {
    */
   #onReached(actor: number): void {
     this.#confirmed.delete(actor);
-    if (!this.#isKeeper(actor) || this.#deps.replica.isSilent) return this.#noteTried(actor);
+    if (!this.#isKeeper(actor) || this.#deps.replica.isSilent) {
+      this.#failed.delete(actor);
+      return this.#noteTried(actor);
+    }
     this.#greetings += 1;
     void runInBackground(this.#deps.clock, this.#exchange(actor)).finally(() => (this.#greetings -= 1));
   }
@@ -180,14 +206,14 @@ export class SharedDocumentExchange {
   }
 
   /** Returns the connected peers that keep the document, and the votes of all members that may keep it. */
-  #quorum(): { readonly peers: readonly number[]; readonly votes: VoteCounts } {
+  #quorum(): { readonly peers: readonly number[]; readonly votes: RingVotes } {
     const { others, peers } = this.#deps;
     const connected = others().filter((actor) => this.#isKeeper(actor));
     const absent = others().filter((actor) => !connected.includes(actor) && !peers.isConnected(actor));
     const keepers = [this.#deps.actor, ...connected, ...absent];
-    const votes = new Map([...this.#deps.votes()].filter(([actor]) => keepers.includes(actor)));
+    const votes = this.#deps.votes().map((counts) => new Map([...counts].filter(([actor]) => keepers.includes(actor))));
     // If embedded nodes hold all replicas, no member that stores the document has a vote. Give each of them one.
-    return { peers: connected, votes: votes.size > 0 ? votes : oneVoteEach(keepers) };
+    return { peers: connected, votes: votes.map((counts) => (counts.size > 0 ? counts : oneVoteEach(keepers))) };
   }
 
   #behind(): number[] {
@@ -204,8 +230,9 @@ export class SharedDocumentExchange {
     let isComplete = false;
     if (typeof reply !== 'string' && reply.kind === this.#protocol.reply && !this.#isClosed) {
       const merged = ('document' in reply ? reply.document : undefined) ?? document;
+      this.#failed.delete(actor);
       isComplete = (await this.#take(actor, merged)) === undefined;
-    }
+    } else this.#failed.add(actor);
     this.#noteTried(actor);
     this.#retryLater();
     return isComplete;
@@ -219,7 +246,8 @@ export class SharedDocumentExchange {
     const { replica } = this.#deps;
     try {
       await replica.merge(document);
-      if (isSameEncoding(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
+      // A peer with a full disk also sends changes that it has not stored, so only its reply ends a failure.
+      if (isSameEncoding(replica.bytes, document) && !this.#failed.has(from)) this.#confirmed.set(from, replica.bytes);
       return undefined;
     } catch (error) {
       if (!(error instanceof CodecError || error instanceof DiskError)) throw error;

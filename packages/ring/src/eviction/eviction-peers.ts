@@ -21,7 +21,7 @@ export class EvictionPeers implements EvictionRing {
     const { evictor, ports } = node;
     this.#deps = deps;
     this.#clockLags = new ClockLags({ clock: ports.clock, peers, ring });
-    this.#exchange = exchangeInRing({ clock: ports.clock, peers, ring }, evictor.settings.document);
+    this.#exchange = exchangeInRing({ ...ports, peers, ring }, evictor.settings.document);
     peers.handlers.onMessage('sizes', (from, report) => {
       evictor.receive(from, report);
       return true;
@@ -59,6 +59,11 @@ export class EvictionPeers implements EvictionRing {
 
   writeSettings(): Promise<boolean> {
     return this.#exchange.writeMajority();
+  }
+
+  /** See `SharedDocumentExchange.pendingMembers`. */
+  pendingMembers(names?: readonly string[]): number[] {
+    return this.#exchange.pendingMembers(names);
   }
 
   close(): void {

@@ -11,6 +11,7 @@ import type { Vote } from '@torc/cluster/agreement/messages';
 import { Proposer } from '@torc/cluster/agreement/proposer';
 import { Voter } from '@torc/cluster/agreement/voter';
 import type { VoterRecoveryPlan } from '@torc/cluster/agreement/voter-recovery';
+import { isBlockedByPossibleFence } from '@torc/cluster/quorum/possible-fence';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { withHistoryEntry } from '@torc/cluster/topology/history';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
@@ -39,6 +40,7 @@ export class TopologyEditor implements TopologyChangeProposer {
   readonly #authority: LegacyTopologyAuthority;
   readonly #voter: Voter;
   readonly #proposer: Proposer;
+  readonly #ignoresFences: boolean;
   #isHandingOver = false;
 
   constructor(deps: TopologyEditorDeps) {
@@ -47,6 +49,7 @@ export class TopologyEditor implements TopologyChangeProposer {
     this.#authority = new LegacyTopologyAuthority(deps);
     this.#voter = new Voter(host, deps.vote);
     this.#proposer = new Proposer(host, this.#voter);
+    this.#ignoresFences = deps.probe.planted('fenced-side-edits-topology');
     const { handlers } = deps.peers;
     handlers.onRequest('change-replicas', (from, request, deadlineMs) => this.serve(from, request, deadlineMs));
     handlers.onRequest('ask-voter', (from, { body }) => this.#vote(from, body));
@@ -70,9 +73,29 @@ export class TopologyEditor implements TopologyChangeProposer {
     return recoveryStatus.state === 'sound' && this.proposers[0] === ring.actor;
   }
 
-  propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
-    if (!usesTopologyVoting(this.#deps.ring.topology)) return this.#authority.propose(change, deadlineMs);
-    return this.#announced(() => this.#proposer.propose(change, deadlineMs));
+  /** Whether the members that this node cannot reach may have fenced it. It then proposes only their exclusion. */
+  get mayBeFenced(): boolean {
+    const { topology } = this.#deps.ring;
+    return this.#isBlocked(topology, topology);
+  }
+
+  async propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
+    let isBlocked = false;
+    const allowed: TopologyChange = (now) => {
+      const next = change(now);
+      isBlocked = next !== undefined && this.#isBlocked(now, next);
+      return isBlocked ? undefined : next;
+    };
+    const isAgreedOn = await (usesTopologyVoting(this.#deps.ring.topology)
+      ? this.#announced(() => this.#proposer.propose(allowed, deadlineMs))
+      : this.#authority.propose(allowed, deadlineMs));
+    return isAgreedOn && !isBlocked;
+  }
+
+  #isBlocked(now: Topology, next: Topology): boolean {
+    const { peers, ring } = this.#deps;
+    const unreachable = ring.others.filter((actor) => !peers.isConnected(actor) || peers.isDown(actor));
+    return !this.#ignoresFences && isBlockedByPossibleFence(now, next, new Set(unreachable));
   }
 
   /** Computes the plan for `torc topology recover`, without changing the topology. See `Proposer`. */

@@ -13,6 +13,7 @@ import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems }
 import { differingFlagWarnings } from './differing-flags.ts';
 import { diskSpaceWarnings, fullDiskRemedy } from './disk-space-text.ts';
 import { domainOutages, domainOutageText } from './failure-domains.ts';
+import { pendingSettingsProblems } from './pending-settings.ts';
 import { refusedReleaseProblems, refuseEachOther } from './refused-releases.ts';
 import { saveProblems, saveWarnings } from './save-findings.ts';
 import { sharedMachineWarnings } from './shared-machines.ts';
@@ -75,6 +76,7 @@ export function ringProblems(view: ClusterView): string[] {
     ...brokenLinkProblems(view),
     ...unreadablePartitionProblems(view),
     ...unmetLevelProblems(view),
+    ...pendingSettingsProblems(view),
     ...shardingLayoutChangeProblems(ring.databases?.closed ?? []),
   ];
 }

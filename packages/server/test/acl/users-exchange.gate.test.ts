@@ -5,6 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { UnconfirmedUsersChange } from '@torc/commands/acl/user-store';
 import { DiskError } from '@torc/base/errors';
 import { readDocumentFile } from '@torc/node/documents/shared-document';
 import { SharedDocumentExchange, type SharedDocumentExchangeDeps } from '@torc/ring/documents/shared-document-exchange';
@@ -86,7 +87,7 @@ class World {
         ask: (to, ask) => this.#ask(actor, to, ask),
       },
       actor,
-      votes: () => new Map(ACTORS.map((one) => [one, 1])),
+      votes: () => [new Map(ACTORS.map((one) => [one, 1]))],
       others: () => ACTORS.filter((other) => other !== actor),
       replica: users.document,
     });
@@ -178,10 +179,73 @@ test('a change to an ACL user is acknowledged once every connected node has stor
 test('a starting node finishes syncing users as soon as every reachable peer has answered', async () => {
   const world = new World(1);
   world.troublePercent = 0;
-  await world.scheduler.settle(world.node(1).users.setUser('u', ['on']));
+  await world.scheduler.settle(Promise.allSettled([world.node(1).users.setUser('u', ['on'])]));
   const beganMs = world.clock.monotonicMs();
   for (const actor of [2, 3, 4]) world.node(0).handlers.emit('lost', actor);
   world.link(0, 1, true);
   await world.scheduler.settle(world.node(0).exchange.caughtUp());
   assert.ok(world.node(0).users.find('u') !== undefined && world.clock.monotonicMs() - beganMs < 1000);
+});
+
+/** Nodes that all have the user `u`, and are then split into the majority 0 to 2 and the minority 3 and 4. */
+async function splitWorld(): Promise<World> {
+  const world = new World(1);
+  world.troublePercent = 0;
+  linkAll(world);
+  await world.scheduler.settle(world.node(0).users.setUser('u', ['on', '>old']));
+  await world.scheduler.runFor(3000);
+  for (const a of [0, 1, 2]) for (const b of [3, 4]) world.link(a, b, false);
+  return world;
+}
+
+function linkAll(world: World): void {
+  for (const a of ACTORS) for (const b of ACTORS) world.link(a, b, true);
+}
+
+function acceptingOldPassword(world: World): number[] {
+  return ACTORS.filter((actor) => world.node(actor).users.authenticate('u', Buffer.from('old')) !== undefined);
+}
+
+test('a minority revokes a password at once, but does not report the change as done', async () => {
+  const world = await splitWorld();
+  const { exchange, users } = world.node(3);
+  for (let attempt = 0; attempt < 2; attempt += 1)
+    await world.scheduler.settle(assert.rejects(users.deleteUsers(['u']), UnconfirmedUsersChange));
+  assert.deepEqual(acceptingOldPassword(world), [0, 1, 2]);
+  assert.deepEqual(exchange.pendingMembers(), [0, 1, 2]);
+});
+
+for (const [name, revoking, editing, revoke] of [
+  ['a deletion by the majority', 0, 3, (users: Users) => users.deleteUsers(['u'])],
+  ['a deletion by the minority', 3, 0, (users: Users) => users.deleteUsers(['u'])],
+  ['a new password from the majority', 0, 3, (users: Users) => users.setUser('u', ['<old', '>new'])],
+] as const) {
+  test(`${name} outlasts later edits on the other side`, async () => {
+    const world = await splitWorld();
+    await world.scheduler.settle(Promise.allSettled([revoke(world.node(revoking).users)]));
+    await world.scheduler.runFor(30 * 24 * 3600 * 1000);
+    for (const rule of ['+get', '+set', '~*'])
+      await world.scheduler.settle(Promise.allSettled([world.node(editing).users.setUser('u', [rule])]));
+    linkAll(world);
+    await world.scheduler.runFor(5000);
+    assert.deepEqual(acceptingOldPassword(world), []);
+    await world.scheduler.settle(world.node(editing).users.setUser('u', ['on', '>old']));
+    assert.deepEqual(acceptingOldPassword(world), ACTORS, 'a later command still creates the user');
+  });
+}
+
+test('a change stays pending on a member that applies it, but cannot store it', async () => {
+  const world = await splitWorld();
+  const disk = world.disks[2] as SimDisk;
+  const rename = disk.rename.bind(disk);
+  disk.rename = (_, to) => {
+    throw new DiskError('full', to, 'full');
+  };
+  linkAll(world);
+  await world.scheduler.settle(world.node(0).users.deleteUsers(['u']));
+  await world.scheduler.runFor(5000);
+  assert.deepEqual(world.node(0).exchange.pendingMembers(), [2]);
+  disk.rename = rename;
+  await world.scheduler.runFor(5000);
+  assert.deepEqual(world.node(0).exchange.pendingMembers(), []);
 });

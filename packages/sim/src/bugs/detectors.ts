@@ -33,6 +33,7 @@ import {
   DISK_FAULT_STEP_WEIGHTS,
   type RandomWeightsByStepKind,
 } from '../runs/workload-script.ts';
+import { runAbsentMemberSettingsScenario } from '../workloads/absent-member-settings.ts';
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
 import { type ClientCacheFault, runClientCacheWorkload } from '../workloads/client-caches.ts';
 import { runDeposedPipelineScenario } from '../workloads/deposed-pipeline.ts';
@@ -63,6 +64,7 @@ import {
   runRolledBackWriteScenario,
   runHintedWriteRollbackScenario,
 } from '../workloads/replication-scenarios.ts';
+import { runFencedSideScenario } from '../workloads/fenced-side.ts';
 import { type FlushScenarioName, runFlushScenario } from '../workloads/flush-scenarios.ts';
 import { runListCopyWorkload } from '../workloads/list-copy.ts';
 import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
@@ -276,6 +278,8 @@ const engineLeaderRun: BugDetector = {
     return violations;
   },
 };
+
+const fencedSide: BugDetector = { name: 'a fenced side decides nothing', cost: 20, run: runFencedSideScenario };
 
 const gossipRun: BugDetector = {
   name: 'gossip run: detection and recovery',
@@ -514,6 +518,9 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'topology-lost-epochs-reused': agreementRun,
   'topology-voter-in-two-groups': agreementRun,
   'broken-link-not-relayed': { name: 'every member serves with a broken link', cost: 5, run: runBrokenLinkScenario },
+  'fenced-side-edits-topology': fencedSide,
+  'ring-majority-ignores-replicas': fencedSide,
+  'settings-never-pending': { name: 'old settings are reported', cost: 10, run: runAbsentMemberSettingsScenario },
   'detector-on-wall-clock': gossipRun,
   'accusation-undeniable': gossipRun,
   'tombstone-purged-by-age': resurrectionRun,

@@ -76,7 +76,7 @@ export const torcDb: AdminContainerCommand = {
     levels: {
       since: '0.5.0',
       summary:
-        'Sets the default consistency levels of databases, or removes one with DEFAULT, and returns all databases as JSON.',
+        'Sets the default consistency levels of databases, or removes one with DEFAULT, and returns all databases as JSON. Their pendingMembers have not confirmed the change.',
       syntax: 'databases [READ level] [WRITE level]',
       comesAfterAll: true,
       begin(call) {
