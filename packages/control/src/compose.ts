@@ -27,7 +27,7 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
   const { engine, stamps } = opened.parts;
   const { clock, probe } = opened.parts.ports;
   const serving = composeRing(opened, options);
-  const { ring, peers, changes, gossip, leaders, router, affinity, leaderPlacement } = serving.parts;
+  const { ring, peers, changes, gossip, leaders, router, affinity, leaderPlacement, slowMembers } = serving.parts;
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, options);
   const formatUpgraders = beginFormatUpgrades({ clock, probe, ring, peers, changes, gossip, mover }, opened.parts);
   const { databases, layouts, relocation } = layoutPartsOf(opened, { ring, peers, changes, leaders, router });
@@ -44,7 +44,7 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
     affinity,
     leaderPlacement,
   });
-  const sentinelMaster = new SentinelMaster({ clock, probe, ring, peers, router, bootId: start.bootId });
+  const sentinelMaster = new SentinelMaster({ clock, probe, ring, peers, router, slowMembers, bootId: start.bootId });
   serving.connect();
   for (const driver of [mover, layouts]) driver.begin();
   const leave = async (): Promise<void> => {

@@ -202,6 +202,11 @@ export class RingApi {
     return actor !== this.actor && this.#member.peers.isDown(actor);
   }
 
+  /** Whether the member is slow, or on probation after that. */
+  isSlow(actor: number): boolean {
+    return this.#member.slowMembers.verdictOf(actor) !== undefined;
+  }
+
   isQuiesced(actor: number): boolean {
     const { topology } = this.#member.ring;
     if (this.#quiesced?.topology !== topology) this.#quiesced = { topology, untilMs: quiescedMembersOf(topology, 0) };

@@ -28,6 +28,7 @@ import { PartitionSplitProposer } from './membership/partition-split-proposer.ts
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { RingView } from './membership/ring-view.ts';
 import { type DiskHistoryListener, StaleDiskCheck } from './membership/stale-disk-check.ts';
+import { SlowMembers } from './membership/slow-members.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
 import { ringLoadOf } from './pacing/ring-load.ts';
 import { registerFetchRecordHandler } from './peers/fetch-record.ts';
@@ -80,9 +81,15 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const { ring, peers, changes, recoveryStatus, transport } = membership;
   const startCheck = startCheckOf(opened, membership, () => leaders.recovery.markReplicasEmpty(), options.diskListener);
   const leaders: ReplicationHost = replicationOf(opened, membership);
-  const affinity = new LeaderToClientAffinity({ clock, ring, leaderPlacement });
+  const slowMembers = slowMembersOf(local, membership, () => gossip);
+  const affinity = new LeaderToClientAffinity({ clock, ring, leaderPlacement, slowMembers });
   const router = routerOf(opened, membership, { leaders, affinity }, hintPolicy, options.withoutMajority);
-  const { gossip, horizon } = gossipOf(opened, { ring, peers, leaders, router }, hintPolicy, options.release);
+  const { gossip, horizon } = gossipOf(
+    opened,
+    { ring, peers, leaders, router, slowMembers },
+    hintPolicy,
+    options.release,
+  );
   const { uses, levels, users, functions } = exchangesOf(opened, { ring, peers }, options);
   const scripts = new ScriptBroadcast({ clock, peers, ring });
   const reports = new PeerDashboardReports({ clock, peers });
@@ -121,7 +128,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   };
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
   const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, scans, transactions };
-  const state = { peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
+  const state = { slowMembers, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
   return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
 }
 
@@ -310,9 +317,21 @@ function peerIdentity(
   return { clusterId: topology.clusterId, node: self?.id ?? '', boot, formatNumber: FORMAT_NUMBER, features };
 }
 
+function slowMembersOf(parts: NodeParts, { ring, peers }: MembershipParts, gossip: () => GossipHost): SlowMembers {
+  const { clock, probe } = parts.ports;
+  const { log } = parts.engine;
+  return new SlowMembers({ clock, probe, ring, peers, log, reportOf: (one) => gossip().factsIfAlive(one)?.slowness });
+}
+
 function gossipOf(
   { parts, start, random, disk }: OpenedMember,
-  { ring, peers, leaders, router }: Pick<RingParts, 'ring' | 'peers' | 'leaders' | 'router'>,
+  {
+    ring,
+    peers,
+    leaders,
+    router,
+    slowMembers,
+  }: Pick<RingParts, 'ring' | 'peers' | 'leaders' | 'router' | 'slowMembers'>,
   policy: HintPolicy,
   release: string | undefined,
 ): Pick<RingParts, 'gossip' | 'horizon'> {
@@ -338,6 +357,7 @@ function gossipOf(
     router,
     pacer: parts.pacer,
     horizon,
+    slowMembers,
     formatNumber: FORMAT_NUMBER,
     release,
   });
@@ -350,6 +370,7 @@ function gossipOf(
     peers,
     boot: start.boot,
     facts: () => facts.read(),
+    onRoundTrip: (peer, ms) => slowMembers.onRoundTrip(peer, ms),
   });
   parts.pacer.ringLoad = () => ringLoadOf(ring.topology.members.map(({ actor }) => gossip.factsIfAlive(actor)));
   return { gossip, horizon };

@@ -3,6 +3,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
 import { freeDiskBytesOf } from '@torc/node/free-bytes';
 import type { BackgroundWorkPacer } from '@torc/node/pacing/background-work-pacer';
+import type { SlowMembers } from './membership/slow-members.ts';
 import type { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import type { ReplicationHost } from './replication/replication-host.ts';
 import type { Router } from './routing/router.ts';
@@ -17,6 +18,7 @@ export interface GossipedNodeStatusSourceDeps extends PickNodeDependencies<'cloc
   readonly router: Router;
   readonly pacer: Pick<BackgroundWorkPacer, 'moveAllowance'>;
   readonly horizon: TombstoneHorizon;
+  readonly slowMembers: Pick<SlowMembers, 'round'>;
   readonly formatNumber: number;
   readonly release: string | undefined;
 }
@@ -36,6 +38,7 @@ export class GossipedNodeStatusSource {
     const { clock, formatNumber, leaders, pacer, release = '', ring } = this.#deps;
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#measuredMs >= MEASURE_MS) this.#measure(nowMs);
+    const slowness = this.#deps.slowMembers.round();
     return {
       epoch: ring.epoch,
       formatNumber,
@@ -45,6 +48,7 @@ export class GossipedNodeStatusSource {
       hints: leaders.hintCount,
       throttlePercent: Math.round(100 * (1 - pacer.moveAllowance)),
       ...this.#deps.horizon.facts(),
+      ...(slowness && { slowness }),
     };
   }
 

@@ -12,6 +12,7 @@ import { RingLevels } from './documents/ring-levels.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import type { PeerBootIds } from './membership/peer-boot-ids.ts';
 import { RingView } from './membership/ring-view.ts';
+import type { SlowMembers } from './membership/slow-members.ts';
 import type { DiskHistoryListener } from './membership/stale-disk-check.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
 import { PeerDashboardReports } from './peers/peer-dashboard-reports.ts';
@@ -62,6 +63,7 @@ export interface RingParts {
   readonly changes: TopologyEditor;
   readonly peers: Peers;
   readonly gossip: GossipHost;
+  readonly slowMembers: SlowMembers;
   readonly users: SharedDocumentExchange | undefined;
   readonly functions: SharedDocumentExchange | undefined;
   readonly uses: MultiSlotUsageExchange;

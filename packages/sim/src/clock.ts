@@ -11,7 +11,7 @@
  * The wall clock is `startMs + rate * time + offset`. A jump changes the offset in either direction.
  */
 import { assert } from '@torc/base/assert';
-import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Clock, ThreadWaits, Timer } from '@torc/base/ports/clock';
 import type { Scheduler } from './scheduler.ts';
 import type { IdleTimerCoalescer } from './idle-timer-coalescer.ts';
 
@@ -32,6 +32,7 @@ export class SimClock implements Clock {
   #blockedUntilMs = 0;
   #lagMs = 0;
   #cpuMs = 0;
+  #waits = { runningMs: 0, pausedMs: 0, longestLagMs: 0 };
   /** The scheduler's time at the last turn that used CPU time. */
   #computingTurnMs: number | undefined;
   #isEndingTurn = false;
@@ -61,6 +62,13 @@ export class SimClock implements Clock {
     return this.#lagMs;
   }
 
+  /** Every simulated node has a core to itself. */
+  takeWaits(): ThreadWaits {
+    const waits = this.#waits;
+    this.#waits = { runningMs: 0, pausedMs: 0, longestLagMs: 0 };
+    return { ...waits, processCpuMs: waits.runningMs, runQueueMs: 0, cpuPool: 0, cpuQuotaPercent: 0 };
+  }
+
   setTimer(delayMs: number, callback: () => void): Timer {
     assert(Number.isFinite(delayMs) && delayMs >= 0, 'clock.setTimer: a finite delay >= 0');
     if (!this.#alive) return { cancel(): void {} };
@@ -76,6 +84,7 @@ export class SimClock implements Clock {
         return;
       }
       this.#lagMs = nowMs - dueMs;
+      this.#waits.longestLagMs = Math.max(this.#waits.longestLagMs, this.monotonicMs() - dueMs);
       callback();
     };
     pending = this.scheduler.at(dueMs, fire);
@@ -107,11 +116,17 @@ export class SimClock implements Clock {
   compute(ms: number): void {
     this.#computingTurnMs = this.scheduler.nowMs();
     this.#cpuMs += ms;
-    this.block(ms);
+    this.#waits.runningMs += ms;
+    this.#delay(ms);
   }
 
   /** Blocks this node for `ms`, like a long synchronous step. */
   block(ms: number): void {
+    this.#waits.pausedMs += ms;
+    this.#delay(ms);
+  }
+
+  #delay(ms: number): void {
     if (ms > 0) this.#blockedUntilMs = this.monotonicMs() + ms;
   }
 

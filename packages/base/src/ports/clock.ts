@@ -27,6 +27,25 @@ export interface Clock {
    * does not belong to a real event loop.
    */
   prolongTurn?(): void;
+  /** Returns the waits since the previous call. The first call starts the measurement, so a clock has one caller. */
+  takeWaits?(): ThreadWaits;
+}
+
+/** How the event loop's thread spent a period, apart from waiting for events. */
+export interface ThreadWaits {
+  readonly runningMs: number;
+  /** The time in which it was ready to run, but had no CPU. */
+  readonly runQueueMs: number;
+  /** The time in which it was stopped, throttled or blocked. */
+  readonly pausedMs: number;
+  /** The longest delay of a timer, whatever its cause. */
+  readonly longestLagMs: number;
+  /** The CPU time of all threads of the process. */
+  readonly processCpuMs: number;
+  /** A number that is equal for processes which compete for the same cores on equal terms. */
+  readonly cpuPool: number;
+  /** The process's CPU quota as a percentage of one core, or 0 if it has none. */
+  readonly cpuQuotaPercent: number;
 }
 
 /** A pending timer. `cancel` does nothing if the timer has already fired or been cancelled. */

@@ -168,6 +168,8 @@ export const PLANTED_BUGS = [
   'flush-without-leaders',
   'horizon-ends-with-policy',
   'stamps-stay-below-flush',
+  'slow-leader-stays',
+  'busy-leader-counts-as-slow',
   'routed-requests-unlimited',
   'aborted-acquires-pile-up',
   'abandoned-command-starts',

@@ -8,13 +8,13 @@
  *    waits while another follower is being sent pieces, because the new leader would have to compare the replicas.
  * 4. Two kinds of node take priority over the preferred leader: a node that receives nearly all client commands
  *    (`leader-colocation.ts`), and the nodes in the data centre that most writes come from
- *    (`write-origin-tracker.ts`). A node that an operator has taken out of service is the last choice.
+ *    (`write-origin-tracker.ts`). A node that is slow or out of service is the last choice.
  * 5. Before a hand-over, the successor must acknowledge a new replication message, because an idle leader cannot
  *    otherwise tell whether that follower is alive.
  * 6. While the ring has clients, partitions are returned, and handed over before a stop, a few at a time. The new
  *    leader then warms up on a small share of the load, and the elections do not fill whole turns.
  */
-import type { ReplicationProtocolContext } from '../replication/protocol-context.ts';
+import type { ReasonNotToLead, ReplicationProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
 import type { LeaderState } from '../replication/leader/leader-state.ts';
 import { DISK_FULL_FLAG, NODE_STOPPING_FLAG } from '../replication/messages.ts';
@@ -41,11 +41,15 @@ const RETRY_DELAY_MS = 1000;
 
 /**
  * Penalties added to a node's rank when a leader is chosen; the lowest rank wins. `REMOTE_DC_PENALTY` applies to a node
- * outside the data centre that most writes come from. `OUT_OF_SERVICE_PENALTY` applies to a node that is out of
- * service. Each is larger than all smaller penalties together.
+ * outside the data centre that most writes come from. `AVOIDED_PENALTY` applies to a node that leads only as a last
+ * resort. Each is larger than all smaller penalties together.
  */
 const REMOTE_DC_PENALTY = 2 ** 8;
-const OUT_OF_SERVICE_PENALTY = 2 ** 16;
+const AVOIDED_PENALTY: Readonly<Record<ReasonNotToLead, number>> = {
+  recovering: 2 ** 12,
+  slow: 2 ** 14,
+  'out-of-service': 2 ** 16,
+};
 
 interface Attempt {
   /**
@@ -255,12 +259,13 @@ export class HandOverScheduler {
   }
 
   /**
-   * Returns a node's penalty as a leader: 0 unless it is out of service or outside the data centre that most writes
+   * Returns a node's penalty as a leader: 0 unless it is avoided, or outside the data centre that most writes
    * come from.
    */
   #penaltyOf(node: number): number {
     const isFar = this.#near?.has(node) === false && node !== this.#colocationNode;
-    return (this.#context.avoided.has(node) ? OUT_OF_SERVICE_PENALTY : 0) + (isFar ? REMOTE_DC_PENALTY : 0);
+    const reason = this.#context.avoided.get(node);
+    return (reason === undefined ? 0 : AVOIDED_PENALTY[reason]) + (isFar ? REMOTE_DC_PENALTY : 0);
   }
 
   /**

@@ -2,6 +2,7 @@
 import { assert } from '@torc/base/assert';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
+import { SLOWNESS_CAUSES, type SlownessCause, type SlownessReport } from '../failure/slowness.ts';
 import {
   SUSPICIONS_TO_MARK_DOWN,
   type GossipEntry,
@@ -14,6 +15,9 @@ import {
 
 const RELEASE_BYTES = 32;
 const QUESTION_MARK = 0x3f;
+
+/** The first byte of a slowness report. Only this byte is present if it is `NO_REPORT`. */
+const [NO_REPORT, HEALTHY, SLOW, RECOVERING] = [0, 1, 2, 3];
 
 /** A scratch buffer. Each message is built here and then copied, so it needs only one allocation of the exact size. */
 const SCRATCH = new Uint8Array(4096);
@@ -86,7 +90,18 @@ function writeStatus(writer: ByteWriter, facts: GossipedMemberStatus): void {
     const code = facts.release.charCodeAt(at);
     writer.u8(isPrintable(code) ? code : QUESTION_MARK);
   }
-  if (facts.throttlePercent > 0) writer.u8(facts.throttlePercent);
+  if (facts.throttlePercent > 0 || facts.slowness !== undefined) writer.u8(facts.throttlePercent);
+  if (facts.slowness !== undefined) writeSlowness(writer, facts.slowness);
+}
+
+function writeSlowness(writer: ByteWriter, { cpuPool, cpuQuotaPercent, delays, verdict }: SlownessReport): void {
+  writer.u8(verdict === undefined ? HEALTHY : verdict.isRecovering ? RECOVERING : SLOW);
+  for (const cause of SLOWNESS_CAUSES) writer.varint((delays[cause] ?? -1) + 1);
+  writer.varint(cpuPool);
+  writer.varint(cpuQuotaPercent);
+  if (verdict === undefined) return;
+  writer.u8(SLOWNESS_CAUSES.indexOf(verdict.cause) + 1);
+  writer.varint(verdict.delay);
 }
 
 function readStatus(reader: ByteReader, end: number): GossipedMemberStatus {
@@ -101,7 +116,24 @@ function readStatus(reader: ByteReader, end: number): GossipedMemberStatus {
     release += String.fromCharCode(code);
   }
   const throttlePercent = reader.at < end ? Math.min(reader.u8(), 100) : 0;
-  return { epoch, formatNumber, release, commandsPerSecond, freeMiB, hints, oldestStamp, horizon, throttlePercent };
+  const slowness = reader.at < end ? readSlowness(reader) : undefined;
+  const load = { commandsPerSecond, freeMiB, hints, oldestStamp, horizon, throttlePercent };
+  return { epoch, formatNumber, release, ...load, ...(slowness && { slowness }) };
+}
+
+function readSlowness(reader: ByteReader): SlownessReport | undefined {
+  const state = reader.u8();
+  reader.require(state <= RECOVERING, 'unknown state in a slowness report');
+  if (state === NO_REPORT) return undefined;
+  const delays: Partial<Record<SlownessCause, number>> = {};
+  for (const cause of SLOWNESS_CAUSES) {
+    const delay = reader.varint() - 1;
+    if (delay >= 0) delays[cause] = delay;
+  }
+  const report = { delays, cpuPool: reader.varint(), cpuQuotaPercent: reader.varint() };
+  if (state === HEALTHY) return report;
+  const cause = reader.choice(SLOWNESS_CAUSES, 'cause of slowness', 1);
+  return { ...report, verdict: { cause, delay: reader.varint(), isRecovering: state === RECOVERING } };
 }
 
 function isPrintable(code: number): boolean {

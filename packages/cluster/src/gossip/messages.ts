@@ -1,4 +1,5 @@
 /** The gossip message types. Encoding: `docs/internals/protocols/gossip-messages.md`. */
+import type { SlownessReport } from '../failure/slowness.ts';
 
 /**
  * The health states of a member, each encoded as its index in this list. If two reports have the same incarnation
@@ -40,6 +41,8 @@ export interface GossipedMemberStatus {
   readonly horizon: number;
   /** How much the member wants replica moves to slow down because its clients are delayed, from 0 to 100. */
   readonly throttlePercent: number;
+  /** Absent just after a start, and while a member runs release 0.5. */
+  readonly slowness?: SlownessReport;
 }
 
 export const EMPTY_GOSSIPED_MEMBER_STATUS: GossipedMemberStatus = {

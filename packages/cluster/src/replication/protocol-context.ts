@@ -60,6 +60,12 @@ export const LEADER_OPTIONS: LeaderOptions = {
 
 export type RateLimitedWorkKind = 'catch-up' | 'hints';
 
+/**
+ * `out-of-service`: the node is quiesced, or its data centre is out of service. `slow` and `recovering`: see
+ * `../failure/slowness.ts`.
+ */
+export type ReasonNotToLead = 'out-of-service' | 'slow' | 'recovering';
+
 export interface ReplicationProtocolDeps {
   readonly node: number;
   readonly boot: number;
@@ -159,8 +165,8 @@ export class ReplicationProtocolContext {
    * The reasons why each node should not lead (`Ack.condition` bits), including this node. Nodes with none are omitted.
    */
   readonly conditions: Map<number, number> = new Map();
-  /** Nodes that lead only as a last resort: quiesced, or in a data centre that is out of service. */
-  avoided: ReadonlySet<number> = new Set();
+  /** Nodes that lead only as a last resort. */
+  avoided: ReadonlyMap<number, ReasonNotToLead> = new Map();
   /** See `ReplicaMaintenance.freeze`. */
   isFrozen: (partition: number) => boolean = () => false;
   readonly flaws: PlantedReplicationBugs;

@@ -4,7 +4,7 @@
 import { assert } from '@torc/base/assert';
 import { Backlog } from './backlog.ts';
 import { isCommitted } from './leader/commits.ts';
-import type { ReplicationProtocolContext } from './protocol-context.ts';
+import type { ReasonNotToLead, ReplicationProtocolContext } from './protocol-context.ts';
 import type { Follower } from './follower/follower.ts';
 import type { Leader } from './leader/leader.ts';
 import { type ReplicaDataStatus, logPositionOf, type LogRangeWithoutPartitionWrites } from './persisted-state.ts';
@@ -48,9 +48,9 @@ export class ReplicaMaintenance {
   }
 
   /** Sets the nodes that lead only as a last resort. */
-  avoid(nodes: ReadonlySet<number>): void {
+  avoid(nodes: ReadonlyMap<number, ReasonNotToLead>): void {
     const { avoided } = this.#context;
-    if (nodes.size === avoided.size && [...nodes].every((node) => avoided.has(node))) return;
+    if (nodes.size === avoided.size && [...nodes].every(([node, reason]) => avoided.get(node) === reason)) return;
     this.#context.avoided = nodes;
     this.#onCondition();
   }

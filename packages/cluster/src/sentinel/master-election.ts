@@ -13,7 +13,7 @@ import { isRingMajority, type RingVotes } from '../quorum/ring-majority.ts';
 /**
  * A member's own judgement of whether it should get clients, worst first:
  * - `unavailable`: it is starting or stopping, or reaches no majority.
- * - `maintenance`: it is quiesced, joining or leaving, or its data centre is out of service.
+ * - `maintenance`: it is quiesced, slow, joining or leaving, or its data centre is out of service.
  * - `forwarding`: database 0 is unsharded and has no replica on it, so it would have to forward every command.
  */
 const FITNESS_ORDER = ['unavailable', 'maintenance', 'forwarding', 'in-service'] as const;

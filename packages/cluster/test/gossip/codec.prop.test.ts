@@ -86,9 +86,9 @@ test('decoding a truncated or corrupted gossip message throws no error other tha
 });
 
 test('the decoder skips status fields added by a later release', () => {
-  const bytes = Uint8Array.of(...encodeGossip(EXAMPLE), 0, 0xbb);
-  const lengthAt = bytes.length - 2 - 8 - 1;
+  const bytes = Uint8Array.of(...encodeGossip(EXAMPLE), 0, 0, 0xbb);
+  const lengthAt = bytes.length - 3 - 8 - 1;
   assert.equal(bytes[lengthAt], 8);
-  bytes[lengthAt] = 10;
+  bytes[lengthAt] = 11;
   assert.deepEqual(decodeGossip(bytes), EXAMPLE);
 });

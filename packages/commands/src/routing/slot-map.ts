@@ -62,7 +62,8 @@ function masterOf({ leaders, ring }: SlotHost, partition: number, replicas: read
   // clients use.
   const isNamed = leader !== undefined && leader !== leaders.colocatedAt && replicas.includes(leader);
   if (isNamed && isInService(leader)) return leader;
-  return replicas.find(isInService) ?? replicas.find(isUp) ?? replicas[0];
+  const isFit = (actor: number): boolean => isInService(actor) && !ring.isSlow(actor);
+  return replicas.find(isFit) ?? replicas.find(isInService) ?? replicas.find(isUp) ?? replicas[0];
 }
 
 /** Yields a database's Redis Cluster slot ranges, split so that each range lies within one partition. */

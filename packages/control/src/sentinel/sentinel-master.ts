@@ -10,6 +10,7 @@ import { lastResortLeadersOf, membersInService } from '@torc/cluster/topology/ou
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { MasterReportMessage } from '@torc/wire/peer/sentinel-messages';
 import { ringVoteCounter } from '@torc/ring/membership/ring-votes';
+import type { SlowMembers } from '@torc/ring/membership/slow-members';
 import type { Router } from '@torc/ring/routing/router';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 import { SentinelClients } from './sentinel-clients.ts';
@@ -19,6 +20,7 @@ const LAST_POSITION = 2 ** 32 - 1;
 
 interface SentinelMasterDeps extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
   readonly router: Pick<Router, 'leaderOf' | 'partitionAt'>;
+  readonly slowMembers: Pick<SlowMembers, 'verdictOf'>;
   readonly bootId: number;
 }
 
@@ -152,7 +154,8 @@ export class SentinelMaster {
   }
 
   #fitnessInTopology(actor: number): Fitness {
-    const { clock, ring } = this.#deps;
+    const { clock, ring, slowMembers } = this.#deps;
+    if (slowMembers.verdictOf(actor) !== undefined) return 'maintenance';
     const isLastResort = lastResortLeadersOf(ring.topology, clock.wallMs()).has(actor);
     if (isLastResort || memberOf(ring.topology, actor)?.state !== 'active') return 'maintenance';
     return this.#onlyPartition() === undefined || this.#replicas().includes(actor) ? 'in-service' : 'forwarding';

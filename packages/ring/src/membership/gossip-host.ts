@@ -10,7 +10,12 @@ export interface GossipHostDeps
   extends PickNodeDependencies<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'stamps'> {
   readonly boot: number;
   facts(): GossipedMemberStatus;
+  /** Reports the time from one of this node's rounds until a peer's answer showed that round's heartbeat counter. */
+  onRoundTrip(peer: number, ms: number): void;
 }
+
+/** The number of rounds whose start is remembered, which limits the round trips that can be measured. */
+const TIMED_ROUNDS = 16;
 
 /** A member's state according to gossip. The field names are public: they appear in `torc status --json`. */
 export interface GossipStatus {
@@ -46,6 +51,8 @@ export class GossipHost {
   readonly #beganMs: number;
   /** The time at which each member's heartbeat counter was last seen to increase. */
   readonly #heartbeatMs = new Map<number, number>();
+  /** The start of each recent round, by heartbeat counter. */
+  readonly #roundMs = new Map<number, number>();
   #sentBytes = 0;
 
   constructor(deps: GossipHostDeps) {
@@ -65,7 +72,7 @@ export class GossipHost {
     meetMembers();
     ring.onChange(meetMembers);
     peers.handlers.onMessage('gossip', (from, { body }) => this.#receive(from, body));
-    peers.handlers.onRound(() => this.#gossip.round(deps.facts()));
+    peers.handlers.onRound(() => this.#round());
   }
 
   statusOf(actor: number): GossipStatus {
@@ -93,10 +100,28 @@ export class GossipHost {
     return { sentBytes: this.#sentBytes, denials, stretch };
   }
 
+  #round(): void {
+    const { clock, ring } = this.#deps;
+    this.#gossip.round(this.#deps.facts());
+    const { counter } = this.#gossip.entryOf(ring.actor) as GossipEntry;
+    this.#roundMs.set(counter, clock.monotonicMs());
+    this.#roundMs.delete(counter - TIMED_ROUNDS);
+  }
+
+  /** An answer is matched with its ping by this node's own entry. In a large ring, only some answers include that. */
+  #timeRoundTrip(from: number, { type, third, entries }: GossipMessage): void {
+    const { clock, ring } = this.#deps;
+    const echo = type === 'ack' && third === 0 ? entries.find(({ actor }) => actor === ring.actor) : undefined;
+    if (echo === undefined || echo.incarnation !== this.#gossip.entryOf(ring.actor)?.incarnation) return;
+    const beganMs = this.#roundMs.get(echo.counter);
+    if (beganMs !== undefined) this.#deps.onRoundTrip(from, clock.monotonicMs() - beganMs);
+  }
+
   #receive(from: number, body: Uint8Array): boolean {
     const { peers, ring, stamps } = this.#deps;
     const message = tryDecode(() => decodeGossip(body));
     if (message === undefined) return false;
+    this.#timeRoundTrip(from, message);
     this.#gossip.receive(from, message);
     if ((message.entries[0]?.facts.epoch ?? 0) > ring.epoch) {
       peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });

@@ -1,26 +1,27 @@
 /**
- * Moves leadership towards the nodes that clients use, and away from members that are out of service. Each node decides
- * from its own counters, without messages, and passes the result to `@torc/cluster/balancing/hand-over-scheduler`.
+ * Moves leadership towards the nodes that clients use, and away from members that are slow or out of service. Each node
+ * decides from its own counters, without messages, and passes the result to
+ * `@torc/cluster/balancing/hand-over-scheduler`.
  */
 import { LeaderColocation, type LeaderPlacementPolicy } from '@torc/cluster/balancing/leader-colocation';
 import type { Leadership } from '@torc/cluster/leadership';
+import type { ReasonNotToLead } from '@torc/cluster/replication/protocol-context';
 import { WriteOriginTracker } from '@torc/cluster/balancing/write-origin-tracker';
 import { lastResortLeadersOf } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Clock } from '@torc/base/ports/clock';
 import type { RingView } from '../membership/ring-view.ts';
+import type { SlowMembers } from '../membership/slow-members.ts';
 import type { RequestRole } from '../request.ts';
 
-/**
- * Interval between checks of whether a member that was temporarily taken out of service (quiesced) may lead partitions
- * again.
- */
-const CHECK_MS = 1000;
+/** Interval between checks of which members are slow, and whether a quiesced member may lead partitions again. */
+const CHECK_MS = 500;
 
 export interface LeaderToClientAffinityDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'dcOf' | 'topology'>;
   readonly leaderPlacement: LeaderPlacementPolicy;
+  readonly slowMembers: Pick<SlowMembers, 'verdicts'>;
 }
 
 /** Counts of this node's client commands since startup, split into those run locally and those forwarded. */
@@ -83,11 +84,15 @@ export class LeaderToClientAffinity {
   }
 
   #avoid(leadership: Leadership, nowMs: number): void {
-    const { clock, ring } = this.#deps;
+    const { clock, ring, slowMembers } = this.#deps;
     const last = this.#lastCheck;
     if (last?.topology === ring.topology && last.leadership === leadership && nowMs < last.atMs + CHECK_MS) return;
     this.#lastCheck = { topology: ring.topology, leadership, atMs: nowMs };
-    leadership.maintenance.avoid(lastResortLeadersOf(ring.topology, clock.wallMs()));
+    const avoided = new Map<number, ReasonNotToLead>();
+    for (const [actor, { isRecovering }] of slowMembers.verdicts)
+      avoided.set(actor, isRecovering ? 'recovering' : 'slow');
+    for (const actor of lastResortLeadersOf(ring.topology, clock.wallMs())) avoided.set(actor, 'out-of-service');
+    leadership.maintenance.avoid(avoided);
   }
 
   #writingNodes({ hints }: Leadership, ownWrites: number): ReadonlySet<number> | undefined {

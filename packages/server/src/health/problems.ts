@@ -17,6 +17,7 @@ import { pendingSettingsProblems } from './pending-settings.ts';
 import { refusedReleaseProblems, refuseEachOther } from './refused-releases.ts';
 import { saveProblems, saveWarnings } from './save-findings.ts';
 import { sharedMachineWarnings } from './shared-machines.ts';
+import { slowMemberWarnings } from './slow-member-text.ts';
 
 const STUCK_SYNC_MS = 5000;
 const SLOW_DISK_REMEDY = 'look for other users of the disk with iostat -x 1, or use a faster one';
@@ -97,6 +98,7 @@ export function standaloneProblems(status: NodeStatus): string[] {
 export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = () => true): string[] {
   const own = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : nodeWarnings(node, one)));
   return [
+    ...slowMemberWarnings(view),
     ...own,
     ...brokenLinkWarnings(view),
     ...differingFlagWarnings(view),

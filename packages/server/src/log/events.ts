@@ -317,6 +317,20 @@ export const EVENTS = {
     text: 'member that was marked down is alive: it restarted, or refuted the report',
     fields: { peer: 'member name', downMs: 'how long the member was marked down' },
   },
+  'member-slow': {
+    level: 'warn',
+    text: 'member is much slower than the others: it leads only as a last resort',
+    fields: {
+      peer: 'member name',
+      cause: 'paused, cpu, disk or network',
+      delay: 'percentage of the time paused, wait for a CPU as a percentage of the running time, or ms',
+    },
+  },
+  'member-recovered': {
+    level: 'info',
+    text: 'member is no longer slow, and may lead again',
+    fields: { peer: 'member name' },
+  },
   'replicas-displaced': {
     level: 'warn',
     text: 'member has been down for longer than --spare-after: moving its replicas to other members',

@@ -1,7 +1,8 @@
 /**
- * Logs members that gossip marks down or alive, from the statistics that `NodeStateLogger` polls. Suspicions are too
- * frequent to log.
+ * Logs members that gossip reports as down, alive or slow, from the statistics that `NodeStateLogger` polls. Suspicions
+ * are too frequent to log.
  */
+import type { SlownessVerdict } from '@torc/ring/membership/slow-members';
 import type { RingStats } from '@torc/control/ring-api';
 import type { NodeLog } from './node-log.ts';
 import { DebouncedCondition } from './debounced-condition.ts';
@@ -10,6 +11,7 @@ export class GossipLogger {
   readonly #log: Pick<NodeLog, 'emit'>;
   /** Tracks when each member goes down and comes back, by numeric node id. */
   readonly #down = new Map<number, DebouncedCondition>();
+  readonly #slow = new Set<number>();
   #denials = 0;
 
   constructor(log: Pick<NodeLog, 'emit'>) {
@@ -27,6 +29,16 @@ export class GossipLogger {
       const down = condition.update(health === 'down', nowMs);
       if (down === 'began') this.#log.emit('member-down', { peer, accusers: accusers.join(), silentMs });
       else if (down !== undefined) this.#log.emit('member-alive', { peer, downMs: down });
+      if (health !== 'down') this.#logSlowness(actor, peer, gossip.facts?.slowness?.verdict);
+    }
+  }
+
+  #logSlowness(actor: number, peer: string, verdict: SlownessVerdict | undefined): void {
+    if (verdict === undefined) {
+      if (this.#slow.delete(actor)) this.#log.emit('member-recovered', { peer });
+    } else if (!this.#slow.has(actor)) {
+      this.#slow.add(actor);
+      this.#log.emit('member-slow', { peer, cause: verdict.cause, delay: verdict.delay });
     }
   }
 }

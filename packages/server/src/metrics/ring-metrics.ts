@@ -1,4 +1,5 @@
 /** Metrics of a ring member: its view of the other members, its replicas, request outcomes and queue sizes. */
+import { SLOWNESS_CAUSES } from '@torc/ring/membership/slow-members';
 import type { FailureDomainStatus } from '@torc/control/status/failure-domain-status';
 import { replicationBacklogCountsOf } from '@torc/control/status/ring-status';
 import type { RequestOutcomeMetricLabel, ReadOrWrite } from '@torc/ring/routing/request-counts';
@@ -69,6 +70,14 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_gossip_stretch_ratio: {
     help: 'Factor (1 to 8) by which this node extends its failure detection timeouts because its own event loop is lagging.',
     read: ({ gossip }) => gossip.stretch,
+  },
+  torc_ring_slow: {
+    help: 'Whether this node avoids leading because it is, or recently was, much slower than the other members. The series of the cause is 1.',
+    labels: ['cause'],
+    read: ({ members, node }) => {
+      const verdict = members.find((one) => one.node === node)?.gossip?.facts?.slowness?.verdict;
+      return SLOWNESS_CAUSES.map((cause) => [{ cause }, Number(cause === verdict?.cause)]);
+    },
   },
   torc_ring_standing: {
     help: 'Recovery status of this node: the series of the current status is 1. new: the node has not contacted its peers yet; suspect: it may be missing acknowledged writes; sound: it may vote.',

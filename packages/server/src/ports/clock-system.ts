@@ -13,16 +13,20 @@ import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { assert } from '@torc/base/assert';
 import { DurationHistogram } from '@torc/base/duration-histogram';
-import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Clock, ThreadWaits, Timer } from '@torc/base/ports/clock';
 import { NO_TASK_TIMER, TASK, type TaskTimer } from '@torc/base/ports/task-timer';
-import { SchedulerTimesReader } from '../process/scheduler-times.ts';
+import { readCpuAllotment } from '../process/cpu-allotment.ts';
+import { type SchedulerTimes, SchedulerTimesReader } from '../process/scheduler-times.ts';
 import type { StallRecorder } from '../stalls/stall-recorder.ts';
+import { WaitMeter } from '../stalls/wait-meter.ts';
 import { REAL_TIMERS } from './real-timers.ts';
 
 /** Node.js stores a timer delay in a signed 32-bit integer. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 /** Interval between lag samples. An idle process is woken less often. */
 const SAMPLE_MS = { busy: 50, idle: 1000 };
+/** Interval between the timers that measure pauses, while the process has any. */
+const PAUSE_SAMPLE_MS = 10;
 
 type NewerProcess = typeof process & { threadCpuUsage?(): NodeJS.CpuUsage };
 
@@ -31,8 +35,10 @@ export class SystemClock implements Clock {
   readonly lags: DurationHistogram = new DurationHistogram();
   /** Set while the node records stalls. */
   stallRecorder: StallRecorder | undefined;
-  /** Replaces `process.threadCpuUsage`, which needs Node 22.19. */
-  readonly #scheduler = 'threadCpuUsage' in process ? undefined : new SchedulerTimesReader();
+  #schedulerReader: SchedulerTimesReader | undefined;
+  /** Created by the first `takeWaits`. */
+  #waitMeter: WaitMeter | undefined;
+  #pauseSampler: NodeJS.Timeout | undefined;
   readonly #timers: Set<SystemTimer> = new Set();
   readonly #turnEnds: ((() => void) | undefined)[] = [];
   /** The index in `#turnEnds` of the first callback that has not run yet. `#tail` is the index after the last one. */
@@ -69,7 +75,7 @@ export class SystemClock implements Clock {
 
   /** Before Node 22.19, this includes the other threads of the process, except on Linux. */
   cpuMs(): number {
-    const times = this.#scheduler?.read();
+    const times = 'threadCpuUsage' in process ? undefined : this.#schedulerTimes();
     if (times !== undefined) return times.runningMs;
     const { user, system } = (process as NewerProcess).threadCpuUsage?.() ?? process.cpuUsage();
     return (user + system) / 1000;
@@ -77,6 +83,12 @@ export class SystemClock implements Clock {
 
   lagMs(): number {
     return this.#lagMs;
+  }
+
+  takeWaits(): ThreadWaits {
+    const sources = { processCpuMs, schedulerTimes: () => this.#schedulerTimes(), cpuAllotment: readCpuAllotment };
+    this.#waitMeter ??= new WaitMeter(sources, performance.now());
+    return this.#waitMeter.take(performance.now());
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
@@ -106,10 +118,11 @@ export class SystemClock implements Clock {
   /** Stops the lag sampling and the stall recorder, and cancels all timers and pending callbacks. */
   close(): void {
     this.#closed = true;
-    this.#scheduler?.close();
+    this.#schedulerReader?.close();
     this.stallRecorder?.close();
     this.stallRecorder = undefined;
     REAL_TIMERS.clearTimeout(this.#sampler);
+    REAL_TIMERS.clearTimeout(this.#pauseSampler);
     for (const timer of this.#timers) timer.cancel();
     this.#head = 0;
     this.#tail = 0;
@@ -117,7 +130,9 @@ export class SystemClock implements Clock {
   }
 
   readonly #run = (dueMs: number, callback: () => void): void => {
-    this.#lagMs = Math.max(0, performance.now() - dueMs);
+    const nowMs = performance.now();
+    this.#lagMs = Math.max(0, nowMs - dueMs);
+    this.#measureWaits(dueMs, nowMs);
     const outer = this.tasks.enter(TASK.timers);
     try {
       this.stallRecorder?.timerFired(dueMs);
@@ -126,6 +141,19 @@ export class SystemClock implements Clock {
       this.tasks.leave(outer);
     }
   };
+
+  #schedulerTimes(): SchedulerTimes | undefined {
+    return this.#closed ? undefined : (this.#schedulerReader ??= new SchedulerTimesReader()).read();
+  }
+
+  #measureWaits(dueMs: number, nowMs: number): void {
+    if (this.#waitMeter?.timerFired(dueMs, nowMs) !== true || this.#pauseSampler !== undefined) return;
+    const sample = (): void => {
+      this.#pauseSampler = undefined;
+      this.#measureWaits(nowMs + PAUSE_SAMPLE_MS, performance.now());
+    };
+    this.#pauseSampler = REAL_TIMERS.setTimeout(sample, PAUSE_SAMPLE_MS).unref();
+  }
 
   #sampleIn(delayMs: number): void {
     REAL_TIMERS.clearTimeout(this.#sampler);
@@ -173,6 +201,11 @@ export class SystemClock implements Clock {
     this.#head = 0;
     this.#tail = 0;
   }
+}
+
+function processCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
 }
 
 type TimerRunner = (dueMs: number, callback: () => void) => void;

@@ -5,7 +5,7 @@
 import os from 'node:os';
 import process from 'node:process';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
-import { cgroupMemoryLimitBytes } from './cgroup-memory.ts';
+import { cgroupMemoryLimitBytes } from './cgroup-limits.ts';
 
 const MIB = 1024 * 1024;
 

@@ -69,6 +69,7 @@ import { type FlushScenarioName, runFlushScenario } from '../workloads/flush-sce
 import { runListCopyWorkload } from '../workloads/list-copy.ts';
 import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
 import { runBrokenLinkScenario } from '../workloads/broken-link.ts';
+import { runBusyLeaderScenario, runStarvedLeaderScenario } from '../workloads/slow-members.ts';
 import { runStaleWatchedReadScenario } from '../workloads/stale-watched-read.ts';
 import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
 
@@ -587,6 +588,8 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'flush-count-not-saved': flushCrashRun,
   'flush-marks-not-loaded': flushCrashRun,
   'flush-ends-early': flushCrashRun,
+  'slow-leader-stays': { name: 'a starved leader hands over', cost: 20, run: runStarvedLeaderScenario },
+  'busy-leader-counts-as-slow': { name: 'a busy leader stays', cost: 20, run: runBusyLeaderScenario },
   'routed-requests-unlimited': overloading({ ...WRITE_OVERLOAD, cutMs: 2500 }),
   'aborted-acquires-pile-up': overloading({ ...HOT_KEY_OVERLOAD, connections: 900 }),
   'abandoned-command-starts': {

@@ -287,7 +287,8 @@ export class SimDisk implements Disk {
   change<T>(operation: Operation, now: boolean, effect: DiskOperationEffectsByOutcome<T>): T {
     this.#refuseIfDead();
     const moment = this.#log.enter(operation);
-    if (now) this.clock.block(this.faults.rates.nowMs);
+    const { nowMs, syncNowMs = 0 } = this.faults.rates;
+    if (now) this.clock.block(operation.kind === 'sync' ? nowMs + syncNowMs : nowMs);
     if (moment === 'before') this.#die(moment);
     if (moment === 'during') {
       const random = this.#random.fork(`during ${this.operations}`);

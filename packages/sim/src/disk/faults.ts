@@ -47,6 +47,8 @@ export interface FaultRates {
   readonly writeBack: number;
   /** How long each synchronous call blocks its node. */
   readonly nowMs: number;
+  /** How much longer a synchronous sync blocks it. */
+  readonly syncNowMs?: number;
   /** The minimum and maximum delay before an asynchronous disk call, such as `syncLater`, takes effect. */
   readonly laterMs: readonly [least: number, most: number];
 }

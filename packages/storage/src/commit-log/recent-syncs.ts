@@ -30,15 +30,42 @@ export interface SyncSummary {
   readonly slowSyncs?: SlowSyncs;
 }
 
+export interface MeasuredSync {
+  readonly ms: number;
+  /** The bytes that the log had written since the sync before it. */
+  readonly bytes: number;
+  /** Whether this or a slower sync ran on the event loop, so that a busy loop cannot explain `ms`. */
+  readonly isConfirmed: boolean;
+  /** Whether a flush or compaction is writing to the disk. */
+  readonly isDiskBusy: boolean;
+}
+
 export class RecentSyncs {
   readonly #durationsMs = new Float64Array(WINDOW);
   readonly #endsMs = new Float64Array(WINDOW).fill(Number.NEGATIVE_INFINITY);
   #next = 0;
+  #fastest: Pick<MeasuredSync, 'bytes' | 'ms'> | undefined;
+  #hadInlineSync = false;
+  #syncedBytes = 0;
 
-  observe(durationMs: number, nowMs: number): void {
+  /** `writtenBytes` is the log's total. */
+  observe(durationMs: number, nowMs: number, writtenBytes = 0, isInline = false): void {
+    if (this.#fastest === undefined || durationMs < this.#fastest.ms)
+      this.#fastest = { ms: durationMs, bytes: writtenBytes - this.#syncedBytes };
+    this.#hadInlineSync ||= isInline;
+    this.#syncedBytes = writtenBytes;
     this.#durationsMs[this.#next] = durationMs;
     this.#endsMs[this.#next] = nowMs;
     this.#next = (this.#next + 1) % WINDOW;
+  }
+
+  /** Returns the fastest sync since the last call. If none has ended, a long unfinished one stands in for it. */
+  takeFastest(pendingSyncMs: number, writtenBytes: number): Omit<MeasuredSync, 'isDiskBusy'> | undefined {
+    const fastest = this.#fastest && { ...this.#fastest, isConfirmed: this.#hadInlineSync };
+    this.#fastest = undefined;
+    this.#hadInlineSync = false;
+    if (fastest !== undefined || pendingSyncMs < SEVERE.ms) return fastest;
+    return { ms: pendingSyncMs, bytes: writtenBytes - this.#syncedBytes, isConfirmed: false };
   }
 
   summary(nowMs: number, pendingSyncMs: number): SyncSummary {

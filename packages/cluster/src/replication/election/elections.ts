@@ -86,7 +86,7 @@ export class Elections {
       const { leaseMs } = this.#context.options;
       const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));
       replica.role = { kind: 'leaderless', dueMs };
-      // If this replica has a full disk, is out of service or is damaged, it starts an election only on every second
+      // If this replica has a full disk, is avoided or is damaged, it starts an election only on every second
       // timeout. This lets a healthy replica win first.
       const { avoided, conditions, isDamaged, node } = this.#context;
       const isUnwanted = conditions.has(node) || avoided.has(node) || isDamaged(replica.partition);

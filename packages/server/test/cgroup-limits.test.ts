@@ -1,10 +1,10 @@
-/** Reads memory limits from folders that imitate /proc and the cgroup file systems. */
+/** Reads limits from folders that imitate /proc and the cgroup file systems. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { test } from 'node:test';
-import { cgroupMemoryLimitBytes } from '../src/process/cgroup-memory.ts';
+import { test, type TestContext } from 'node:test';
+import { cgroupCpuLimits, cgroupMemoryLimitBytes } from '../src/process/cgroup-limits.ts';
 
 type Files = Readonly<Record<string, number | string>>;
 
@@ -54,12 +54,27 @@ const CASES: readonly (readonly [title: string, files: Files, limitBytes: number
 
 for (const [title, files, limitBytes] of CASES) {
   test(`the limit of ${title} is ${limitBytes}`, (context) => {
-    const root = mkdtempSync(join(tmpdir(), 'torc-cgroup-'));
-    context.after(() => rmSync(root, { recursive: true }));
-    for (const [path, text] of Object.entries(files)) {
-      mkdirSync(dirname(join(root, path)), { recursive: true });
-      writeFileSync(join(root, path), `${text}\n`);
-    }
-    assert.equal(cgroupMemoryLimitBytes(root), limitBytes);
+    assert.equal(cgroupMemoryLimitBytes(rootWith(files, context)), limitBytes);
   });
+}
+
+test('the CPU quota is the lowest of the group and its parents', (context) => {
+  const quotaOf = (files: Files): number => cgroupCpuLimits(rootWith(files, context)).quotaPercent;
+  assert.equal(quotaOf({ ...v2('/a/b'), 'cg/a/cpu.max': '50000 100000', 'cg/a/b/cpu.max': 'max 100000' }), 50);
+  assert.equal(
+    quotaOf({ ...v1('/a'), 'cpu/other/cpu.cfs_quota_us': 20_000, 'cpu/other/cpu.cfs_period_us': 10_000 }),
+    200,
+  );
+  assert.equal(quotaOf({ ...v1('/a'), 'cpu/other/cpu.cfs_quota_us': -1, 'cpu/other/cpu.cfs_period_us': 10_000 }), 0);
+  assert.equal(quotaOf({}), 0);
+});
+
+function rootWith(files: Files, context: TestContext): string {
+  const root = mkdtempSync(join(tmpdir(), 'torc-cgroup-'));
+  context.after(() => rmSync(root, { recursive: true }));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), `${text}\n`);
+  }
+  return root;
 }

@@ -1,0 +1,111 @@
+/**
+ * Collects this member's measurements for `@torc/cluster/failure/slowness`, and reads the other members' verdicts from
+ * gossip. It has no timer or message of its own.
+ */
+import type { ThreadWaits } from '@torc/base/ports/clock';
+import {
+  type ComparedMember,
+  SLOWNESS_WINDOW_MS,
+  SlownessJudge,
+  type SlownessReport,
+  type SlownessVerdict,
+} from '@torc/cluster/failure/slowness';
+import type { CommitLogView } from '@torc/storage/commit-log/commit-log';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+
+export { SLOWNESS_CAUSES, type SlownessCause, type SlownessVerdict } from '@torc/cluster/failure/slowness';
+
+/** Earlier releases would return leadership to a slow member, and would drop its report from the gossip they relay. */
+const MIN_PROTOCOL = 6;
+
+/** A send queue above this size holds more than the messages of one turn. */
+const FULL_LINK_BYTES = 64 * 1024;
+
+interface SlowMembersDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'peers'> {
+  readonly log: Pick<CommitLogView, 'takeFastestSync' | 'writtenBytes'>;
+  /** The latest report of another member, unless it is down. */
+  reportOf(actor: number): SlownessReport | undefined;
+}
+
+export class SlowMembers {
+  readonly #deps: SlowMembersDeps;
+  readonly #judge = new SlownessJudge();
+  readonly #ignoresSlowness: boolean;
+  readonly #countsOwnWork: boolean;
+  #report: SlownessReport | undefined;
+  #windowBeganMs: number;
+  #writtenBytes = 0;
+  #fastestRoundTripMs: number | undefined;
+
+  constructor(deps: SlowMembersDeps) {
+    this.#deps = deps;
+    this.#ignoresSlowness = deps.probe.planted('slow-leader-stays');
+    this.#countsOwnWork = deps.probe.planted('busy-leader-counts-as-slow');
+    this.#windowBeganMs = deps.clock.monotonicMs();
+    deps.clock.takeWaits?.();
+  }
+
+  /** The members that should not lead, which may include this one. */
+  get verdicts(): ReadonlyMap<number, SlownessVerdict> {
+    const verdicts = new Map<number, SlownessVerdict>();
+    for (const { actor } of this.#deps.ring.topology.members) {
+      const verdict = this.verdictOf(actor);
+      if (verdict !== undefined) verdicts.set(actor, verdict);
+    }
+    return verdicts;
+  }
+
+  verdictOf(actor: number): SlownessVerdict | undefined {
+    return (actor === this.#deps.ring.actor ? this.#report : this.#deps.reportOf(actor))?.verdict;
+  }
+
+  onRoundTrip(peer: number, ms: number): void {
+    if (this.#isInSameDc(peer)) this.#fastestRoundTripMs = Math.min(this.#fastestRoundTripMs ?? ms, ms);
+  }
+
+  /** Call once in each round of gossip. Returns the report to gossip, if there is one. */
+  round(): SlownessReport | undefined {
+    const { clock, log, peers, ring } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    const elapsedMs = nowMs - this.#windowBeganMs;
+    const waits = elapsedMs < SLOWNESS_WINDOW_MS ? undefined : this.#takeWaits();
+    if (waits === undefined) return this.#report;
+    const window = {
+      elapsedMs,
+      waits,
+      loggedBytes: log.writtenBytes - this.#writtenBytes,
+      fastestSync: log.takeFastestSync(),
+      // Behind a send queue, a round trip shows this member's own traffic.
+      fastestRoundTripMs: this.#hasOnlyFullLinks() ? undefined : this.#fastestRoundTripMs,
+    };
+    this.#windowBeganMs = nowMs;
+    this.#writtenBytes = log.writtenBytes;
+    this.#fastestRoundTripMs = undefined;
+    const report = this.#judge.judge(window, this.#others(), nowMs);
+    const hasOlderMember = ring.others.some((actor) => (peers.protocols.of(actor) ?? MIN_PROTOCOL) < MIN_PROTOCOL);
+    this.#report = hasOlderMember || this.#ignoresSlowness ? undefined : report;
+    return this.#report;
+  }
+
+  #takeWaits(): ThreadWaits | undefined {
+    const waits = this.#deps.clock.takeWaits?.();
+    return waits !== undefined && this.#countsOwnWork ? { ...waits, pausedMs: waits.runningMs } : waits;
+  }
+
+  #others(): ComparedMember[] {
+    return this.#deps.ring.others.flatMap((actor) => {
+      const report = this.#deps.reportOf(actor);
+      return report === undefined ? [] : { report, isInSameDc: this.#isInSameDc(actor) };
+    });
+  }
+
+  #hasOnlyFullLinks(): boolean {
+    const links = this.#deps.peers.links().filter(({ actor, isOpen }) => isOpen && this.#isInSameDc(actor));
+    return links.every(({ queuedBytes, bulkQueuedBytes }) => queuedBytes + bulkQueuedBytes > FULL_LINK_BYTES);
+  }
+
+  #isInSameDc(actor: number): boolean {
+    const { ring } = this.#deps;
+    return ring.dcOf(actor) === ring.dcOf(ring.actor);
+  }
+}

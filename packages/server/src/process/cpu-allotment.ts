@@ -1,0 +1,23 @@
+/** Describes the CPU time that this process may get, so that members can tell whether another one would get more. */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
+import type { ThreadWaits } from '@torc/base/ports/clock';
+import { cgroupCpuLimits } from './cgroup-limits.ts';
+import { fallbackOnSystemError } from './error-code.ts';
+import { defaultMachineId } from './machine-id.ts';
+
+export type CpuAllotment = Pick<ThreadWaits, 'cpuPool' | 'cpuQuotaPercent'>;
+
+/** The scheduling policy's position in `/proc/self/stat`, counted from the field after the program's name. */
+const POLICY_FIELD = 38;
+
+/** Reads about ten small files. An operator can change the result while the process runs. */
+export function readCpuAllotment(): CpuAllotment {
+  const read = (name: string): string => fallbackOnSystemError('', () => readFileSync(`/proc/self/${name}`, 'latin1'));
+  const cores = /^Cpus_allowed_list:(.*)$/m.exec(read('status'))?.[1];
+  const policy = read('stat').split(') ').at(-1)?.split(' ')[POLICY_FIELD];
+  const { quotaPercent, weights } = cgroupCpuLimits();
+  const terms = [defaultMachineId(), cores, policy, fallbackOnSystemError(0, getPriority), quotaPercent, weights];
+  return { cpuPool: createHash('sha256').update(terms.join()).digest().readUInt32LE(), cpuQuotaPercent: quotaPercent };
+}

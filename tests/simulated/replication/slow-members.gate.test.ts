@@ -1,0 +1,37 @@
+/** A leader that is much slower than the other members hands over. The nightly tier has more cases. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  pauses,
+  runBusyLeaderScenario,
+  slowDisk,
+  slowInterface,
+  SlowMemberRing,
+} from '@torc/sim/workloads/slow-members';
+
+test('a starved leader hands over, and leads again after it has recovered', async () => {
+  const ring = await SlowMemberRing.start({ pauseMs: 200 });
+  const [leader] = ring.replicas;
+  const fault = await ring.expectHandOver([leader], pauses(150, 30), 6000);
+  assert.ok((await ring.medianMsDuring(2000)) < 5);
+  fault.heal();
+  await ring.world.until(() => leader.running.leaders.overview.leads > 0, { withinMs: 40_000, stepMs: 500 });
+  assert.deepEqual(await ring.finish(), []);
+});
+
+for (const [cause, slowdown] of [
+  ['disk', slowDisk(100, 500)],
+  ['network', slowInterface(200)],
+] as const) {
+  test(`a leader with a slow ${cause} hands over, and the others know why`, async () => {
+    const ring = await SlowMemberRing.start({ pauseMs: 200 });
+    const [leader, follower] = ring.replicas;
+    await ring.expectHandOver([leader], slowdown, 0);
+    assert.equal(follower.running.slowMembers.verdictOf(leader.actor)?.cause, cause);
+    assert.deepEqual(await ring.finish(), []);
+  });
+}
+
+test('a leader that is busy with its own work stays', async () => {
+  assert.deepEqual(await runBusyLeaderScenario(1, []), []);
+});
