@@ -1,12 +1,13 @@
-/** With real processes and a peer secret, a broken link to the leader is relayed, reported, and used again later. */
+/** With real processes and mutual TLS, a broken link to the leader is relayed, reported, and used again later. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { NodeStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { NemesisRing, runTorc } from '@torc/testkit/nemesis/faults/ring';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { FEW_PARTITIONS } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
@@ -15,9 +16,13 @@ const WITHIN_MS = 90_000;
 test('all nodes serve while the link between two leaders drops every packet', { timeout: 400_000 }, async (t) => {
   const ring = new NemesisRing();
   t.after(() => ring.remove(false));
-  const secret = join(ring.folder, 'secret');
-  writeFileSync(secret, 'o'.repeat(32), { mode: 0o600 });
-  await ring.start({ hasProxies: true, layout: 'sharded', flags: [...FEW_PARTITIONS, '--peer-secret-file', secret] });
+  using authority = await TestCertificateAuthority.make();
+  await ring.start({
+    hasProxies: true,
+    layout: 'sharded',
+    flags: [...FEW_PARTITIONS, '--tls-cluster'],
+    flagsOf: async ({ name }) => (await authority.node(name)).flags,
+  });
   const clients = await Promise.all(ring.ports.map((port) => RawRespClient.connect(port)));
   t.after(() => {
     for (const client of clients) client[Symbol.dispose]();

@@ -89,6 +89,49 @@ test('a healed link is used again without an election, a failed write or a lost 
   assert.deepEqual([closedCount, electionCount(ring)], [0, elections]);
 });
 
+test('messages keep their order when the direct link overtakes a slow relay', async () => {
+  const [ring, leader, cut, third] = await start();
+  const fault = ring.world.network.cut([leader], [cut]);
+  ring.world.network.slow([leader], [third], { latencyFactor: 200 });
+  await ring.world.pass(SERVES_WITHIN_MS);
+  const received: number[] = [];
+  await ring.pipeline(leader, (push) => received.push(Number((push as string[])[2])))('SUBSCRIBE news');
+  await ring.world.pass(500);
+  const ask = ring.pipeline(cut);
+  await ask('PUBLISH news 0');
+  fault.heal();
+  await ring.world.pass(4500);
+  let count = 1;
+  for (let directCount = 0; directCount < 20; directCount += Number(relays(ring).length === 0)) {
+    await ask(`PUBLISH news ${count++}`);
+    await ring.world.pass(5);
+    assert.ok(count < 1000, 'the relay ends');
+  }
+  await ring.world.pass(500);
+  assert.deepEqual(received, [...Array(count).keys()]);
+});
+
+test('blocked clients, tracking and hints work through a relay', async () => {
+  const [ring, leader, cut, third] = await start();
+  const isolation = ring.cutOff(cut);
+  ring.world.network.cut([leader], [cut]);
+  await ring.world.pass(1500);
+  assert.deepEqual(await ring.pipeline(cut)('SET hinted 1'), ['OK']);
+  isolation.heal();
+  await ring.world.pass(SERVES_WITHIN_MS);
+  assert.deepEqual(await ring.pipeline(third)('GET hinted'), ['1']);
+  const pushes: PlainReply[] = [];
+  await ring.pipeline(cut, (push) => pushes.push(push))('HELLO 3', 'CLIENT TRACKING on', 'GET k');
+  let popped = '';
+  ring.openSocket(cut, (bytes) => (popped += Buffer.from(bytes).toString())).receive(Buffer.from('BLPOP jobs 0\r\n'));
+  await ring.world.pass(100);
+  pushes.length = 0;
+  await ring.pipeline(leader)('SET k 1', 'RPUSH jobs first');
+  await ring.world.pass(100);
+  assert.deepEqual(pushes, [['invalidate', ['k']]]);
+  assert.match(popped, /first/);
+});
+
 test('a link that is broken from the start is relayed, also after a restart of either end or of the relay', async () => {
   const ring = new SimRing({ partitionBits: 4, partitionsPerMember: 1, unsharded: [] });
   ring.world.network.cut(['n1'], ['n2']);
@@ -168,7 +211,7 @@ test('a single stuck connection is reopened', async () => {
   assert.deepEqual(relays(ring), []);
 });
 
-test('a member that is cut off, paused or restarted is not relayed', async () => {
+test('a member that is cut off, paused, starved or restarted is not relayed', async () => {
   const [ring, leader, other] = await start();
   const assertDirectFor = async (ms: number): Promise<void> => {
     for (let passedMs = 0; passedMs < ms; passedMs += 100) {
@@ -187,6 +230,9 @@ test('a member that is cut off, paused or restarted is not relayed', async () =>
   await assertDirectFor(2000);
   ring.sim(other).clock.block(2000);
   await assertDirectFor(3500);
+  const quota = ring.sim(other).starve(900, 30);
+  await assertDirectFor(4000);
+  quota.heal();
   ring.sim(other).crash('dropped');
   await assertDirectFor(1000);
   await ring.startNode(other);

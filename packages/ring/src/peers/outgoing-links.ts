@@ -234,7 +234,7 @@ export class OutgoingLinks {
       closed: (reason, refusedPeer) => {
         const connection = connectionOf();
         if (link.connection !== connection) return;
-        if (reason === 'reset' && link.isOpen && link.tunnel === undefined) link.resets += 1;
+        if (reason === 'reset' && link.isOpen && link.tunnel?.hasMoved !== false) link.resets += 1;
         const { peer } = connection;
         this.#noteRefusal(link, peer && protocolOf(peer.features) < this.minProtocol ? peer : refusedPeer);
         if (reason === 'refused' || reason === 'incompatible')

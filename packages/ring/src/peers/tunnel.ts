@@ -7,6 +7,7 @@
  *    and holds the messages from the direct carrier until the other side's `end` has arrived.
  * 3. The tunnel closes when a carrier that it still needs closes.
  */
+import { concatBytes } from '@torc/base/bytes';
 import type {
   CloseReason,
   Connection,
@@ -91,6 +92,10 @@ export class Tunnel implements Connection {
     return this.#state !== 'open';
   }
 
+  get hasMoved(): boolean {
+    return this.#direct !== undefined;
+  }
+
   /** False once the tunnel has moved to a direct carrier, or has closed. */
   get isRelayed(): boolean {
     return this.#direct === undefined && this.#state === 'open';
@@ -113,6 +118,13 @@ export class Tunnel implements Connection {
     if (this.#waitingBytes < highWaterBytes) return 'sent';
     this.#owesDrained = true;
     return 'slow';
+  }
+
+  sendParts(parts: readonly Uint8Array[], isHeld = false): SendResult {
+    const direct = this.#direct?.connection;
+    if (direct?.sendParts !== undefined) return direct.sendParts(parts, isHeld);
+    const whole = concatBytes(parts);
+    return this.send(whole, 0, whole.length, isHeld);
   }
 
   push(isImmediate?: boolean): void {

@@ -12,7 +12,7 @@ import { ProxiedNetwork } from './network.ts';
 const CONVERGE_SECONDS = 120;
 const COMMAND_MS = 600_000;
 
-export interface NemesisRingOptions extends Pick<RingOptions, 'nodes' | 'layout' | 'flags'> {
+export interface NemesisRingOptions extends Pick<RingOptions, 'nodes' | 'layout' | 'flags' | 'flagsOf'> {
   readonly hasProxies?: boolean;
   readonly hasSmallDisks?: boolean;
 }
