@@ -23,10 +23,12 @@ import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
 import type { OpenedMember } from './member-startup.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
+import { FalseRingCheck } from './membership/false-ring.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import { PartitionSplitProposer } from './membership/partition-split-proposer.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { RingView } from './membership/ring-view.ts';
+import { exchangeTopologies } from './membership/spread-topology.ts';
 import { type DiskHistoryListener, StaleDiskCheck } from './membership/stale-disk-check.ts';
 import { SlowMembers } from './membership/slow-members.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
@@ -66,7 +68,7 @@ export interface ComposedRing {
 }
 
 /** The parts that know the other members, and are needed by nearly all others. */
-interface MembershipParts extends Pick<RingParts, 'ring' | 'peers' | 'changes' | 'recoveryStatus'> {
+interface MembershipParts extends Pick<RingParts, 'ring' | 'peers' | 'changes' | 'recoveryStatus' | 'falseRing'> {
   readonly transport: Transport;
   readonly deadlines: Deadlines;
   readonly requests: ReplicaStateChangeRequester;
@@ -78,7 +80,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const { clock, probe } = local.ports;
   const { hintPolicy = DEFAULT_HINT_POLICY, leaderPlacement = 'follow-clients' } = options;
   const membership = membershipOf(opened, options);
-  const { ring, peers, changes, recoveryStatus, transport } = membership;
+  const { ring, peers, changes, recoveryStatus, falseRing, transport } = membership;
   const startCheck = startCheckOf(opened, membership, () => leaders.recovery.markReplicasEmpty(), options.diskListener);
   const leaders: ReplicationHost = replicationOf(opened, membership);
   const slowMembers = slowMembersOf(local, membership, () => gossip);
@@ -128,7 +130,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   };
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
   const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, scans, transactions };
-  const state = { slowMembers, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
+  const state = { slowMembers, falseRing, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
   return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
 }
 
@@ -139,7 +141,7 @@ function membershipOf(opened: OpenedMember, options: RingOptions): MembershipPar
   const { voteFile, vote } = files;
   const ring = ringView(parts, files);
   const detector = new PeerSilenceDetector();
-  const recoveryStatus = recoveryStatusOf(opened, ring, detector);
+  const recoveryStatus = recoveryStatusOf(opened, ring, detector, options);
   const identity = peerIdentity(ring, start, options);
   const transport = options.transport(identity);
   const [peerPorts, deadlines] = [{ clock, random: random.fork('peers'), transport }, new Deadlines(clock)];
@@ -158,12 +160,34 @@ function membershipOf(opened: OpenedMember, options: RingOptions): MembershipPar
     vote,
   });
   const requests = new ReplicaStateChangeRequester({ clock, ring, peers, changes });
-  return { ring, peers, changes, recoveryStatus, transport, deadlines, requests };
+  const falseRing = falseRingCheckOf(opened, { ring, peers, recoveryStatus }, options.diskListener);
+  exchangeTopologies({ clock, ring, peers, stamps }, falseRing);
+  return { ring, peers, changes, recoveryStatus, falseRing, transport, deadlines, requests };
+}
+
+function falseRingCheckOf(
+  { node, parts, disk, files, listener }: OpenedMember,
+  membership: Pick<RingParts, 'ring' | 'peers' | 'recoveryStatus'>,
+  diskListener: DiskHistoryListener | undefined,
+): FalseRingCheck {
+  return new FalseRingCheck({
+    ...membership,
+    probe: parts.ports.probe,
+    stamps: parts.stamps,
+    node,
+    disk,
+    files,
+    onSaved: (path, keys) => diskListener?.onFalseRingSaved(path, keys),
+    onDiverged: (error) => {
+      membership.peers.close();
+      listener.stopped(error);
+    },
+  });
 }
 
 function startCheckOf(
   { node, parts, files: { peerBoots, ownBoots, marker }, start, listener }: OpenedMember,
-  { ring, peers, recoveryStatus, requests }: MembershipParts,
+  { ring, peers, recoveryStatus, falseRing, requests }: MembershipParts,
   markReplicasEmpty: () => boolean,
   diskListener: DiskHistoryListener | undefined,
 ): StaleDiskCheck {
@@ -174,6 +198,7 @@ function startCheckOf(
     peers,
     recoveryStatus,
     requests,
+    falseRing,
     peerBoots,
     ownBoots,
     marker,
@@ -380,11 +405,14 @@ function recoveryStatusOf(
   { parts, files, start }: OpenedMember,
   ring: RingView,
   detector: PeerSilenceDetector,
+  { expectsPeers = false }: RingOptions,
 ): RecoveryStatus {
   const { clock, probe } = parts.ports;
   const status = new RecoveryStatus({
     probe,
     wasAccepted: () => files.ownBoots.wasAccepted,
+    hasCountedReplica: () => ring.hasCountedReplica,
+    expectsPeers,
     others: () => ring.others,
     isDown: (other) => detector.isDown(other, clock.monotonicMs()),
   });

@@ -9,6 +9,7 @@ import type { EvictionPeers } from './eviction/eviction-peers.ts';
 import type { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
 import type { HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
+import type { FalseRingCheck } from './membership/false-ring.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import type { PeerBootIds } from './membership/peer-boot-ids.ts';
 import { RingView } from './membership/ring-view.ts';
@@ -50,6 +51,8 @@ export interface RingOptions {
   readonly hasReports?: boolean;
   /** Set if this new member may be joining an existing ring, whose budget its `maxmemory` flags must not change. */
   readonly withholdsFlags?: boolean;
+  /** Set if a larger ring has asked for the only member of `topology`, which then does not serve alone. */
+  readonly expectsPeers?: boolean;
   readonly diskListener?: DiskHistoryListener | undefined;
   /** Whether other members may relay a connection whose link fails. Default: always. Tests turn it off to cause lag. */
   readonly usesRelays?: () => boolean;
@@ -73,6 +76,7 @@ export interface RingParts {
   readonly scripts: ScriptBroadcast;
   readonly horizon: TombstoneHorizon;
   readonly recoveryStatus: RecoveryStatus;
+  readonly falseRing: FalseRingCheck;
   readonly peerBoots: PeerBootIds;
   /** This is the first start of a directory that was restored from a backup. */
   readonly isRestored: boolean;

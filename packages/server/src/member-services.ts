@@ -40,7 +40,9 @@ export class RingMemberServices {
     const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
     const ring = new RingApi(member, clock);
     const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;
-    const { addressExchange, changes } = peers.serve(member, ring, { mayJoin, settings: { node, users } });
+    const { addressExchange, changes } = peers.serve(member, ring, { mayJoin, settings: { node, users } }, (error) =>
+      runtime.listener.stopped(error),
+    );
     node.uses.refusesCrossSlot = multiOverSlots === 'refuse';
     node.engine.log.pace.limits = CLUSTER_INLINE_SYNC_LIMITS;
     member.ring.onChange(({ members }) => {

@@ -9,6 +9,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { LatencyEvents } from '@torc/commands/admin/info/latency-events';
 import type { NodePorts } from '@torc/node/compose';
 import type { EvictionPolicy } from '@torc/node/eviction/budget';
+import { FalseRingError } from '@torc/ring/membership/false-ring';
 import { ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { MAX_VALUE_BYTES } from '@torc/node/limits';
@@ -18,6 +19,7 @@ import type { RecoveryReport } from '@torc/storage/recovery';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { DirectoryLock } from './directory/directory-lock.ts';
+import { markFalseRing } from './directory/false-ring-marker.ts';
 import { FsDisk } from './ports/disk-fs.ts';
 import type { EngineJobSettings } from './engine-jobs.ts';
 import { WorkerExecutor } from './ports/executor-worker.ts';
@@ -132,6 +134,7 @@ export class NodeRuntime {
         // The loss of the directory lock has already been reported by the `onLoss` handler below.
         if (error instanceof DirectoryLockLostError) return;
         if (error instanceof ProcessSupersededError) log.emit('superseded', { error: error.message });
+        else if (error instanceof FalseRingError) this.#noteFalseRing(error);
         else log.emit('disk-failed', { error: error.message });
         this.server?.stopped(error);
         fail(error);
@@ -196,6 +199,11 @@ export class NodeRuntime {
     this.#stopMs = performance.now();
     this.jobs.close();
     this.log.emit('stopping', { connections });
+  }
+
+  #noteFalseRing({ message }: FalseRingError): void {
+    this.log.emit('false-ring', { error: message });
+    markFalseRing(this.#disk, message);
   }
 
   /** Releases the data directory. Call this after the node has been closed. */

@@ -43,6 +43,7 @@ import { DataDirectoryFiles } from './directory/data-directory-files.ts';
 import { requireIntactDirectory, requireNonMemberDirectory } from './directory/directory-check.ts';
 import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
+import { type StandaloneWatch, watchForRing } from './join/standalone-watch.ts';
 import { MemberStart } from './join/member-start.ts';
 import { writeMembers } from './directory/members-file.ts';
 import type { AddressOptions } from './settings/own-address.ts';
@@ -120,6 +121,7 @@ interface ServerParts {
   readonly http: HttpServer | undefined;
   readonly credentials: NodeCredentials;
   readonly ring: RingMemberServices | undefined;
+  readonly ringWatch: StandaloneWatch | undefined;
 }
 
 export class TorcServer {
@@ -144,6 +146,7 @@ export class TorcServer {
   readonly #metrics: MetricsServer | undefined;
   readonly #http: HttpServer | undefined;
   readonly #credentials: NodeCredentials;
+  readonly #ringWatch: StandaloneWatch | undefined;
   #ring: RingMemberServices | undefined;
   #onRemoved: (node: string) => void = () => {};
   /**
@@ -152,10 +155,11 @@ export class TorcServer {
   #conversion: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor({ options, runtime, resp, metrics, http, credentials, ring }: ServerParts) {
+  private constructor({ options, runtime, resp, metrics, http, credentials, ring, ringWatch }: ServerParts) {
     const { host, port, tlsPort } = resp.info;
     this.#options = options;
     this.#credentials = credentials;
+    this.#ringWatch = ringWatch;
     this.tlsPort = tlsPort;
     this.host = host;
     this.port = port;
@@ -192,8 +196,7 @@ export class TorcServer {
     const peers = peering && own && new PeerNetwork(peering, own, credentials.peers, log);
     const acquired: ({ close(): unknown } | undefined)[] = [peers?.port, credentials];
     try {
-      // Bind the peer port first. If two processes are started with the same member address, one of them then fails
-      // before it opens any file.
+      // Bind the peer port first, so that a second process with the same address fails before it opens any file.
       await peers?.port.bound;
       await requireFreePorts(bind, port, options);
       const runtime = await NodeRuntime.acquire(options, log);
@@ -206,9 +209,10 @@ export class TorcServer {
       const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireNonMemberDirectory(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
+      const ringWatch = peers ? undefined : await watchForRing(options, credentials, runtime);
+      acquired.push(ringWatch);
       const access = await loadAclAuthenticator(options, runtime, enrolled?.withholdsFlags === true);
-      // `toRespServerOptions` checks the open file limit. Call it before opening the node, so that startup fails early
-      // if the limit leaves no descriptors for clients.
+      // `toRespServerOptions` fails if the open file limit leaves no descriptors for clients, so call it early.
       const placed = { ...options, host: bind[0] as string, bind, port };
       const serving = toRespServerOptions(placed, runtime, credentials.certificates);
       const libraries = new Libraries({ wallMs: () => ports.clock.wallMs(), disk: ports.disk });
@@ -232,7 +236,7 @@ export class TorcServer {
       const http = await openHttp(runtime, resp, options);
       acquired.push(http);
       const metrics = await openMetrics(runtime, resp, options);
-      return new TorcServer({ options, runtime, resp, metrics, http, credentials, ring });
+      return new TorcServer({ options, runtime, resp, metrics, http, credentials, ring, ringWatch });
     } catch (error) {
       // Close everything acquired so far, and rethrow the startup error. Errors from closing are ignored, so that they
       // neither hide that error nor leave the data directory locked.
@@ -321,6 +325,7 @@ export class TorcServer {
     if ('refused' in peering) return peering;
     const [{ users }, { libraries }] = [resp.info.access, resp.info.scripts];
     const documents = { users: users.document, functions: libraries.document };
+    this.#ringWatch?.close();
     const peers = new PeerNetwork({ ...peering, ...settings }, peering.address, this.#credentials.peers, runtime.log);
     let isDecided = false;
     try {
@@ -363,6 +368,7 @@ export class TorcServer {
     await this.#conversion;
     this.#runtime.watch?.close();
     this.#credentials.close();
+    this.#ringWatch?.close();
     await this.#ring?.close();
     await this.#metrics?.close();
     await resp.idle();

@@ -68,10 +68,4 @@ test('a standalone node that becomes a ring keeps its data, connections and cros
   await load.check();
   assert.deepEqual(load.violations, []);
   await ring.waitForKeyCount(load.keys + 5);
-
-  // After the loss of its disk, the first node is mistakenly started as a new ring.
-  const name = (await fetchTorcProcessStatus(standalone)).ring?.node ?? assert.fail();
-  await standalone.wipe();
-  await standalone.restartWith('--node', name, '--port', `${standalone.port}`, '--bootstrap', '--expect', '1');
-  await standalone.waitForOutput(/"level":"error".*"event":"expected-by-other-ring"/);
 });

@@ -69,10 +69,18 @@ test('a founder that lost its disk rejoins its ring, although its --peers lists 
   await ring.run('torc converge --wait');
   await n1.kill();
   await restartEmpty(ring, n1);
-  await n1.waitForOutput(/other-ring-found[^]*torc joined/);
-  await n1.waitForOutput(/"level":"error".*"event":"writes-discarded"/);
-  await ring.waitForKeyCount(1);
+  await waitUntilReplicasCaughtUp(ring.nodes);
   assert.equal(await ask(n1, 'INCR', 'visits'), '2');
+
+  // Without a call from the ring it serves alone, and later saves those writes.
+  const others = ring.nodes.slice(1);
+  for (const node of others) await node.kill();
+  await restartEmpty(ring, n1);
+  assert.equal(await ask(n1, 'INCR', 'visits'), '1');
+  await Promise.all(others.map((node) => node.restart()));
+  await n1.waitForOutput(/other-ring-found[^]*"event":"writes-discarded".*checkpoints\/false-ring/);
+  await waitUntilReplicasCaughtUp(ring.nodes);
+  assert.equal(await ask(n1, 'INCR', 'visits'), '3');
 });
 
 test('after torc db unshard 0, adding a fourth node does not shard database 0 automatically', LIMIT, async () => {

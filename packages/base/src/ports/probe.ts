@@ -133,6 +133,8 @@ export const PLANTED_BUGS = [
   'two-takes-at-once',
   'waiter-not-renewed',
   'long-reply-not-kept',
+  'empty-disk-trusts-one-peer',
+  'false-ring-discarded',
   'evicted-key-returns',
   'database-without-policy-evicted',
   'volatile-policy-evicts-any-key',

@@ -8,8 +8,14 @@ import { PEER_PORT_OFFSET, type PeerListEntry } from '@torc/server/settings/peer
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { reuseLargeBuffers } from '@torc/server/process/garbage-collector';
 import { limitV8HeapGrowth } from '@torc/server/process/heap-flags';
+import { FALSE_RING_REMEDY } from '@torc/server/directory/false-ring-marker';
 import { DirectoryLockLostError } from '@torc/server/directory/directory-lock-guard';
-import { resolveOwnAddress, REJOIN_ADVICE, ProcessSupersededError } from '@torc/server/join/peer-network';
+import {
+  FalseRingError,
+  resolveOwnAddress,
+  REJOIN_ADVICE,
+  ProcessSupersededError,
+} from '@torc/server/join/peer-network';
 import { UnsafeBindError } from '@torc/server/secure-bind';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
 import { isDaemon } from '../daemon.ts';
@@ -148,6 +154,7 @@ async function runUntilClosed(
 }
 
 function failureText(error: Error): string {
+  if (error instanceof FalseRingError) return `${error.message}. ${FALSE_RING_REMEDY}`;
   if (error instanceof ProcessSupersededError)
     return `another process is running as this member: ${error.message}. Do not restart this node while that process is running`;
   return `${error instanceof DirectoryLockLostError ? 'another process has taken over the data directory' : 'the disk failed'}: ${error.message}`;

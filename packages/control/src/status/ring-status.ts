@@ -132,6 +132,8 @@ export interface RingStatus {
   readonly relayedLinks?: readonly RelayedLink[];
   /** The leaders that run, but that this node cannot reach by any route. Absent if there are none. */
   readonly unreachableLeaders?: readonly string[];
+  /** The checkpoints with the keys of false rings, relative to the data directory. Absent if there are none. */
+  readonly falseRings?: readonly string[];
   /** Present from the loss of a partition's only replica until the operator accepts it. */
   readonly dataLoss?: DataLoss;
 }
@@ -151,6 +153,7 @@ export function ringStatus(member: RingMember): RingStatus {
     protocol,
   }));
   const [relayed, unreachable] = [relayedLinks(member), unreachableLeaders(member)];
+  const falseRings = member.falseRing.checkpoints;
   const dataLoss = dataLossOf(member.node.engine);
   return {
     clusterId,
@@ -180,6 +183,7 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(refusedPeers.length > 0 && { refusedPeers }),
     ...(relayed.length > 0 && { relayedLinks: relayed }),
     ...(unreachable.length > 0 && { unreachableLeaders: unreachable }),
+    ...(falseRings.length > 0 && { falseRings }),
     ...(dataLoss && { dataLoss }),
   };
 }

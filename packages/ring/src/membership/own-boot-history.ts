@@ -30,7 +30,7 @@ export class OwnBootHistory {
     this.#wasAccepted = wasAccepted;
   }
 
-  /** Whether a peer has ever accepted this node's startup handshake while the node was using this disk. */
+  /** Whether enough peers have ever accepted this node's startup handshake while the node was using this disk. */
   get wasAccepted(): boolean {
     return this.#wasAccepted;
   }
@@ -59,8 +59,8 @@ export class OwnBootHistory {
   }
 
   /**
-   * Durably records that a peer has accepted this node's startup handshake while the node was using this disk. Rejects
-   * with a `DiskError`.
+   * Durably records that enough peers have accepted this node's startup handshake while the node was using this disk.
+   * Rejects with a `DiskError`.
    */
   async markAccepted(): Promise<void> {
     if (!this.#wasAccepted) await this.#save(this.#boots, true);

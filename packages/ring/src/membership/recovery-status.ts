@@ -9,8 +9,8 @@
  *   The node then becomes sound, and the leaders rebuild the replicas.
  *
  * If all peers are down, the node becomes sound anyway, so that it can serve leaderless requests. This does not apply
- * if no peer has ever accepted the node with this disk. Such a disk may be an empty replacement, with which the node
- * would have no data and would reuse timestamps.
+ * to a new disk, which a majority of the members must accept first. Such a disk may be an empty replacement, with which
+ * the node would have no data and would reuse timestamps, and other empty replacements have no evidence against it.
  *
  * There are two limitations:
  * - Peers recognize an older copy because they have recorded a later start of this node. While all such peers are down,
@@ -25,10 +25,14 @@ export type RecoveryState = 'new' | 'sound' | 'suspect';
 export interface RecoveryStatusDeps {
   readonly probe: TestInstrumentationProbe;
   /**
-   * Whether any peer has ever accepted this node's startup check while the node was using its current disk. In that
-   * check, peers look for evidence that the disk was replaced or is an older copy.
+   * Whether enough peers (`confirmsNewDisk`) have ever accepted this node's startup check with its current disk. In
+   * that check, peers look for evidence that the disk was replaced or is an older copy.
    */
   wasAccepted(): boolean;
+  /** Whether this node has a replica that counts towards a majority. */
+  hasCountedReplica(): boolean;
+  /** Whether this node is known to have peers, even if its topology lists none yet. */
+  readonly expectsPeers: boolean;
   /** The other members in the newest topology. */
   others(): readonly number[];
   isDown(actor: number): boolean;
@@ -37,12 +41,14 @@ export interface RecoveryStatusDeps {
 export class RecoveryStatus {
   readonly #deps: RecoveryStatusDeps;
   readonly #acceptedBy = new Set<number>();
+  readonly #trustsOnePeer: boolean;
   #state: RecoveryState = 'new';
   #suspicionCount = 0;
   #onDoubt = (): void => {};
 
   constructor(deps: RecoveryStatusDeps) {
     this.#deps = deps;
+    this.#trustsOnePeer = deps.probe.planted('empty-disk-trusts-one-peer');
   }
 
   get state(): RecoveryState {
@@ -78,6 +84,17 @@ export class RecoveryStatus {
     return this.#acceptedBy.has(actor) || this.isCleared;
   }
 
+  /**
+   * Whether the acceptance by these peers, at least one, lets a new disk serve. Together with this node they must be a
+   * majority of the members. One peer suffices for a node that cannot be part of a majority with forgotten replicas:
+   * one that is being added, or has been reset.
+   */
+  confirmsNewDisk(peers: ReadonlySet<number>): boolean {
+    const others = this.#deps.others();
+    const votes = 1 + others.filter((actor) => peers.has(actor)).length;
+    return 2 * votes > others.length + 1 || this.isCleared || this.#trustsOnePeer || !this.#deps.hasCountedReplica();
+  }
+
   /** `listener` is called when the node finds that it cannot trust its disk, and again when it has recovered. */
   onDoubt(listener: () => void): void {
     this.#onDoubt = listener;
@@ -101,7 +118,7 @@ export class RecoveryStatus {
     if (this.#state !== 'new') return;
     const deps = this.#deps;
     const all = deps.others();
-    if (all.length > 0 && !deps.wasAccepted()) return;
+    if ((all.length > 0 || deps.expectsPeers) && !deps.wasAccepted()) return;
     if (all.every((actor) => this.#acceptedBy.has(actor) || deps.isDown(actor))) this.#state = 'sound';
   }
 

@@ -113,6 +113,12 @@ export class RingView {
       .join('; ');
   }
 
+  get hasCountedReplica(): boolean {
+    return this.#topology.classes.some(({ placements }) =>
+      placements.some(({ replicas }) => replicas.some(({ actor, counted }) => counted && actor === this.actor)),
+    );
+  }
+
   get isRebuildingAnywhere(): boolean {
     return this.#topology.classes.some(({ placements }) =>
       placements.some(({ replicas }) => replicas.some(({ rebuilding }) => rebuilding)),

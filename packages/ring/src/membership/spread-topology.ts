@@ -3,6 +3,7 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { Peers } from '../peers/peers.ts';
+import type { FalseRingCheck } from './false-ring.ts';
 import type { RingView } from './ring-view.ts';
 
 /** Sends this node's topology to every member. */
@@ -14,12 +15,15 @@ export function announceTopology(ring: RingView, peers: Peers, stamps: HybridTim
 type ExchangeParts = PickNodeDependencies<'clock' | 'ring' | 'peers' | 'stamps'>;
 
 /** Registers the handlers that request, send and adopt newer topologies. */
-export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts): void {
+export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts, falseRing: FalseRingCheck): void {
   peers.handlers.onMessage('beat', (from, { epoch }) => {
     if (epoch > ring.epoch) peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
   });
   peers.handlers.onMessage('want-topology', (from, { epoch }) => {
-    if (epoch < ring.epoch) peers.send(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
+    if (epoch < ring.epoch && falseRing.maySendTopologyTo(from))
+      peers.send(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
   });
-  peers.handlers.onMessage('topology', (_from, { document }) => void runInBackground(clock, ring.adoptBytes(document)));
+  peers.handlers.onMessage('topology', (from, { document }) => {
+    void runInBackground(clock, falseRing.receiveTopology(from, document));
+  });
 }

@@ -20,6 +20,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 import { MARKER_FILE_PLACEHOLDER_CONTENT } from './cluster-files.ts';
 import type { ReplyBody } from '../peers/peer-request.ts';
 import type { ReplicaStateChangeRequester } from './replica-state-change-requester.ts';
+import type { FalseRingCheck } from './false-ring.ts';
 import type { PeerBootIds } from './peer-boot-ids.ts';
 import type { OwnBootHistory } from './own-boot-history.ts';
 import { isSameBoot } from './boot-list.ts';
@@ -37,17 +38,18 @@ export class ProcessSupersededError extends Error {
 /** Receives the results of the startup handshake. */
 export interface DiskHistoryListener {
   /**
-   * The first peer to accept this disk knows no earlier boot of the member. The node does not serve before the promise
+   * The first peers to accept this disk know no earlier boot of the member. The node does not serve before the promise
    * has resolved. This can be called more than once, for example after a `DiskError`.
    */
   onFirstAccepted(node: TorcNode): Promise<void>;
-  /** A peer knows a boot that this disk lacks, so the node is about to discard its replicas. */
-  onOutdated(node: TorcNode): void;
+  /** The node has saved the keys of a false ring in the checkpoint `path`, and is about to discard its replicas. */
+  onFalseRingSaved(path: string, keys: number): void;
 }
 
 export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly node: TorcNode;
   readonly listener: DiskHistoryListener | undefined;
+  readonly falseRing: FalseRingCheck;
   readonly peerBoots: PeerBootIds;
   readonly ownBoots: OwnBootHistory;
   readonly requests: ReplicaStateChangeRequester;
@@ -160,10 +162,12 @@ export class StaleDiskCheck {
       const { knows } = reply;
       if (knows === undefined) {
         this.#acceptedBy.add(actor);
-        const isFirst = !ownBoots.wasAccepted && after === undefined && recoveryStatus.suspicionCount === 0;
+        const isConfirmed = recoveryStatus.confirmsNewDisk(this.#acceptedBy);
+        const isFirst =
+          isConfirmed && !ownBoots.wasAccepted && after === undefined && recoveryStatus.suspicionCount === 0;
         if (isFirst && listener !== undefined) await listener.onFirstAccepted(node);
         if (this.#isClosed) return;
-        await ownBoots.markAccepted();
+        if (isConfirmed) await ownBoots.markAccepted();
         if (this.#connectionCounts.get(actor) === reached) this.#greeted.add(actor);
         recoveryStatus.onAccepted(actor);
         return;
@@ -176,7 +180,8 @@ export class StaleDiskCheck {
         if (!this.#deps.skipLostStamps()) return;
         await ownBoots.add(knows);
       } else if (!ownBoots.knows(knows)) {
-        if (this.#forgotten.length === 0) listener?.onOutdated(node);
+        await this.#deps.falseRing.onObjection(actor);
+        if (this.#isClosed) return;
         // Add the boot only if it is not listed yet. The handshake is repeated for as long as most of the members that
         // vote on the topology are down, which may be days, and reports the same boot each time.
         if (!this.#forgotten.some((start) => isSameBoot(start, knows))) this.#forgotten.push(knows);
@@ -232,7 +237,7 @@ export class StaleDiskCheck {
     const { node, ring, requests, recoveryStatus, ownBoots, marker } = this.#deps;
     // Wait until this node has the newest topology that any peer has reported. The request to rebuild this node's
     // replicas must be based on that topology.
-    if (ring.epoch < this.#epoch) return;
+    if (ring.epoch < this.#epoch || this.#deps.falseRing.isPending) return;
     const forgotten = this.#forgotten;
     this.#isLossRecorded ||= await requests.make('rebuilding', []);
     if (!this.#isLossRecorded || this.#isClosed || !this.#deps.skipLostStamps() || !this.#deps.markReplicasEmpty())

@@ -21,7 +21,7 @@ import type { ChangeReplicaStateRequest, PartitionReplicaReference } from '@torc
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import { LegacyTopologyAuthority, type TopologyAuthorityDeps } from './legacy-topology-authority.ts';
-import { announceTopology, exchangeTopologies } from './spread-topology.ts';
+import { announceTopology } from './spread-topology.ts';
 import type { TopologyChange, TopologyChangeProposer } from './topology-change-proposer.ts';
 import { createTopologyAgreementHost, type AgreementHostDeps } from './create-topology-agreement-host.ts';
 
@@ -54,7 +54,6 @@ export class TopologyEditor implements TopologyChangeProposer {
     handlers.onRequest('change-replicas', (from, request, deadlineMs) => this.serve(from, request, deadlineMs));
     handlers.onRequest('ask-voter', (from, { body }) => this.#vote(from, body));
     handlers.onRound(() => this.round());
-    exchangeTopologies(deps);
   }
 
   /**

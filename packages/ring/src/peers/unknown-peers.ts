@@ -44,8 +44,8 @@ export function unknownPeerHandler(
   const actor = announcedBy(connection.peer) ?? 0;
   return {
     opened: () => {
-      if (actor >= ring.topology.nextActor)
-        return send({ kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
+      // Ask for any epoch: a topology that is not newer proves this node's ring false (`false-ring.ts`).
+      if (actor >= ring.topology.nextActor) return send({ kind: 'want-topology', stamp: stamps.last, epoch: 0 });
       if (actor > 0) send({ kind: 'topology', stamp: stamps.last, document: ring.bytes });
       connection.close();
     },

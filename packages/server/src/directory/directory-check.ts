@@ -13,6 +13,7 @@ import {
   requireStandaloneDirectory,
 } from '@torc/ring/membership/enrol';
 import { type ReplicationFactor, replicationFactorOf } from '@torc/ring/membership/initial-replicas';
+import { requireNoFalseRing } from './false-ring-marker.ts';
 import { requireNoMembersFile } from './members-file.ts';
 import { requireNoCheckpointInSubdirectory } from './saved-checkpoints.ts';
 import { damagedStateFiles, type NodeStart } from './state-files.ts';
@@ -28,9 +29,10 @@ interface MemberSettings extends RingCreationSettings {
 /** Thrown by the read-only disk. Reaching a write means that the directory passed the checks. */
 export class ReadOnlyDiskError extends DiskError {}
 
-/** Throws if a misplaced backup or a damaged state file prevents this start. The engine checks its own files later. */
+/** Throws if a misplaced backup, a marker or a damaged state file prevents this start. The engine checks its own. */
 export function requireIntactDirectory(start: NodeStart): void {
   requireNoCheckpointInSubdirectory(start.ports);
+  requireNoFalseRing(start.ports.disk);
   for (const { file, damage } of damagedStateFiles(start.ports.disk)) {
     if (file.preventsStart?.(start, damage) === true) throw damage;
   }

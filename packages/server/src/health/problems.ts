@@ -13,6 +13,7 @@ import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems }
 import { differingFlagWarnings } from './differing-flags.ts';
 import { diskSpaceWarnings, fullDiskRemedy } from './disk-space-text.ts';
 import { domainOutages, domainOutageText } from './failure-domains.ts';
+import { falseRingProblems, otherStoreProblem } from './false-rings.ts';
 import { pendingSettingsProblems } from './pending-settings.ts';
 import { refusedReleaseProblems, refuseEachOther } from './refused-releases.ts';
 import { saveProblems, saveWarnings } from './save-findings.ts';
@@ -38,14 +39,17 @@ export function ringProblems(view: ClusterView): string[] {
       );
       continue;
     }
+    if (answer.ring?.clusterId !== ring.clusterId) {
+      problems.push(otherStoreProblem(node, answer, view));
+      continue;
+    }
     if (!isUp && !refuseEachOther(view, node, ring.node))
       problems.push(
         `${node} responds to clients, but ${ring.node} considers it down: its peer port is unreachable, or it has only just started`,
       );
-    const standing = answer.ring?.standing;
-    if (standing === 'new')
+    if (answer.ring.standing === 'new')
       problems.push(`${node} is not voting in elections yet: it is waiting to connect to its peers`);
-    if (standing === 'suspect')
+    if (answer.ring.standing === 'suspect')
       problems.push(`${node} may be missing acknowledged writes: it will vote again once its replicas are rebuilt`);
     if (fillingSeats > 0)
       problems.push(`${node} is rebuilding ${fillingSeats} replicas: wait until it has copied them from their leaders`);
@@ -54,19 +58,18 @@ export function ringProblems(view: ClusterView): string[] {
       problems.push(
         `${node} has damaged key ranges, which are rebuilt from other replicas: if this persists, stop it and run torc fsck`,
       );
-    if (answer.ring !== undefined && answer.ring.epoch !== ring.epoch)
+    if (answer.ring.epoch !== ring.epoch)
       problems.push(
         `${node} is at topology epoch ${answer.ring.epoch}, but ${ring.node} is at ${ring.epoch}: wait for the change to propagate`,
       );
-    problems.push(...leaderProblems(node, answer.ring?.leaders, ring), ...certificateProblems(node, answer));
+    problems.push(...leaderProblems(node, answer.ring.leaders, ring), ...certificateProblems(node, answer));
     problems.push(
       ...syncProblems(node, answer),
       ...databaseSizeProblems(node, answer),
       ...inDoubtProblems(node, answer),
       ...dataLossProblems(node, answer),
       ...saveProblems(node, answer),
-    );
-    problems.push(
+      ...falseRingProblems(node, answer),
       ...clockSetBackProblem(node, answer),
       ...clockSkewProblem(node, answer, ring.node, answers.get(ring.node)),
     );

@@ -14,6 +14,7 @@ import { readAddressChangesFile, writeAddressChangesFile } from '../directory/ad
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestMemberAddresses } from './member-requests.ts';
+import { FOUNDER_CALL_INTERVAL_MS } from './ring-call.ts';
 import { MemberAddresses } from './member-addresses.ts';
 import { addressText } from '../settings/node-address.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
@@ -37,6 +38,8 @@ export interface MemberAddressExchangeDeps {
    * for the members' current addresses. The reply is accepted from whichever ring member is running there.
    */
   readonly seed: MemberAddress | undefined;
+  /** Whether this node has recorded a boot of the member. */
+  readonly hasMet: (node: string) => boolean;
   readonly dialer: PeerDialer;
   readonly clock: Clock;
   readonly disk: Disk;
@@ -61,6 +64,8 @@ export class MemberAddressExchange {
    */
   readonly #retrying = new Set<string>();
   #isAnnouncing = false;
+  #isCallingFounder = false;
+  #founderTimer: Timer | undefined;
   #timer: Timer | undefined;
   #saved: Promise<void> = Promise.resolve();
 
@@ -130,6 +135,24 @@ export class MemberAddressExchange {
     this.#retryLater();
   }
 
+  /**
+   * Calls the member for as long as its peer port is closed, so often that it hears of this ring before it serves on an
+   * empty directory (`ring-call.ts`).
+   */
+  async callFounder(node: string): Promise<void> {
+    const address = this.addresses.of(node);
+    if (this.#isCallingFounder || address === undefined || this.#end.signal.aborted) return;
+    this.#isCallingFounder = true;
+    const call = { isAbsent: false };
+    await this.queryAt(address, node, () => (call.isAbsent = true));
+    this.#isCallingFounder = call.isAbsent;
+    if (!call.isAbsent || this.#end.signal.aborted) return;
+    this.#founderTimer = this.#deps.clock.setTimer(FOUNDER_CALL_INTERVAL_MS, () => {
+      this.#isCallingFounder = false;
+      void this.callFounder(node);
+    });
+  }
+
   /** Tries each candidate address of the member. Returns `undefined` if it responds at none. */
   async query(node: string): Promise<AddressExchangeReply | undefined> {
     for (const address of this.addresses.candidates(node)) {
@@ -144,16 +167,22 @@ export class MemberAddressExchange {
    * Sends an address request to `address`. Returns the reply if it comes from a member of this ring, and
    * otherwise `undefined`. If a name is given, the member must have it.
    */
-  async queryAt(address: MemberAddress, expectedNode?: string): Promise<AddressExchangeReply | undefined> {
+  async queryAt(
+    address: MemberAddress,
+    expectedNode?: string,
+    onAbsent?: () => void,
+  ): Promise<AddressExchangeReply | undefined> {
     const { node: own, dialer } = this.#deps;
     const { clusterId } = this.#topology;
     const { signal } = this.#end;
     const told = this.#isAnnouncing ? this.addresses.of(own) : undefined;
-    const question = { kind: 'roll-call', clusterId, ...(told && { address: told }) } as const;
+    const met = expectedNode !== undefined && this.#deps.hasMet(expectedNode) && ({ hasMet: true } as const);
+    const question = { kind: 'roll-call', clusterId, ...(told && { address: told }), ...met } as const;
     const presence = await requestMemberAddresses(dialer, {
       address,
       question,
       signal,
+      onAbsent,
       ...(expectedNode !== undefined && { node: expectedNode }),
     });
     if (signal.aborted || presence?.clusterId !== clusterId || presence.node !== (expectedNode ?? presence.node))
@@ -187,6 +216,7 @@ export class MemberAddressExchange {
   async close(): Promise<void> {
     this.#end.abort();
     this.#timer?.cancel();
+    this.#founderTimer?.cancel();
     await this.#saved;
   }
 

@@ -9,6 +9,7 @@
  * 3. The data directory is validated before any join request is sent, because such a request may make this node a
  *    member.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { PeerIdentity } from '@torc/base/ports/transport';
@@ -47,6 +48,7 @@ import { type OwnNameLocationAndWeight, ownMemberEntry, defaultPeerPort } from '
 import { memberText, type PeerListEntry, randomClusterId } from '../settings/peer-list.ts';
 import type { PeerSettings } from './peer-network.ts';
 import { encodeJoinCandidate, parsePeerRequest } from './peer-requests.ts';
+import { newRingRefusal, RING_CALL_WAIT_MS, type RingCall, ringCallOf } from './ring-call.ts';
 import { joinSettingsOf, type JoinSettingsSource } from './own-join-settings.ts';
 import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './topology-members.ts';
 
@@ -186,8 +188,10 @@ async function waitForAll(
         ? undefined
         : new RingJoinRetryLoop({ own, asked, others, freeBytes, settings, log, dialer, signal: end.signal });
     server.node = joiner;
-    peerPort.authenticator.onRequest = (from, line) => {
+    let ringCall: RingCall | undefined;
+    peerPort.authenticator.onRequest = (from, line, isByName) => {
       const question = parsePeerRequest(line);
+      ringCall ??= ringCallOf(from, question, isByName);
       if (question?.kind === 'describe')
         return joiner && encodeJoinCandidate({ member: own, freeBytes: freeBytes(), settings });
       if (question?.kind === 'roll-call' && question.address !== undefined) joiner?.onContacted(question.address);
@@ -195,7 +199,15 @@ async function waitForAll(
         ? replyTextForJoinRequest(server.node.answer, question.member, from)
         : undefined;
     };
-    const formed = 'expect' in how ? found(own, how, ports, log) : joiner?.run();
+    const create = async (bootstrap: Bootstrap): Promise<JoinSuccess> => {
+      const [ring] = await Promise.all([
+        found(own, bootstrap, ports, log),
+        options.port !== 0 && sleep(RING_CALL_WAIT_MS),
+      ]);
+      if (ringCall !== undefined) throw newRingRefusal(own.node, ringCall);
+      return ring;
+    };
+    const formed = 'expect' in how ? create(how) : joiner?.run();
     waits(own);
     const joined = await Promise.race([formed, stopped.then(() => undefined)]);
     return joined && { node: own.node, joined, address };

@@ -26,12 +26,14 @@ export interface MemberRequest {
   readonly node?: string;
   readonly question: PeerRequest;
   readonly signal: AbortSignal;
+  /** Called if nothing listens on the peer port. */
+  readonly onAbsent?: (() => void) | undefined;
 }
 
 /** Sends an address request to a member, and returns the reply. Returns `undefined` if no node responds. */
 export async function requestMemberAddresses(
   dialer: PeerDialer,
-  { address: { host, peerPort, respPort }, node, question, signal }: MemberRequest,
+  { address: { host, peerPort, respPort }, node, question, signal, onAbsent }: MemberRequest,
 ): Promise<(AddressExchangeReply & { readonly node: string }) | undefined> {
   try {
     const place = { host, port: peerPort, ...(node !== undefined && { node }) };
@@ -40,6 +42,7 @@ export async function requestMemberAddresses(
     return presence && { ...presence, node: reply.node };
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
+    if (error.failure === 'absent') onAbsent?.();
     if (error.failure !== 'cut' || !dialer.credentials.methods.includes('none')) return undefined;
   }
   try {

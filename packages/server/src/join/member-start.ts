@@ -3,8 +3,8 @@
  * member gives up (`docs/internals/protocols/join.md#settings`).
  *
  * 1. A node that joins a ring, or replaces a lost disk, changes no setting of the ring.
- * 2. A node in `--peers` cannot tell from its flags whether it is creating the ring. It withholds its settings until a
- *    peer has confirmed that the member has never run before.
+ * 2. A node in `--peers` cannot tell from its flags whether it is creating the ring. It withholds its settings until
+ *    most members have confirmed that the member has never run before.
  */
 import { memberOf, type JoinRingOptions, type RingMember } from '@torc/control/member';
 import type { DiskHistoryListener } from '@torc/ring/membership/stale-disk-check';
@@ -58,10 +58,8 @@ export class MemberStart implements DiskHistoryListener {
     await Promise.all([node.evictor.readSettings(), memberOf(node)?.users?.spread()]);
   }
 
-  /** Only a ring of one acknowledges writes to its replicas before a peer has checked its disk. */
-  onOutdated(node: TorcNode): void {
-    const { runtime, enrolled } = this.#deps;
-    if (enrolled.topology.members.length === 1) runtime.log.emit('writes-discarded', { keys: node.keyCount });
+  onFalseRingSaved(path: string, keys: number): void {
+    this.#deps.runtime.log.emit('writes-discarded', { keys, path });
   }
 
   /** `onFirstAccepted` can be called for several peers at the same time. */

@@ -37,7 +37,7 @@ export interface MembershipChangeHandler {
 
 /** The note for the plan of an addition to a ring that `founder` created alone. */
 export function soleFounderNote(founder: string): string {
-  return `if ${founder} loses its disk, start it with --node ${founder} --join HOST:PORT of another member, without --bootstrap, --expect and --peers. With its original flags it would serve alone, and lose the writes that it acknowledges`;
+  return `if ${founder} loses its disk, start it with --node ${founder} --join HOST:PORT of another member, without --bootstrap, --expect and --peers. With its original flags it would create a new store, until the ring reaches it`;
 }
 
 /** Refuses a new member that this node would not accept as a peer. */

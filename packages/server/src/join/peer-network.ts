@@ -15,6 +15,7 @@ import {
 import type { RingApi, Topology } from '@torc/control/ring-api';
 import type { JoinRingOptions, RingMember } from '@torc/control/member';
 import type { NodePorts } from '@torc/node/compose';
+import type { FalseRingError } from '@torc/ring/membership/false-ring';
 import { readIdentity } from '@torc/ring/membership/identity-file';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { NodeLog } from '../log/node-log.ts';
@@ -33,11 +34,13 @@ import {
   type RingCreationSettings,
 } from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
+import { awaitRingCall, falseRingError, newRingRefusal, type RingCall, ringCallOf } from './ring-call.ts';
 import { RingMembershipHandler, type RingMembershipHandlerDeps } from './ring-membership-handler.ts';
 import { ShardingLayoutSelector, unconfirmedIdentity } from './sharding-layout-selector.ts';
 import { MemberAddressExchange } from './address-exchange.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemovedFromRing };
+export { FalseRingError } from '@torc/ring/membership/false-ring';
 export { ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
 
 /**
@@ -45,6 +48,9 @@ export { ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
  * unreachable peer does not delay the start.
  */
 const TIMEOUT_MS = 1000;
+
+/** The number of members that watch for the return of the first one. */
+const FOUNDER_CALLERS = 3;
 
 export interface PeerSettings extends RingCreationSettings {
   readonly node: string;
@@ -99,6 +105,7 @@ export class PeerNetwork {
   readonly #refused: ReturnType<typeof peerRefusalLogger>;
   #addressExchange: MemberAddressExchange | undefined;
   #hasLoggedOtherRing = false;
+  #onFalseRing: ((error: FalseRingError) => void) | undefined;
   /** The running node and its handler for membership changes. Undefined until `serve` is called. */
   #serving: { readonly member: RingMember; readonly changes: RingMembershipHandler } | undefined;
 
@@ -134,7 +141,8 @@ export class PeerNetwork {
   async enrol(ports: NodePorts): Promise<JoinRingOptions> {
     const { clock, disk } = ports;
     const { members: founders, node, role, seed } = this.#peering;
-    const { identity, topology } = await enrolDataDirectory(disk, await this.#enrolOptions(disk));
+    const call = await this.#callOfOwnRing(disk);
+    const { identity, topology } = await enrolDataDirectory(disk, await this.#enrolOptions(disk, call?.clusterId));
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
     const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
     const addressExchange = new MemberAddressExchange({
@@ -142,6 +150,7 @@ export class PeerNetwork {
       topology: newest,
       founders,
       seed,
+      hasMet: (name) => this.#hasMet(name),
       dialer,
       clock,
       disk,
@@ -150,7 +159,7 @@ export class PeerNetwork {
     this.#addressExchange = addressExchange;
     await requireNoDuplicate(addressExchange, node, this.own.advertised);
     addressExchange.announce(this.own.advertised);
-    port.authenticator.onRequest = (from, line) => this.#answer(from, line);
+    port.authenticator.onRequest = (from, line, isByName) => this.#answer(from, line, isByName);
     const book = (name: string): PeerEndpoint | undefined => {
       const address = addressExchange.addresses.of(name);
       return address && { host: address.host, port: address.peerPort, node: name };
@@ -165,21 +174,26 @@ export class PeerNetwork {
       refused: this.#refused,
       onAuthFailure: this.#onAuthFailure,
     };
-    const createsRing = role === 'bootstrap' || topology.members.length === 1;
+    const createsRing = role === 'bootstrap' || (topology.members.length === 1 && call === undefined);
     const withholdsFlags = !createsRing && unconfirmedIdentity(disk) !== undefined && !isCheckpoint(ports);
     return {
       ...identity,
       topology,
       withholdsFlags,
+      expectsPeers: call !== undefined,
       transport: (own) => tcpTransport({ ...parts, identity: own }),
     };
   }
 
-  /** Starts tracking membership changes in the node's topology, and starts handling join requests. */
+  /**
+   * Starts tracking membership changes in the node's topology, and starts handling join requests. `onFalseRing` must
+   * stop the node.
+   */
   serve(
     member: RingMember,
     ring: RingApi,
     admission: Pick<RingMembershipHandlerDeps, 'mayJoin' | 'settings'>,
+    onFalseRing: (error: FalseRingError) => void,
   ): { readonly addressExchange: MemberAddressExchange; readonly changes: RingMembershipHandler } {
     const addressExchange = this.#addressExchange;
     assert(addressExchange !== undefined, 'a member is enrolled before it serves');
@@ -192,11 +206,17 @@ export class PeerNetwork {
       ...admission,
     });
     this.#serving = { member, changes };
+    this.#onFalseRing = onFalseRing;
     addressExchange.nodeState = () => ({
       timeMs: member.node.wallMs(),
       hasKeys: member.node.mayHaveKeys,
     });
     member.ring.onChange(() => addressExchange.updateMembers());
+    member.peers.handlers.on('lost', (actor) => {
+      const [first, ...others] = member.ring.topology.members;
+      const isCaller = others.slice(0, FOUNDER_CALLERS).some((one) => one.actor === member.ring.actor);
+      if (first?.actor === actor && isCaller) void addressExchange.callFounder(first.id);
+    });
     return { addressExchange, changes };
   }
 
@@ -209,23 +229,43 @@ export class PeerNetwork {
    * port stays open until the node's transport closes it.
    */
   async stopRequests(): Promise<void> {
+    this.#onFalseRing = undefined;
     this.choice.close();
     await this.#addressExchange?.close();
   }
 
-  async #enrolOptions(disk: Disk): Promise<EnrolOptions> {
+  /**
+   * Lets a ring claim a node that is alone in `--peers` and has an empty directory. Throws if the node's flags do not
+   * describe that ring.
+   */
+  async #callOfOwnRing(disk: Disk): Promise<RingCall | undefined> {
+    const { members, role, isSoleFounder = false } = this.#peering;
+    if (members.length > 1 || role !== undefined || isSoleFounder || readIdentity(disk) !== undefined) return undefined;
+    const call = await awaitRingCall(this.port);
+    if (call === undefined || this.choice.isCandidate(call.clusterId)) return call;
+    throw newRingRefusal(this.node, call);
+  }
+
+  #hasMet(name: string): boolean {
+    const member = this.#serving?.member;
+    const actor = member?.ring.topology.members.find(({ id }) => id === name)?.actor;
+    return actor !== undefined && member?.peerBoots.of(actor) !== undefined;
+  }
+
+  async #enrolOptions(disk: Disk, callerClusterId?: string): Promise<EnrolOptions> {
     // The cluster id is normally a hash of the member list, so that all founding members compute the same id. A node
     // that founds a ring alone uses a random id instead. With the hash, a different ring founded later at the same
     // address would get the same id.
     const soleFounder = this.#peering.isSoleFounder === true && { keepsData: true, clusterId: randomClusterId() };
-    return { ...(await this.choice.choose(disk)), ...soleFounder };
+    return { ...(await this.choice.choose(disk, callerClusterId)), ...soleFounder };
   }
 
-  #answer(from: string, line: string): string | undefined | Promise<string> {
+  #answer(from: string, line: string, isByName: boolean): string | undefined | Promise<string> {
     const question = parsePeerRequest(line);
     if (question?.kind === 'roll-call') {
       // Only a running member sends its address. A new node sends none when it asks which ring is running.
-      if (question.address !== undefined) this.#noteRunning(from, question.clusterId);
+      if (question.address !== undefined)
+        this.#noteRunning(from, question.clusterId, ringCallOf(from, question, isByName));
       return this.#addressExchange?.answer(from, question);
     }
     const changes = this.#serving?.changes;
@@ -237,10 +277,16 @@ export class PeerNetwork {
     );
   }
 
-  #noteRunning(peer: string, clusterId: string): void {
-    this.choice.noteRunning(clusterId);
-    const topology = this.#serving?.member.ring.topology;
-    if (this.#hasLoggedOtherRing || topology === undefined || topology.clusterId === clusterId) return;
+  #noteRunning(peer: string, clusterId: string, call: RingCall | undefined): void {
+    const member = this.#serving?.member;
+    if (this.choice.noteRunning(clusterId) || member === undefined) return;
+    const { topology } = member.ring;
+    if (topology.clusterId === clusterId) return;
+    const mayServe = member.recoveryStatus.state !== 'new' || member.node.mayHaveKeys;
+    // If this node has met the caller too, the caller is the one that has replaced its directory.
+    if (call !== undefined && mayServe && !this.#hasMet(peer))
+      return this.#onFalseRing?.(falseRingError(this.node, call));
+    if (this.#hasLoggedOtherRing) return;
     const isAlone = topology.members.length === 1;
     const { role, members } = this.#peering;
     const isListed = role === undefined && members.some(({ node }) => node === peer);

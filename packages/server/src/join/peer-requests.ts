@@ -27,9 +27,15 @@ export type PeerRequest =
   | { readonly kind: 'describe' }
   /**
    * A request for the member addresses that the receiver knows. `address` announces the sender's own address. The
-   * sender omits it when it is only checking whether another process is already running under its name.
+   * sender omits it when it is only checking whether another process is already running under its name. `hasMet`
+   * is set if the sender has recorded a boot of the member that it calls. Releases before 0.6 omit it.
    */
-  | { readonly kind: 'roll-call'; readonly clusterId: string; readonly address?: MemberAddress };
+  | {
+      readonly kind: 'roll-call';
+      readonly clusterId: string;
+      readonly address?: MemberAddress;
+      readonly hasMet?: true;
+    };
 
 /** The reply to a `roll-call` request, with which members exchange addresses and clock readings. */
 export interface AddressExchangeReply {
@@ -56,13 +62,13 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns `undefined` for an invalid line. Unknown fields are ignored, so that later releases can add fields. */
 export function parsePeerRequest(line: string): PeerRequest | undefined {
-  const { kind, member, freeBytes, features, settings, clusterId, address: told } = fieldsOf(jsonOf(line));
+  const { kind, member, freeBytes, features, settings, clusterId, address: told, hasMet } = fieldsOf(jsonOf(line));
   if (kind === 'describe') return { kind };
   if (kind === 'join' && typeof member === 'string')
     return { kind, member, ...(isSize(freeBytes) && { freeBytes }), ...descriptionOf(features, settings) };
   if (kind !== 'roll-call' || typeof clusterId !== 'string') return undefined;
   const address = addressOf(told);
-  return { kind, clusterId, ...(address && { address }) };
+  return { kind, clusterId, ...(address && { address }), ...(hasMet === true && { hasMet }) };
 }
 
 export function encodeJoinCandidate({

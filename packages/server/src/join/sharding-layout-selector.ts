@@ -41,8 +41,11 @@ export class ShardingLayoutSelector {
   }
 
   /** Returns the ring in which to enrol a new directory. Moves an unconfirmed one to the ring of the other members. */
-  async choose(disk: Disk): Promise<EnrolOptions> {
-    if (readIdentity(disk) === undefined) return this.#expected(await this.#running(this.#candidates.slice(1)));
+  async choose(disk: Disk, callerClusterId?: string): Promise<EnrolOptions> {
+    if (readIdentity(disk) === undefined) {
+      const caller = this.#candidates.find(({ clusterId }) => clusterId === callerClusterId);
+      return this.#expected(caller ?? (await this.#running(this.#candidates.slice(1))));
+    }
     const identity = unconfirmedIdentity(disk);
     if (identity === undefined) return this.#expected(undefined);
     const alternatives = this.#alternativesTo(identity);
@@ -60,11 +63,20 @@ export class ShardingLayoutSelector {
     if (this.#listed.members.length > 1) this.#pollLater(clock);
   }
 
-  /** Reports that a peer runs the ring with this id. If this node should be in that ring, `onWrongRing` is called. */
-  noteRunning(clusterId: string): void {
+  /**
+   * Reports that a peer runs the ring with this id. If this node should be in that ring, `onWrongRing` is called,
+   * and the result is true.
+   */
+  noteRunning(clusterId: string): boolean {
     const isAlternative = (candidate: ShardingLayoutCandidate): boolean => candidate.clusterId === clusterId;
-    if (this.#candidates.slice(1).some(isAlternative) && this.#openAlternatives().some(isAlternative))
-      this.#watch?.onWrongRing(clusterId);
+    if (!this.#candidates.slice(1).some(isAlternative) || !this.#openAlternatives().some(isAlternative)) return false;
+    this.#watch?.onWrongRing(clusterId);
+    return true;
+  }
+
+  /** Whether a new directory can enrol in the ring with this id. */
+  isCandidate(clusterId: string): boolean {
+    return this.#candidates.some((candidate) => candidate.clusterId === clusterId);
   }
 
   /** Whether the ring with this id was created with exactly this node's settings. */

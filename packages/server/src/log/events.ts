@@ -209,13 +209,18 @@ export const EVENTS = {
   },
   'writes-discarded': {
     level: 'error',
-    text: 'this node has served as a ring of one, but is a member of a larger ring: any writes that it acknowledged alone are lost. After a lost disk, start it with --join instead of --bootstrap',
-    fields: { keys: 'keys stored on this node' },
+    text: 'this node created its ring again after a lost disk, and is now rebuilt from the original ring, which lacks the writes that it has acknowledged since. They are saved in a checkpoint',
+    fields: { keys: 'keys stored on this node', path: 'the checkpoint, relative to the data directory' },
   },
   'expected-by-other-ring': {
     level: 'error',
     text: 'this node has created a ring of one, but another ring has a member with its name and address. If it has lost its disk, its writes do not reach that ring: start it on an empty directory with --join',
     fields: { peer: 'member of the other ring' },
+  },
+  'false-ring': {
+    level: 'error',
+    text: 'stopping: this node has served in place of a member of another ring, probably after a lost disk',
+    fields: { error: 'the evidence, and how to rejoin that ring' },
   },
   'ring-founded': {
     level: 'info',

@@ -47,8 +47,13 @@ const NO_AUTHENTICATION: PeerAuthenticatorDeps = { node: '-', credentials: NO_CR
 export class PeerAuthenticator {
   /** The callback that receives authenticated transport connections. While it is unset, such connections are closed. */
   onPeer: ((peer: AuthenticatedPeer) => void) | undefined;
-  /** Maps a request line to a reply line, or to `undefined` to send no reply. */
-  onRequest: ((from: string, question: string) => string | undefined | Promise<string | undefined>) | undefined;
+  /**
+   * Maps a request line to a reply line, or to `undefined` to send no reply. `isByName` is false if the sender would
+   * have accepted any node at this address.
+   */
+  onRequest:
+    | ((from: string, question: string, isByName: boolean) => string | undefined | Promise<string | undefined>)
+    | undefined;
   readonly #deps: PeerAuthenticatorDeps;
   readonly #tls: TlsAcceptor | undefined;
   /** Connections that have not been passed on or closed yet, with their remote addresses, oldest first. */
@@ -156,14 +161,14 @@ export class PeerAuthenticator {
       socket.write(`${say}\n`);
       if (end === undefined) continue;
       if (handshake.opening?.purpose === 'frames') return { socket, node: end.peer };
-      await this.#answer(socket, end.peer);
+      await this.#answer(socket, end.peer, handshake.opening?.to === node);
       return undefined;
     }
   }
 
-  async #answer(socket: Socket, from: string): Promise<void> {
+  async #answer(socket: Socket, from: string, isByName: boolean): Promise<void> {
     const question = await readLine(socket, MAX_REQUEST_BYTES);
-    const answer = question === undefined ? undefined : await this.onRequest?.(from, question);
+    const answer = question === undefined ? undefined : await this.onRequest?.(from, question, isByName);
     if (answer !== undefined) await sendLastLine(socket, answer);
   }
 }

@@ -37,6 +37,7 @@ import { runAbsentMemberSettingsScenario } from '../workloads/absent-member-sett
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
 import { type ClientCacheFault, runClientCacheWorkload } from '../workloads/client-caches.ts';
 import { runDeposedPipelineScenario } from '../workloads/deposed-pipeline.ts';
+import { type EmptyDiskScenario, runEmptyDiskScenario } from '../workloads/empty-disks.ts';
 import { runEmptyDbShardingWorkload } from '../workloads/empty-database-sharding.ts';
 import { runCacheWorkload, runLateHintEviction } from '../workloads/eviction.ts';
 import { runListPageGarbageCollectionWorkload } from '../workloads/page-collector.ts';
@@ -92,6 +93,10 @@ const nodeRun = nodeRunOf((seed) => (seed % 2 === 0 ? COMPACTION_FAULT_STEP_WEIG
 
 /** The single-node check `nodeRun`, with memtable flushes running in the background. */
 const flushingRun = nodeRunOf(() => FLUSH_STEP_WEIGHTS);
+
+function wiping(scenario: EmptyDiskScenario): BugDetector {
+  return { name: 'empty disks', cost: 20, run: (seed, planted) => runEmptyDiskScenario(seed, planted, scenario) };
+}
 
 function nodeRunOf(weightsOf: (seed: number) => RandomWeightsByStepKind): BugDetector {
   return {
@@ -553,6 +558,8 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'patch-first-in-memtable': patchingRun('a follower flushes'),
   'join-omits-tail-pages': patchingRun('a leader is cut off'),
   'copy-answers-between-pieces': patchingRun('a follower gets pieces'),
+  'empty-disk-trusts-one-peer': wiping({ founders: 5, wiped: 2 }),
+  'false-ring-discarded': wiping({ founders: 3, wiped: 2 }),
   'timeout-overtakes-take': blockingRun,
   'two-takes-at-once': blockingRun,
   'waiter-not-renewed': blockingRun,

@@ -1,0 +1,35 @@
+/**
+ * The file `false-ring` marks the directory of a node that was stopped because it served in place of a ring's member.
+ * It keeps a supervisor from restarting the node, and holds the reason as text.
+ */
+import { asciiBytes } from '@torc/base/bytes';
+import { DiskError } from '@torc/base/errors';
+import type { Disk } from '@torc/base/ports/disk';
+import { readSmallText } from '@torc/node/documents/small-file';
+import { MembershipError } from '@torc/ring/membership/enrol';
+
+const MARKER_FILE = 'false-ring';
+const MAX_BYTES = 4096;
+
+export const FALSE_RING_REMEDY: string = `The other ring lacks the writes that this directory holds: move it away, and keep it until you have copied them. To start on it again, on another port or with the other ring stopped, delete its file ${MARKER_FILE}`;
+
+/** Synchronous, because the process exits next. Without the file, the ring stops the node again after a restart. */
+export function markFalseRing(disk: Disk, reason: string): void {
+  const bytes = asciiBytes(`${reason}\n`);
+  try {
+    const file = disk.create(MARKER_FILE);
+    for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, at);
+    file.syncNow();
+    file.close();
+    disk.syncDirectory('');
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+  }
+}
+
+/** Throws a `MembershipError` if the directory is marked. */
+export function requireNoFalseRing(disk: Disk): void {
+  const reason = readSmallText(disk, MARKER_FILE, MAX_BYTES);
+  if (reason === undefined) return;
+  throw new MembershipError(`the node was stopped because ${reason.trim()}. ${FALSE_RING_REMEDY}`);
+}

@@ -1,0 +1,85 @@
+/** Tests that founders on empty disks do not serve as if they were the ring, or else that their writes are saved. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ringStatus } from '@torc/control/status/ring-status';
+import { runEmptyDiskScenario } from '@torc/sim/workloads/empty-disks';
+import { nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
+import { assertAllKeysRead, isCaughtUp, replaceDisks, start, startRing } from './ring.ts';
+
+for (const [founders, wiped] of [
+  [2, 1],
+  [3, 1],
+  [4, 2],
+  [5, 2],
+  [7, 3],
+] as const) {
+  test(`${wiped} of ${founders} founders on empty disks grant no lock`, async () => {
+    assert.deepEqual(await runEmptyDiskScenario(1, [], { founders, wiped }), []);
+  });
+}
+
+for (const [founders, wiped] of [
+  [3, 2],
+  [5, 3],
+] as const) {
+  test(`${wiped} of ${founders} founders on empty disks save and report their writes when the ring returns`, async () => {
+    assert.deepEqual(await runEmptyDiskScenario(1, [], { founders, wiped }), []);
+  });
+}
+
+test('a new ring serves once most of its founders have started', async () => {
+  const cluster = await SimRing.start({ ...TINY_SHARDED, members: nodesInDc('a', 5), absent: ['a3', 'a4', 'a5'] });
+  await cluster.world.pass(3000);
+  assert.equal(cluster.node('a1').recoveryStatus.state, 'new');
+  await start(cluster, 'a5');
+  await cluster.world.until(() => ['a1', 'a2', 'a5'].every((id) => cluster.node(id).recoveryStatus.state === 'sound'));
+  assert.equal((await cluster.write('a1', 'k', 'v', 'one')).outcome, 'applied');
+});
+
+test('two empty disks of five acknowledge nothing at any level, even after restarts in isolation', async () => {
+  const cluster = await startRing('isolated', { nodes: 5, replicaCount: 5 });
+  const cut = cluster.cutOff('a4', 'a5');
+  await replaceDisks(cluster, 'a4', 'a5');
+  for (const id of ['a4', 'a5', 'a4']) {
+    await cluster.world.pass(2000);
+    assert.notEqual((await cluster.write(id, 'key-0', 'b', 'one')).outcome, 'applied');
+    assert.notEqual((await cluster.read(id, 'key-0', 'one')).outcome, 'applied');
+    cluster.sim(id).crash('process');
+    await start(cluster, id);
+  }
+  cut.heal();
+  await cluster.world.until(() => isCaughtUp(cluster));
+  await assertAllKeysRead(cluster, 'a4', 'a');
+  assert.equal(ringStatus(cluster.node('a4')).falseRings, undefined);
+});
+
+/** The founders a1 and a2 create the ring again and write a key, while a3 is down. */
+async function startFalseRing(seed: string): Promise<SimRing> {
+  const cluster = await startRing(seed);
+  cluster.sim('a3').crash('process');
+  await replaceDisks(cluster, 'a1', 'a2');
+  await cluster.world.pass(4000);
+  assert.equal((await cluster.write('a1', 'key-0', 'false', 'strict')).outcome, 'applied');
+  return cluster;
+}
+
+test('a false ring is saved although it restarts before the real one returns, whose data stay intact', async () => {
+  const cluster = await startFalseRing('restarted');
+  assert.deepEqual(await cluster.pipeline('a1')('FLUSHDB', 'SET key-0 false'), ['OK', 'OK']);
+  for (const id of ['a1', 'a2']) cluster.sim(id).crash('process');
+  await start(cluster, 'a1', 'a2', 'a3');
+  await cluster.world.until(() => ['a1', 'a2'].every((id) => cluster.node(id).recoveryStatus.isCleared));
+  await cluster.world.pass(3000);
+  for (const id of ['a1', 'a2']) assert.equal(ringStatus(cluster.node(id)).falseRings?.length, 1);
+  for (const key of ['key-0', 'key-1']) assert.deepEqual(valuesOf(await cluster.read('a3', key, 'one')), ['a']);
+});
+
+test('a false ring that has changed its topology stops, and the real ring does not adopt the change', async () => {
+  const cluster = await startFalseRing('changed');
+  const { changes } = cluster.node('a1');
+  const deadlineMs = cluster.sim('a1').clock.monotonicMs() + 5000;
+  assert.ok(await cluster.world.settle(changes.propose((now) => ({ ...now, epoch: now.epoch + 9 }), deadlineMs)));
+  await start(cluster, 'a3');
+  await cluster.world.until(() => ['a1', 'a2'].every((id) => cluster.sim(id).member === undefined));
+  assert.ok(cluster.node('a3').ring.epoch < cluster.world.topology.epoch);
+});
