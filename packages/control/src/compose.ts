@@ -57,7 +57,7 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
 }
 
 function moverOf(
-  { parts: { engine, pacer, ports }, disk }: OpenedMember,
+  { parts: { engine, pacer, ports }, disk, files: { peerBoots } }: OpenedMember,
   { ring, peers, changes, gossip, leaders }: Pick<RingParts, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
   {
     spareAfterMs = DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS,
@@ -70,6 +70,7 @@ function moverOf(
     peers,
     changes,
     gossip,
+    peerBoots,
     leaders,
     clock: ports.clock,
     probe: ports.probe,

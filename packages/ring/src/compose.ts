@@ -54,6 +54,7 @@ import { RingScan } from './scan/ring-scan.ts';
 import { RecoveryStatus } from './membership/recovery-status.ts';
 import { RingKeyChangeRelay } from './tracking/ring-key-change-relay.ts';
 import { TransactionHost } from './transactions/transaction-host.ts';
+import { TransactionRecordMerger } from './transactions/record-merger.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
 const FORMAT_NUMBER = MIN_FORMAT_FOR_TRANSACTIONS;
@@ -85,6 +86,8 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const leaders: ReplicationHost = replicationOf(opened, membership);
   const slowMembers = slowMembersOf(local, membership, () => gossip);
   const affinity = new LeaderToClientAffinity({ clock, ring, leaderPlacement, slowMembers });
+  leaders.store.merger.transactionMergerOf = (partition) =>
+    new TransactionRecordMerger(local, partition, () => leaders.partitions.rangesOf(partition));
   const router = routerOf(opened, membership, { leaders, affinity }, hintPolicy, options.withoutMajority);
   const { gossip, horizon } = gossipOf(
     opened,

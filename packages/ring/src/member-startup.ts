@@ -26,7 +26,7 @@ export function ringEntryOf<Member extends Membership>(
     const files = await openClusterFiles(disk, topology, { actor, salvage, isCheckpoint: isCheckpoint(ports) });
     return async ({ node, parts, listener, isStandalone }) => {
       if (files.restored !== undefined) {
-        resetReplicationState(parts.engine);
+        resetReplicationState(parts, files.topology);
         files.restored.remove();
       }
       parts.stamps.enterRing();

@@ -55,3 +55,14 @@ export const STATE_MAXMEMORY_FLAGS_GIVEN = 18;
  */
 export const STATE_DATA_LOSS_MS = 19;
 export const STATE_DATA_LOSS_PARTITIONS = 20;
+/** The record of a member that was restored from a copy of its directory. All are 0 if there is none. */
+export const STATE_RESTORE_MS = 32;
+export const STATE_RESTORE_COPY_MS = 33;
+export const STATE_RESTORE_HORIZON_MS = 34;
+export const STATE_RESTORE_EPOCH = 35;
+export const STATE_RESTORE_DROPPED_INTENTS = 36;
+export const STATE_RESTORE_DROPPED_REPLICAS = 37;
+export const STATE_RESTORE_PLACEMENT_HASH = 38;
+/** While `torc backup restore` is unfinished: the start time of its backup in ms, and one bit for each database. */
+export const STATE_RESTORING_BACKUP_MS = 39;
+export const STATE_RESTORING_DATABASES = 40;

@@ -71,10 +71,13 @@ describe("the manual's commands for checkpoints and upgrades", { timeout: 600_00
     const ring = await place.start(/^torc cluster ready/m, ...start);
     await place.sh('for i in $(seq 20); do echo "set k$i before"; done | redis-cli -p $TORC_PORT', port);
     for (const [at, member] of members.entries()) await run(backUpMember, port + at, member);
-    // A second backup of each member replaces the first. Only the backup of n3 has the last value of x.
+    // A second backup of each member replaces the first. Only the backup of n3 has the last value of x, and the flush.
+    await place.sh('redis-cli -p $TORC_PORT -n 1 mset $(seq 6000)', port);
     await place.sh('torc put x old --level all', port);
     for (const [at, member] of members.entries()) {
-      if (member === 'n3') await place.sh('torc put x new --level all', port);
+      if (member === 'n3') {
+        await place.sh('redis-cli -p $TORC_PORT -n 1 flushdb; sleep 2; torc put x new --level all', port);
+      }
       await run(backUpMember, port + at, member);
     }
     await place.sh('for i in $(seq 20); do echo "set k$i after"; done | redis-cli -p $TORC_PORT', port);
@@ -86,6 +89,7 @@ describe("the manual's commands for checkpoints and upgrades", { timeout: 600_00
     assert.equal(text, 'before\n'.repeat(20));
     await run('torc verify --port 7379', port);
     assert.equal(await run('redis-cli -p 7379 get x', port), 'new\n');
+    assert.equal(await run('redis-cli -p 7379 -n 1 keys \\*', port), '\n');
 
     // This "upgrade" restarts the same release. The format tests cover opening the data of earlier releases.
     await place.sh('redis-cli -p $TORC_PORT shutdown', port + 2);

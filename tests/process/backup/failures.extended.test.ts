@@ -110,7 +110,11 @@ describe('torc backup', { timeout: 900_000 }, () => {
     const hasKeys = '[ "$(redis-cli -p $TORC_PORT dbsize)" != 0 ]';
     assert.match(await sh(stopped('restore small', hasKeys), target, 143), /incomplete.* --id \S+ --resume/);
     await sh('torc backup create small', target, 1);
-    await sh('torc backup restore small --resume', target);
+    assert.match(await sh('torc status', target, 1), /restore of the backup from .* is unfinished/);
+    await sh('torc backup create small', source);
+    assert.match(await sh('torc backup restore small --resume', target, 1), /choose that backup with --id/);
+    await sh('torc backup restore small --resume --id "$(ls small | head -1)"', target);
+    await sh('torc status', target);
     assertSameContents(await readAllKeys(target), await readAllKeys(source));
   });
 

@@ -112,7 +112,7 @@ test('the snapshots of backups that have died are limited in number, and expire'
   assert.equal(heldSnapshots.count, 0);
 });
 
-test('restored directories drop their intents and commit records', async () => {
+test('restored directories resolve their intents and commit records', async () => {
   const ring = await new TransactionRing(1, []).start();
   const { world, keys } = ring;
   const recordCounts = (): number[] =>
@@ -124,6 +124,6 @@ test('restored directories drop their intents and commit records', async () => {
   await world.start();
   await world.pass(5000);
   assert.deepEqual(recordCounts(), [0, 0, 0, 0, 0]);
-  assert.equal(await ring.read(keys.x, keys.y), '1 null');
-  assert.equal(await ring.ask(ring.bystander, ...incrementAll(keys.x, keys.y)), '2 1');
+  assert.equal(await ring.read(keys.x, keys.y), '1 1');
+  assert.equal(await ring.ask(ring.bystander, ...incrementAll(keys.x, keys.y)), '2 2');
 });

@@ -69,6 +69,7 @@ export class BackupRestorer {
         `database ${db} has the conflict rule "${here}" in the backup, but "${there}" in the target: start the target with the same --bucket, or omit the database with --databases`,
       );
     }
+    if (this.#options.existing === 'keep') this.#requireSameBackup(plan);
     if (this.#options.existing !== 'refuse' || this.#occupied(plan).length === 0) return plan;
     await sleep(RECOUNT_MS);
     plan = await this.#link.plan();
@@ -87,22 +88,23 @@ export class BackupRestorer {
     const plan = await retryOnTransientBackupError(() => link.plan());
     const databases = this.#databases.map(({ db }) => db);
     const filled = this.#databases.filter(({ keys }) => keys > 0).map(({ db }) => db);
-    const [problems, notes] = [new Set<string>(), this.#shardedTargetNotes(plan)];
+    const [problems, notes] = [new Set<string>(), [...this.#shardedTargetNotes(plan), ...this.#partialNotes()]];
     const replaces = existing === 'replace';
     const budgets = await BudgetWatch.start({ ask: () => link.budgets(), note: (line) => notes.push(line), replaces });
     // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
     const job = { link, archive: this.#archive, databases, keepsExisting: !replaces, problems, onDone };
     const kept: RestoreReport['kept'] = { layouts, libraries: [], users: [] };
     try {
+      await this.#announce(plan, Math.floor(this.#manifest.startedMs));
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
       // This precedes the users, whose passwords may lock this connection out.
       for (const problem of await budgets.finish(filled, () => this.#measure())) problems.add(problem);
       if (problems.size === 0) await this.#markAsSuccessor(plan);
       notes.push(...(await retryOnTransientBackupError(() => restoreLevels(link, this.#databases, replaces))));
-      if (chosen === undefined) {
+      if (chosen === undefined)
         kept.libraries = await retryOnTransientBackupError(() => restoreFunctionLibraries(link, libraries, replaces));
-        kept.users = await retryOnTransientBackupError(() => restoreUsers(link, users));
-      }
+      await this.#announce(await retryOnTransientBackupError(() => link.plan()), 0);
+      if (chosen === undefined) kept.users = await retryOnTransientBackupError(() => restoreUsers(link, users));
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
       const again = `--id ${id} ${replaces ? '--replace' : '--resume'}`;
@@ -111,6 +113,22 @@ export class BackupRestorer {
       throw new BackupError(`${cause}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
     }
     return { id, keys: sumBy(this.#databases, ({ keys }) => keys), kept, problems: [...problems], notes };
+  }
+
+  /** Keys of two backups would mix, and could hold half of a command. */
+  #requireSameBackup(plan: BackupPlan): void {
+    const { backupMs, databases = [] } = plan.unfinishedRestore ?? {};
+    if (backupMs === undefined || backupMs === Math.floor(this.#manifest.startedMs)) return;
+    if (!this.#occupied(plan).some((db) => databases.includes(db))) return;
+    throw new BackupError(
+      `the unfinished restore in the target is of the backup from ${new Date(backupMs).toISOString()}, so nothing was restored: choose that backup with --id, or flush the target`,
+    );
+  }
+
+  /** Tells the members that the restore has begun, or with 0 that it has ended. Release 0.5 ignores that. */
+  async #announce(plan: BackupPlan, backupMs: number): Promise<void> {
+    const list = this.#databases.map(({ db }) => db).join();
+    if (list !== '') await this.#link.broadcast(plan, ['TORC.BACKUP', 'RESTORING', String(backupMs), list]);
   }
 
   /** Reads the backup again, because its manifest lacks the size of each database. */
@@ -133,6 +151,14 @@ export class BackupRestorer {
     const storeId = storeIdFromLegacyManifest(this.#manifest);
     if (storeId === undefined || isPartial || plan.storeIds.length > 0) return;
     await this.#link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
+  }
+
+  #partialNotes(): string[] {
+    const omitted = this.#manifest.databases.filter((one) => one.keys > 0 && !this.#databases.includes(one));
+    if (omitted.length === 0) return [];
+    return [
+      `database ${omitted.map(({ db }) => db).join()} was not restored, and neither was its part of any command that used several databases`,
+    ];
   }
 
   /** A standalone node's backup has no layouts to restore, although its programs may need one partition. */

@@ -83,7 +83,7 @@ function dcPlanText({
   stranded,
   replacesVoters,
 }: DatacenterChangePlan & ChangePlanWithDuration): string {
-  const lost = `${colourText('red', 'loss:')} ${countWithNounText(atRisk, 'partition')} may lose acknowledged writes; add --accept-loss to proceed.`;
+  const lost = `${colourText('red', 'loss:')} ${countWithNounText(atRisk, 'partition')} may lose acknowledged writes, and their parts of commands across slots; add --accept-loss to proceed.`;
   const lines = [
     ...copies.flatMap(({ placementClass, before, after }) =>
       before === after

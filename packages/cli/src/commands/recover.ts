@@ -7,9 +7,10 @@ import { type NodeStatus, UNSHARDED_PLACEMENT_CLASS } from '@torc/server/status'
 import { Command } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
 import { dataLossText } from '@torc/server/health/availability';
+import { restoreLossTexts } from '@torc/server/health/restore-findings';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import {
-  acceptLossOfOnlyReplicas,
+  acceptReportedLosses,
   recoverWithDataLoss,
   findPartitionsUnableToElectLeader,
   type RespCommandSender,
@@ -65,29 +66,36 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
     const [first, count] = placementClass === UNSHARDED_PLACEMENT_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
     return { placementClass, partition, slots: [first, first + count - 1], left, lost };
   });
-  const losses = await findLostOnlyReplicas(status, credentials);
-  if (!json) process.stdout.write(losses.map(({ text }) => `${text}.\n`).join(''));
+  const { losses, lostOnlyReplicas, reporters } = await findReportedLosses(status, credentials);
+  if (!json) process.stdout.write(losses.map((text) => `${text}.\n`).join(''));
   if (!json && (losses.length === 0 || found.length > 0)) process.stdout.write(lossText(partitions));
-  if (isAccepted) for (const { node } of losses) await acceptLossOfOnlyReplicas(status, node, askMember);
+  if (isAccepted) for (const node of reporters) await acceptReportedLosses(status, node, askMember);
   const stuck = (isAccepted ? await recoverWithDataLoss(status, found, askMember) : found).length;
-  const lostOnlyReplicas = losses.map(({ node }) => node);
-  if (json) printJson({ partitions, recovered: found.length - stuck, stuck, lostOnlyReplicas });
+  if (json) printJson({ partitions, recovered: found.length - stuck, stuck, lostOnlyReplicas, losses });
   else if (found.length > 0 || (losses.length > 0 && !isAccepted))
     process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
   else if (losses.length > 0) process.stdout.write('The loss is accepted, and torc status no longer reports it.\n');
   return stuck === 0 && (isAccepted || losses.length === 0) ? 0 : 1;
 }
 
-async function findLostOnlyReplicas(
+/** Returns the losses that `torc status` reports until they are accepted, and the members that have recorded them. */
+async function findReportedLosses(
   status: NodeStatus,
   credentials: RecoverFlags['credentials'],
-): Promise<{ node: string; text: string }[]> {
+): Promise<Record<'losses' | 'lostOnlyReplicas' | 'reporters', string[]>> {
   const view = await fetchClusterView(status, credentials);
-  return [...(view?.answers ?? [])].flatMap(([node, answer]) => {
+  const losses = view === undefined ? [] : restoreLossTexts(view);
+  const lostOnlyReplicas: string[] = [];
+  const reporters: string[] = [];
+  for (const [node, answer] of view?.answers ?? []) {
     if (answer instanceof AskError) throw answer;
     const text = dataLossText(node, answer);
-    return text === undefined ? [] : [{ node, text }];
-  });
+    if (text !== undefined || answer.ring?.restored !== undefined) reporters.push(node);
+    if (text === undefined) continue;
+    losses.push(text);
+    lostOnlyReplicas.push(node);
+  }
+  return { losses, lostOnlyReplicas, reporters };
 }
 
 function verdict(isAccepted: boolean, stuck: number): string {
@@ -118,5 +126,5 @@ function lossText(partitions: readonly Shown[]): string {
     databases.length === 0 ? '' : `Databases ${databases.join(', ')}, if they are unsharded\n`,
     text,
   ]);
-  return `Partitions that cannot elect a leader: ${partitions.length}\n${parts.join('')}`;
+  return `Partitions that cannot elect a leader: ${partitions.length}\n${parts.join('')}A command across slots may lose its part in these partitions, and keep the rest.\n`;
 }

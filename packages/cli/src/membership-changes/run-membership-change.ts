@@ -49,6 +49,13 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
     if (!dryRun) process.stderr.write(`Nothing was changed.${hint}\n`);
     return dryRun ? 0 : 1;
   }
+  if (!yes && !plan.isDead) {
+    // The confirmation does not cover the hints of a member that has become unreachable during the prompt.
+    const again = await sendAdminCommandForJson<Plan>(flags, kind.command, 'PLAN', ...order);
+    const message = 'a leaving member has become unreachable: run the command again, and check its new plan';
+    if (!('refused' in again) && again.isDead)
+      return printMembershipChangeRefusal({ refused: 'unavailable', message }, json);
+  }
   const list = new MembershipChangePoller(flags);
   if (wait) await list.discoverMembers();
   const begun = await sendAdminCommandForJson<StartedMembershipChange>(flags, kind.command, 'APPLY', ...order);

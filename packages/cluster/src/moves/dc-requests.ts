@@ -6,7 +6,7 @@
 import type { MemberChange } from '../topology/member-change.ts';
 import { outOfServiceDcs, membersInService, withDcOutOfServiceState } from '../topology/out-of-service.ts';
 import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
-import { type DataCentreFenceResult, fenceDataCentre } from './fence.ts';
+import { type DataCentreFenceResult, fenceDataCentre, type ReachedPlacements } from './fence.ts';
 import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
 import { neededReversalOf, type ReplicationChangeReversal, withReplicationFactor } from './replication-change.ts';
 import { mergeMemberChanges, appendToMemberChangeLog, remainingMovesOf } from './unfinished-member-changes.ts';
@@ -54,6 +54,7 @@ export function planDcEvacuationFenceOrFailback(
   last: Topology,
   request: DcEvacuationFenceOrFailbackRequest,
   sound: ReadonlySet<number>,
+  reached: ReachedPlacements = () => undefined,
 ): DcEvacuationFenceOrFailbackPlan {
   const { action, dc } = request;
   const stored = withTargetPlacement(last);
@@ -70,7 +71,7 @@ export function planDcEvacuationFenceOrFailback(
     );
   }
   const untouched: DataCentreFenceResult = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
-  const { classes, ...counts } = action === 'fence' ? fenceDataCentre(marked, dc, sound) : untouched;
+  const { classes, ...counts } = action === 'fence' ? fenceDataCentre(marked, dc, sound, reached) : untouched;
   const reversal = action === 'failback' ? undefined : neededReversalOf(marked);
   const applied = { ...marked, classes, voters: chooseVoters(marked, sound) };
   const topology =

@@ -22,6 +22,8 @@
  *    every majority.
  * 6. After the replicas of a lost data centre are forcibly removed, the only allowed step is to record that a new
  *    leader is active (`fence.ts`).
+ * 7. A caught-up replica that would leave only two first stops counting, and is dropped in the next step. Until a
+ *    leader has served with the two, the latest writes may be on it and on only one of them.
  */
 import { assert } from '@torc/base/assert';
 import { pendingShardingLayoutSwitchOf, hasShardingLayoutStagingClass } from '../layout/change-state.ts';
@@ -90,6 +92,7 @@ export interface SimulatorPlantedReplicaMoveBugs {
   readonly stepsUnserved?: boolean;
   readonly stepsTwice?: boolean;
   readonly dropsAllSurplus?: boolean;
+  readonly dropsThirdAtOnce?: boolean;
 }
 
 export interface ReplicaMovePlanningInputs extends MemberAvailability {
@@ -171,7 +174,9 @@ export function nextReplicaMoveSteps(
   for (const one of reported.filter(isMoving)) {
     const step = continueMove(one, outlook, reports);
     const dropsHealthy = step.some(
-      (edit) => edit.kind === 'drop' && edit.from !== one.added && isHealthy(one, edit.from, reports),
+      (edit) =>
+        edit.kind === 'uncount' ||
+        (edit.kind === 'drop' && edit.from !== one.added && isHealthy(one, edit.from, reports)),
     );
     if (dropsHealthy) dropsLeft -= 1;
     if (!dropsHealthy || dropsLeft >= 0) edits.push(...step);
@@ -359,7 +364,9 @@ function continueMove(one: Reported, outlook: MoveContext, reports: MemberDiskAn
     );
     const rest = actors.filter((actor) => actor !== from);
     const isSafe = isCaughtUp(from) ? rest.every(isCaughtUp) : 2 * rest.filter(isCaughtUp).length > rest.length;
-    return isSafe ? drop(from) : [];
+    if (!isSafe) return [];
+    const staysForNow = rest.length === 2 && isCaughtUp(from) && outlook.flaws?.dropsThirdAtOnce !== true;
+    return staysForNow ? [{ ...at, kind: 'uncount', actor: from }] : drop(from);
   }
   const surplus = one.hasSurplus ? surplusOf(one, actors, outlook) : undefined;
   const isUnwanted =

@@ -124,6 +124,8 @@ export interface ReplicaToMergeIntoLeader {
   readonly isAncestor: boolean;
   /** False once the pass has ended or was abandoned. */
   isWanted(): boolean;
+  /** Whether the leader serves commands yet. */
+  isServing(): boolean;
 }
 
 export interface RecordPageForKeyRange {
@@ -205,13 +207,14 @@ export interface ReplicaStore {
   pageToMerge(partition: number, from: Uint8Array | undefined): RecordPageForKeyRange | undefined;
   /**
    * Merges a page of records from another replica into the local one. Each resulting change is passed to `changed`,
-   * which returns the number of the append that will replicate it. Returns false if there was no room for all records.
+   * which returns the number of the append that will replicate it. Returns false if there was no room for all records,
+   * and `unfinished` if it has made progress, but needs the same page again.
    */
   gather(
     source: ReplicaToMergeIntoLeader,
     page: RecordPageForKeyRange,
     changed: (changes: EncodedRecordChanges) => number,
-  ): boolean;
+  ): boolean | 'unfinished';
   /** Whether the local copy may have records that are valid only together: the head and the pages of a collection. */
   hasPages(partition: number): boolean;
   /** Deletes the local copy. */

@@ -34,6 +34,8 @@ export type ReplicaEdit = AtPartition &
     /** Adds a replica at the end of the preference order. It counts towards majorities once it has been rebuilt. */
     | { readonly kind: 'add'; readonly to: number }
     | { readonly kind: 'drop'; readonly from: number }
+    /** Stops a replica from counting towards majorities. It keeps its records. See `outgoingReplicaOf`. */
+    | { readonly kind: 'uncount'; readonly actor: number }
     /** Marks a replica as possibly incomplete. */
     | { readonly kind: 'rebuilding'; readonly actor: number }
     /** Marks a replica as complete, so that it counts towards majorities. */
@@ -51,6 +53,15 @@ export type ReplicaEdit = AtPartition &
     /** Changes the preference order of the replicas. */
     | { readonly kind: 'order'; readonly actors: readonly number[] }
   );
+
+/**
+ * Returns the member whose replica has stopped counting, and is about to be dropped. Such a replica is second to last
+ * in the order, whereas one that has never counted is last.
+ */
+export function outgoingReplicaOf({ replicas }: PartitionPlacement): number | undefined {
+  const replica = replicas.at(-2);
+  return replica?.counted === false ? replica.actor : undefined;
+}
 
 /** Returns the next topology. The edits of a partition are applied in the given order. */
 export function changeReplicas(topology: Topology, edits: readonly ReplicaEdit[]): Topology {
@@ -96,6 +107,10 @@ function replicasAfter(
     case 'drop':
       if (replicas.length === 1) throw refused(edit, 'it is the last replica of the partition');
       return replicas.toSpliced(indexOf(replicas, edit.from, edit), 1);
+    case 'uncount':
+      return replicas
+        .toSpliced(indexOf(replicas, edit.actor, edit), 1)
+        .toSpliced(-1, 0, { actor: edit.actor, rebuilding: true, counted: false });
     case 'rebuilding':
       return changed(edit.actor, { rebuilding: true });
     case 'filled':

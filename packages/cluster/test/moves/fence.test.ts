@@ -52,6 +52,7 @@ test('fencing reports possible data loss exactly when the unreachable replicas f
           ringOf(lost, left),
           FENCE,
           new Set(sound),
+          () => placementOf(ringOf(lost, left)).number,
         );
         const hasSilentMajority = 2 * (lost + left - answering) > lost + left;
         assert.deepEqual([atRisk, stranded], answering === 0 ? [0, 1] : [Number(hasSilentMajority), 0]);
@@ -61,6 +62,14 @@ test('fencing reports possible data loss exactly when the unreachable replicas f
       }
     }
   }
+});
+
+test('half of the replicas are enough only if one of them has followed a leader since the last step', () => {
+  const ring = ringOf(2, 2);
+  const { number } = placementOf(ring);
+  const atRiskWith = (...reached: (number | undefined)[]): number =>
+    planDcEvacuationFenceOrFailback(ring, FENCE, new Set([3, 4]), (_, actor) => reached[actor - 3]).atRisk;
+  assert.deepEqual([atRiskWith(number - 1, number), atRiskWith(number - 1, number - 1), atRiskWith()], [0, 1, 1]);
 });
 
 test('fencing off a data centre reports possible data loss if a surviving replica is still rebuilding', () => {

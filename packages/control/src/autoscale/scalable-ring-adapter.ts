@@ -98,7 +98,7 @@ export class ScalableRingAdapter implements ScalableRing {
   }
 
   async remove(member: string): Promise<string | undefined> {
-    const change = await this.#membership.apply({ kind: 'remove', node: member });
+    const change = await this.#membership.apply({ kind: 'remove', node: member }, { requiresReachable: true });
     return 'refused' in change ? change.message : undefined;
   }
 

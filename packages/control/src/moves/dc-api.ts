@@ -8,6 +8,7 @@ import {
   type DcEvacuationFenceOrFailbackRequest,
   startDcEvacuationFenceOrFailback,
 } from '@torc/cluster/moves/dc-requests';
+import type { ReachedPlacements } from '@torc/cluster/moves/fence';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { mayFenceOthers } from '@torc/cluster/quorum/possible-fence';
 import { votesByReplicas } from '@torc/cluster/quorum/ring-majority';
@@ -19,6 +20,8 @@ import {
   type RefusedTopologyChange,
   catchTopologyError,
 } from '@torc/ring/membership/change-results';
+import { Partitions } from '@torc/ring/replication/partitions';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { RingMember } from '../member.ts';
 import { ProposedMembershipChange, memberChangeRequestOriginOf } from './proposed-membership-change.ts';
 import type { MembershipApi } from './membership-api.ts';
@@ -61,6 +64,7 @@ export interface DatacenterChangePlan extends MemberChangePlan {
 interface RingSurvey {
   readonly diskUsages: ReadonlyMap<string, DiskUsage>;
   readonly sound: ReadonlySet<number>;
+  readonly reached: ReachedPlacements;
   /** The numeric ids of the unreachable members. Set only if new members must be appointed to vote on the topology. */
   readonly gone: readonly number[] | undefined;
 }
@@ -122,7 +126,10 @@ export class DcApi {
       const { changes, ring } = this.#member;
       const survey = await this.#survey(request);
       const allowed = (topology: Topology): DcEvacuationFenceOrFailbackPlan =>
-        requireLossAccepted(planDcEvacuationFenceOrFailback(topology, request, survey.sound), acceptsLoss);
+        requireLossAccepted(
+          planDcEvacuationFenceOrFailback(topology, request, survey.sound, survey.reached),
+          acceptsLoss,
+        );
       this.#planOf(request, survey);
       allowed(ring.topology);
       const [danger] = secondMajorityWarnings(ring.topology, request, survey.sound);
@@ -147,9 +154,15 @@ export class DcApi {
     });
   }
 
-  #planOf(request: DcEvacuationFenceOrFailbackRequest, { gone, sound, diskUsages }: RingSurvey): DatacenterChangePlan {
+  #planOf(request: DcEvacuationFenceOrFailbackRequest, survey: RingSurvey): DatacenterChangePlan {
+    const { gone, sound, reached, diskUsages } = survey;
     const last = this.#member.ring.topology;
-    const { topology, changed, atRisk, stranded, reversal } = planDcEvacuationFenceOrFailback(last, request, sound);
+    const { topology, changed, atRisk, stranded, reversal } = planDcEvacuationFenceOrFailback(
+      last,
+      request,
+      sound,
+      reached,
+    );
     const plan = planMemberChange(topology, DC_REBALANCE_REQUEST, diskUsages);
     const copies = topology.classes.map(({ name, homes }, at) => ({
       placementClass: name,
@@ -173,8 +186,26 @@ export class DcApi {
     return {
       diskUsages: new Map([...diskUsages].map(([actor, usage]) => [ring.member(actor)?.id ?? '', usage])),
       sound: new Set(voters.base.members.map(({ actor }) => actor).filter((actor) => !unsound.includes(actor))),
+      reached: action === 'fence' ? await this.#reachedPlacements() : () => undefined,
       gone: action === 'fence' && voters.verdict === 'possible' ? voters.silent : undefined,
     };
+  }
+
+  /** Asks the members under which placement each of their replicas last had a leader. */
+  async #reachedPlacements(): Promise<ReachedPlacements> {
+    const { mover, node, ring } = this.#member;
+    if (node.engine.parts.probe.planted('fence-trusts-last-step')) return () => Number.POSITIVE_INFINITY;
+    const partitions = new Partitions(ring.topology);
+    const numbers = Array.from(partitions.all(), ({ partition }) => partition);
+    const found = new Map<string, number>();
+    while (numbers.length > 0) {
+      for (const [actor, { reached }] of await mover.queries.queryDiskUsage(numbers.splice(0, PEER_LIMITS.replicas)))
+        for (const { partition, placement } of reached) found.set(`${actor} ${partition}`, placement);
+    }
+    return ({ placementClass, partition }, actor) =>
+      ring.topology.partitionBits === partitions.bits
+        ? found.get(`${actor} ${partitions.numberAt(placementClass, partition)}`)
+        : undefined;
   }
 }
 

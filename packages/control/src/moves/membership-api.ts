@@ -150,6 +150,8 @@ export class MembershipApi {
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
       const { plan, request: planned } = this.#preview(request, sharding, diskUsages);
+      if (plan.isDead && options.requiresReachable === true)
+        throw new MemberChangeRefusal('unavailable', `${subjectOf(request)} is unreachable, and may hold hints`);
       if (sharding.shards) await this.#shardFirst();
       const { notes = [], joiners } = options;
       const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes, joiners };

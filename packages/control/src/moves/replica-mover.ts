@@ -36,6 +36,8 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '@torc/ring/replication/partitions';
 import type { GossipHost } from '@torc/ring/membership/gossip-host';
+import type { PeerBootIds } from '@torc/ring/membership/peer-boot-ids';
+import { restoreRecordOf } from '@torc/ring/membership/restore-record';
 import type { TopologyChangeProposer } from '@torc/ring/membership/topology-change-proposer';
 import type { BackgroundWorkPacer } from '@torc/node/pacing/background-work-pacer';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
@@ -64,6 +66,7 @@ const FAST_PACE = 0.5;
 export interface ReplicaMoverDeps extends MemberQueriesDeps, PickNodeDependencies<'clock' | 'probe'> {
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChangeProposer;
+  readonly peerBoots: Pick<PeerBootIds, 'of'>;
   readonly pacer: Pick<BackgroundWorkPacer, 'noteMoves' | 'ringLoad'>;
   /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
   readonly spareAfterMs: number;
@@ -101,6 +104,7 @@ export class ReplicaMover {
       stepsUnserved: deps.probe.planted('move-before-last-in-force'),
       stepsTwice: deps.probe.planted('move-two-steps-at-once'),
       dropsAllSurplus: deps.probe.planted('move-drops-all-surplus'),
+      dropsThirdAtOnce: deps.probe.planted('move-drops-third-at-once'),
     };
     this.#hasMoves = hasMoves(deps.ring.topology);
     deps.ring.onChange((topology) => {
@@ -157,7 +161,8 @@ export class ReplicaMover {
     const members = ring.topology.members.map(({ actor }) => actor);
     const seen = this.#watch.observe(members, (actor) => this.isDown(actor), clock.monotonicMs(), ring.votesByReplicas);
     const quiesced = quiescedMembersOf(ring.topology, clock.wallMs());
-    const presence = { ...seen, away: new Set([...seen.away].filter((actor) => !quiesced.has(actor))) };
+    const away = [...seen.away].filter((actor) => !quiesced.has(actor) && !this.#mayHaveUnmergedCopy(actor));
+    const presence = { ...seen, away: new Set(away) };
     if (this.#isBusy || !changes.isLeading) return;
     this.#isBusy = true;
     void runInBackground(
@@ -166,6 +171,15 @@ export class ReplicaMover {
         this.#isBusy = false;
       }),
     );
+  }
+
+  /**
+   * A member that has not started since the ring's restore may have the only copy of some writes, so it gets no spare.
+   */
+  #mayHaveUnmergedCopy(actor: number): boolean {
+    const { engine, peerBoots, probe } = this.#deps;
+    if (probe.planted('spare-replaces-unmerged-copy')) return false;
+    return peerBoots.of(actor) === undefined && restoreRecordOf(engine) !== undefined;
   }
 
   async #round(presence: MemberAvailability): Promise<void> {

@@ -9,6 +9,7 @@ import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { ContendedKey } from '@torc/ring/transactions/lock-contention';
 import { type DataLoss, dataLossOf } from '@torc/ring/membership/data-loss';
+import { type RestoreRecord, restoreRecordOf } from '@torc/ring/membership/restore-record';
 import type { GossipStatus } from '@torc/ring/membership/gossip-host';
 import type { RingMember } from '../member.ts';
 import { contendedKeysOf, type CrossSlotStatus, crossSlotStatus, hasCrossSlotActivity } from './cross-slot-status.ts';
@@ -136,6 +137,8 @@ export interface RingStatus {
   readonly falseRings?: readonly string[];
   /** Present from the loss of a partition's only replica until the operator accepts it. */
   readonly dataLoss?: DataLoss;
+  /** Present if the member was restored from a copy of its directory. */
+  readonly restored?: RestoreRecord & { readonly allowsCrossSlot: boolean };
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -155,6 +158,7 @@ export function ringStatus(member: RingMember): RingStatus {
   const [relayed, unreachable] = [relayedLinks(member), unreachableLeaders(member)];
   const falseRings = member.falseRing.checkpoints;
   const dataLoss = dataLossOf(member.node.engine);
+  const restored = restoreRecordOf(member.node.engine);
   return {
     clusterId,
     epoch,
@@ -185,6 +189,7 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(unreachable.length > 0 && { unreachableLeaders: unreachable }),
     ...(falseRings.length > 0 && { falseRings }),
     ...(dataLoss && { dataLoss }),
+    ...(restored && { restored: { ...restored, allowsCrossSlot: leaders.partitions.allowsTransactions } }),
   };
 }
 

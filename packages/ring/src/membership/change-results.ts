@@ -84,6 +84,8 @@ export interface MembershipChangeOptions {
   readonly notes?: readonly string[];
   /** A check of the topology that the proposal changes, which may be newer than the one that the caller saw. */
   readonly refusalIn?: (topology: Topology) => RefusedTopologyChange | undefined;
+  /** Rejects the removal of an unreachable member, whose hints only an operator may give up. */
+  readonly requiresReachable?: boolean;
 }
 
 /** Runs `work`, and converts a `TopologyError` into a `RefusedTopologyChange` result. */

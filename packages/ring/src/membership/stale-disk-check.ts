@@ -25,6 +25,7 @@ import type { PeerBootIds } from './peer-boot-ids.ts';
 import type { OwnBootHistory } from './own-boot-history.ts';
 import { isSameBoot } from './boot-list.ts';
 import { recordDataLoss } from './data-loss.ts';
+import { forgetRestore } from './restore-record.ts';
 
 /** Interval between checks for peers that have not accepted this node's current boot yet. */
 const CHECK_INTERVAL_MS = 250;
@@ -242,7 +243,7 @@ export class StaleDiskCheck {
     this.#isLossRecorded ||= await requests.make('rebuilding', []);
     if (!this.#isLossRecorded || this.#isClosed || !this.#deps.skipLostStamps() || !this.#deps.markReplicasEmpty())
       return;
-    if (!recordDataLoss(node.engine, ring.topology, ring.actor, node.wallMs())) return;
+    if (!recordDataLoss(node.engine, ring.topology, ring.actor, node.wallMs()) || !forgetRestore(node.engine)) return;
     for (const start of forgotten) await ownBoots.add(start);
     // Repeat the startup handshake with all peers. During the recovery above, a peer may have reported one more boot of
     // this node that is not recorded on this disk. The new handshake makes the peer report that boot again.

@@ -14,7 +14,7 @@ import type { VoterRecoveryPlan } from '@torc/cluster/agreement/voter-recovery';
 import { isBlockedByPossibleFence } from '@torc/cluster/quorum/possible-fence';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { withHistoryEntry } from '@torc/cluster/topology/history';
-import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
+import { changeReplicas, outgoingReplicaOf, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import { usesTopologyVoting, TopologyError, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ChangeReplicaStateRequest, PartitionReplicaReference } from '@torc/wire/peer/messages';
@@ -188,14 +188,21 @@ function requestedEdits(topology: Topology, from: number, request: ReplicasReque
 /**
  * Returns the topology edits that mark a node's replicas as rebuilding after it has lost its disk. The node's Raft
  * votes are lost too, so each of its partitions gets a new configuration version, which supersedes all earlier terms.
+ *
+ * If the node is one of two voting replicas, a third one that is on its way out counts again. It may have writes that
+ * the other lacks (rule 7 in `next-replica-move-steps.ts`). Any two majorities of these three sets overlap.
  */
 function lossEdits(topology: Topology, actor: number): readonly ReplicaEdit[] {
   const edits: ReplicaEdit[] = [];
   for (const { name, placements } of topology.classes) {
-    for (const [partition, { replicas }] of placements.entries()) {
+    for (const [partition, placement] of placements.entries()) {
+      const { replicas } = placement;
       // Skip partitions that have no replica on this node, and those with no other replica to rebuild it from.
       if (replicas.length < 2 || !replicas.some((replica) => replica.actor === actor)) continue;
-      edits.push({ kind: 'rebuilding', placementClass: name, partition, actor });
+      const at = { placementClass: name, partition };
+      edits.push({ ...at, kind: 'rebuilding', actor });
+      const third = outgoingReplicaOf(placement);
+      if (third !== undefined && third !== actor) edits.push({ ...at, kind: 'filled', actor: third });
     }
   }
   return edits;

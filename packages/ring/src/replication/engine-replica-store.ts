@@ -38,6 +38,7 @@ import { copyEntryHeadersAndKeys } from '@torc/storage/commit-log/entry';
 import { readBucketFromKeyPrefix, type EngineKey, isCollectionPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
+import { noteLossInRestore } from '../membership/restore-record.ts';
 import { LogPositionBookmarks } from './replica-store/bookmarks.ts';
 import { encodeKeyList, decodeDistinctKeys } from './replica-store/change-list.ts';
 import { DroppedPartitions } from './replica-store/dropped-partitions.ts';
@@ -87,12 +88,12 @@ export class EngineReplicaStore implements ReplicaStore {
   readonly failedPartitions: number[] = [];
   /** Whether the persisted replication state could not be read because of a damaged block. */
   isStateLost = false;
+  readonly merger: ReplicaMerger;
   readonly #parts: LocalParts;
   readonly #partitions: () => Partitions;
   readonly #putter: LocalRecordOverwriter;
   readonly #patches: FollowerPatchApplier;
   readonly #records: PartitionRecordAccess;
-  readonly #merger: ReplicaMerger;
   readonly #unchangedRanges: ReplicationStateRecords;
   readonly #bookmarks: LogPositionBookmarks;
   readonly #dropped: DroppedPartitions;
@@ -120,7 +121,7 @@ export class EngineReplicaStore implements ReplicaStore {
       this.#patches,
       new BackgroundDiskReads(ports.clock, onLoaded),
     );
-    this.#merger = new ReplicaMerger(parts, this.#putter, this.#records);
+    this.merger = new ReplicaMerger(parts, this.#putter, this.#records);
     this.#unchangedRanges = new ReplicationStateRecords(engine, this.#putter);
     this.#bookmarks = new LogPositionBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#state.beforeLocalWrite();
@@ -195,7 +196,7 @@ export class EngineReplicaStore implements ReplicaStore {
    */
   tick(protocol: { readonly lastChanges: ReadonlyMap<number, LogPosition> }, nowMs: number): void {
     this.#histories = undefined;
-    this.#merger.prune();
+    this.merger.prune();
     if (this.#parts.engine.isFull || this.#isAheadOfDisk()) return;
     if (this.#bookmarks.isDue(nowMs)) this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
     if (nowMs < this.#commitDueMs) return;
@@ -342,6 +343,7 @@ export class EngineReplicaStore implements ReplicaStore {
   }
 
   drop(partition: number): void {
+    if (this.#state.found(partition)?.copy.state === 'old') noteLossInRestore(this.#parts.engine, 'replicas');
     this.#state.drop(partition);
     this.#dropped.add(partition, this.#partitions().rangesOf(partition));
   }
@@ -374,9 +376,9 @@ export class EngineReplicaStore implements ReplicaStore {
     source: ReplicaToMergeIntoLeader,
     page: RecordPageForKeyRange,
     changed: (changes: EncodedRecordChanges) => number,
-  ): boolean {
+  ): boolean | 'unfinished' {
     this.#state.beforeLocalWrite();
-    return this.#merger.gather(source, page, (changes) => this.onMerged(changed(changes)));
+    return this.merger.gather(source, page, (changes) => this.onMerged(changed(changes)));
   }
 
   merge(

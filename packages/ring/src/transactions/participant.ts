@@ -24,6 +24,7 @@ import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '@torc/node/node-parts';
 import { keyNameOf, type SlotLocks } from '@torc/node/store/slot-locks';
 import { MAX_SLOT_BYTES } from '@torc/node/limits';
+import { noteLossInRestore, predatesRestore } from '../membership/restore-record.ts';
 import type { BackupPauses } from './backup-pauses.ts';
 import { LockContention } from './lock-contention.ts';
 import { RECORD_ENCODING } from './codec.ts';
@@ -160,6 +161,9 @@ export class Participant {
       const hasEffects = changesData(changes) || changes.events.length > 0;
       if (isCommitted && hasEffects) applyChanges(node, databaseOfSlot(slot), changes, stamp);
       records.delete(record);
+      // The commit record of a restored intent may be missing from the copies.
+      if (!isCommitted && changesData(changes) && predatesRestore(node.engine, record.stamp))
+        noteLossInRestore(node.engine, 'intents');
     }
     const lock = this.#locks.table.find(slot, transactionId);
     if (lock !== undefined) this.#release(lock);

@@ -8,6 +8,7 @@
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import type { Sibling } from '@torc/base/record/record';
 import {
   type CommitRecord,
   databaseOfSlot,
@@ -35,6 +36,8 @@ export interface StoredRecord {
   readonly slot: SlotId;
   readonly partition: number;
   readonly number: number;
+  /** The stamp with which it was stored. */
+  readonly stamp: number;
   readonly content: Intent | CommitRecord;
 }
 
@@ -72,10 +75,10 @@ export class StoredRecords {
   }
 
   /** Adds or replaces the record of a transaction, as part of the running entry. It cannot fail. */
-  put({ slot, partition, content }: Omit<StoredRecord, 'number'>, stamp: number): StoredRecord {
+  put({ slot, partition, content }: Omit<StoredRecord, 'number' | 'stamp'>, stamp: number): StoredRecord {
     const { actor } = this.#node.identity;
     const replaced = this.find(slot, content.transaction.id);
-    const record = { slot, partition, content, number: replaced?.number ?? this.#freeNumberIn(slot) };
+    const record = { slot, partition, content, stamp, number: replaced?.number ?? this.#freeNumberIn(slot) };
     const bytes = encodeRecord({
       vector: [{ actor, since: stamp, upto: stamp }],
       siblings: [{ dot: { actor, stamp }, value: RECORD_ENCODING.encode(content) }],
@@ -104,12 +107,9 @@ export class StoredRecords {
     const own = ranges.filter(({ from }) => isTransactionBucket(readBucketFromKeyPrefix(from, 0)));
     if (own.length === 0) return records;
     forEachRecordSync(this.#node.engine, own, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd }) => {
-      if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
-      const { start } = new EngineKey().pointAtEncoded(keyBytes, keyStart, keyEnd);
-      const [slot, number] = [readU32BigEndian(keyBytes, start), readU32BigEndian(keyBytes, start + 4)];
-      for (const { value } of decodeRecord(recordBytes, recordStart, recordEnd).siblings) {
-        records.push({ slot, partition, number, content: RECORD_ENCODING.decode(value) });
-      }
+      const key = new EngineKey().pointAtEncoded(keyBytes, keyStart, keyEnd);
+      const record = decodeStoredRecord(partition, key, recordBytes, recordStart, recordEnd);
+      if (record !== undefined) records.push(record);
     });
     for (const record of records) this.#remember(record);
     return records;
@@ -126,6 +126,20 @@ export class StoredRecords {
     while (used.has(number)) number += 1;
     return number;
   }
+}
+
+/** Returns `undefined` for a tombstone. The result does not refer to `bytes`. */
+export function decodeStoredRecord(
+  partition: number,
+  key: EngineKey,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): StoredRecord | undefined {
+  if (winningSiblingIsTombstone(bytes, start)) return undefined;
+  const [slot, number] = [readU32BigEndian(key.bytes, key.start), readU32BigEndian(key.bytes, key.start + 4)];
+  const { dot, value } = decodeRecord(new Uint8Array(bytes.subarray(start, end))).siblings[0] as Sibling;
+  return { slot, partition, number, stamp: dot.stamp, content: RECORD_ENCODING.decode(value) };
 }
 
 function keyOf({ slot, number }: StoredRecord): EngineKey {

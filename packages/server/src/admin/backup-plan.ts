@@ -5,6 +5,7 @@ import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@
 import type { TorcNode } from '@torc/node/node';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { type BackupPartition, backupPartitionOf } from '../backup/backup-partition.ts';
+import { type UnfinishedRestore, unfinishedRestoreOf } from '../backup/unfinished-restore.ts';
 import type { ServerRingAccess } from './server-ring-access.ts';
 
 export interface BackupPlanDatabase extends Pick<DatabaseStatus, 'levels'> {
@@ -50,6 +51,8 @@ export interface BackupPlan {
   readonly unreachable: readonly string[];
   /** Whether the ring runs commands across slots, so that its shares must be read from a joint snapshot. */
   readonly needsJointSnapshot?: boolean;
+  /** As the asked node knows it. */
+  readonly unfinishedRestore?: UnfinishedRestore | undefined;
 }
 
 export function standaloneBackupPlan(node: TorcNode): BackupPlan {
@@ -63,6 +66,7 @@ export function standaloneBackupPlan(node: TorcNode): BackupPlan {
     shares: [backupPartitionOf(node, 0)],
     hints: {},
     unreachable: [],
+    unfinishedRestore: unfinishedRestoreOf(node.engine),
   };
 }
 
@@ -89,6 +93,7 @@ export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isT
     hints: Object.fromEntries(hinting.map(({ actor, hints }) => [ring.nameOf(actor), hints])),
     unreachable: silent.map(([actor]) => ring.nameOf(actor)),
     needsJointSnapshot: member.leaders.partitions.allowsTransactions,
+    unfinishedRestore: unfinishedRestoreOf(node.engine),
   };
 }
 

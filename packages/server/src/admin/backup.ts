@@ -27,6 +27,7 @@ import { HASH_RING_POSITION_COUNT } from '../backup/digest-list.ts';
 import { RestoredEntryWriter } from '../backup/entry-writer.ts';
 import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
 import { NEEDS_JOINT_SNAPSHOT_ERROR, SNAPSHOT_GONE_ERROR, TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
+import { noteRestore } from '../backup/unfinished-restore.ts';
 import { jointSnapshotPlan, ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
 import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
@@ -36,6 +37,7 @@ const BAD_POSITION = 'ERR invalid database or ring position';
 const NO_JOINT_SNAPSHOTS = 'only a ring that runs commands across slots takes joint snapshots';
 const SNAPSHOT_ID_CHARS = 64;
 const MAX_CLUSTER_ID_CHARS = 255;
+const MAX_DATABASE_LIST_CHARS = 4096;
 
 export const torcBackupCommand: ServerContainerCommand = {
   name: 'torc.backup',
@@ -166,6 +168,20 @@ export const torcBackupCommand: ServerContainerCommand = {
         call.reply.ok();
       },
     },
+    restoring: {
+      since: '0.6.0',
+      everyKeyAccess: KEY_WRITE_PERMISSION,
+      summary: 'Records on this node that the backup with this start time is being restored, or with 0 that none is.',
+      syntax: 'backup:integer databases [cluster-id]',
+      run(call): void {
+        const [backupMs = -1, list] = [call.integer(2), call.text(3, MAX_DATABASE_LIST_CHARS)];
+        if (!Number.isSafeInteger(backupMs) || backupMs < 0 || !/^\d{1,5}(,\d{1,5})*$/.test(list))
+          return call.reply.error(SYNTAX_ERROR);
+        requireCluster(call, 4);
+        if (!noteRestore(call.node.engine, { backupMs, databases: list.split(',').map(Number) })) throw diskFull();
+        call.reply.ok();
+      },
+    },
     restore: {
       writes: true,
       flags: ['denyoom', 'admin', 'no_multi'],
@@ -238,7 +254,11 @@ function requireCluster(call: Call, arg: number): void {
 }
 
 function setState({ node }: Call, name: number, value: number): void {
-  if (!node.engine.setState(name, value)) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+  if (!node.engine.setState(name, value)) throw diskFull();
+}
+
+function diskFull(): Refusal {
+  return new Refusal('disk-full', 'the disk is full: nothing was written');
 }
 
 function readBatch(call: ServerCommandCall): Promise<BackupEntryBatch> {

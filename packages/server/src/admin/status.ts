@@ -7,6 +7,7 @@ import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
 import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
+import { unfinishedRestoreOf } from '../backup/unfinished-restore.ts';
 import { totalBytesOf } from '../directory/disk-space.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ServerCommandTableRow, ServerInfo } from './server-info.ts';
@@ -41,6 +42,7 @@ export function nodeStatusOf(
 ): NodeStatus {
   const { engine } = node.figures();
   const tls = info.certificateDays();
+  const unfinishedRestore = unfinishedRestoreOf(node.engine);
   const status = {
     statusVersion: STATUS_VERSION,
     version: info.version,
@@ -52,6 +54,7 @@ export function nodeStatusOf(
     ...sizes,
     diskBytes: totalBytesOf(sizes.space),
     saves: info.saves.status(),
+    ...(unfinishedRestore && { unfinishedRestore }),
     maxValueBytes: node.limits.valueBytes,
     engine: {
       keys: node.keyCount,

@@ -16,6 +16,7 @@ import { domainOutages, domainOutageText } from './failure-domains.ts';
 import { falseRingProblems, otherStoreProblem } from './false-rings.ts';
 import { pendingSettingsProblems } from './pending-settings.ts';
 import { refusedReleaseProblems, refuseEachOther } from './refused-releases.ts';
+import { restoreLossProblems, restoreWarnings, unfinishedRestoreProblems } from './restore-findings.ts';
 import { saveProblems, saveWarnings } from './save-findings.ts';
 import { sharedMachineWarnings } from './shared-machines.ts';
 import { slowMemberWarnings } from './slow-member-text.ts';
@@ -81,6 +82,8 @@ export function ringProblems(view: ClusterView): string[] {
     ...unreadablePartitionProblems(view),
     ...unmetLevelProblems(view),
     ...pendingSettingsProblems(view),
+    ...restoreLossProblems(view),
+    ...unfinishedRestoreProblems(answers.values()),
     ...shardingLayoutChangeProblems(ring.databases?.closed ?? []),
   ];
 }
@@ -94,6 +97,7 @@ export function standaloneProblems(status: NodeStatus): string[] {
     ...clockSetBackProblem('the node', status),
     ...certificateProblems('the node', status),
     ...saveProblems('the node', status),
+    ...unfinishedRestoreProblems([status]),
   ];
 }
 
@@ -106,6 +110,7 @@ export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = ()
     ...brokenLinkWarnings(view),
     ...differingFlagWarnings(view),
     ...crossSlotWarnings(view),
+    ...restoreWarnings(view),
     ...contentionWarnings(view.answers.values(), showsPrefixes),
     ...sharedMachineWarnings(view),
   ];

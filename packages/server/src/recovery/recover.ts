@@ -75,12 +75,8 @@ export async function recoverWithDataLoss(
   return stuck;
 }
 
-/** Makes a member stop reporting that it has lost the only replica of some partitions. */
-export async function acceptLossOfOnlyReplicas(
-  status: NodeStatus,
-  node: string,
-  ask: RespCommandSender,
-): Promise<void> {
+/** Makes a member stop reporting the loss of an only replica, and the losses of a restore. */
+export async function acceptReportedLosses(status: NodeStatus, node: string, ask: RespCommandSender): Promise<void> {
   await askMember(status, ask, node, ['ACCEPT-LOSS']);
 }
 

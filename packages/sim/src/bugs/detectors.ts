@@ -2,6 +2,7 @@
  * Maps each planted bug to the check that detects it. A detector is a run of the real code that must
  * report a violation with the bug enabled, and none without it.
  */
+// oxlint-disable max-lines -- one table must name every planted bug
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { CRASH_TIMINGS_IN_OPERATION } from '../disk/operations.ts';
 import { OneKeyVersioningModel, type InjectedVersioningBugs } from '../models/one-key.ts';
@@ -44,6 +45,8 @@ import { runListPageGarbageCollectionWorkload } from '../workloads/page-collecto
 import { type ContendedCollectionsOptions, runContendedCollections } from '../workloads/contended-collections.ts';
 import { runCrashCatchUpWorkload } from '../workloads/crash-catch-up.ts';
 import { runPartitionSplitWorkload } from '../workloads/partition-split.ts';
+import { runDiskLossAfterDrop, runFenceAfterDrop } from '../workloads/replica-drop-scenarios.ts';
+import { type RestoreScenarioName, runRestoreScenario } from '../workloads/restore-scenarios.ts';
 import { runReplicaRebuildWorkload } from '../workloads/replica-rebuild.ts';
 import { runStalledReplicaMovesWorkload } from '../workloads/stalled-replica-moves.ts';
 import { runHintedWriteOverListWorkload } from '../workloads/hinted-overwrite.ts';
@@ -389,6 +392,10 @@ function overloading(plan: SimulatedOverloadPlan): BugDetector {
   return { name: `liveness after an overload: ${plan.workload}`, cost: 200, run };
 }
 
+function restoring(name: RestoreScenarioName): BugDetector {
+  return { name, cost: 20, run: (seed, planted) => runRestoreScenario(name, seed, planted) };
+}
+
 function flushing(name: FlushScenarioName): BugDetector {
   return { name, cost: 20, run: (seed, planted) => runFlushScenario(name, seed, planted) };
 }
@@ -510,6 +517,11 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'move-removed-still-counts': staleOnly(leaderRunOf({ nodes: 4, replicaCount: 3 })),
   'move-two-steps-at-once': leavingMember,
   'move-drops-all-surplus': changingReplicas,
+  'move-drops-third-at-once': { name: 'a disk is lost after a drop', cost: 20, run: runDiskLossAfterDrop },
+  'fence-trusts-last-step': { name: 'a fence follows a drop', cost: 20, run: runFenceAfterDrop },
+  'merge-ignores-flush': restoring('only one copy has a flush, whose keys are freed'),
+  'restore-drops-intents': restoring('the copies have a committed command that is not applied everywhere'),
+  'spare-replaces-unmerged-copy': restoring('the member with the newest copy starts after the delay for spares'),
   'member-removed-acknowledges': leavingMember,
   'format-ignores-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runRollingUpgradeWorkload },
   'hint-carries-head': hintedCollections,

@@ -28,6 +28,7 @@ import {
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
+import { outgoingReplicaOf } from '@torc/cluster/topology/replica-edits';
 import { needsUnanimousVote, memberOf, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
 import { Partitions } from '@torc/ring/replication/partitions';
@@ -219,6 +220,8 @@ export class PlacementChecker {
 
   #faultOfStep(partition: number, last: PartitionPlacement, now: PartitionPlacement): string | undefined {
     const counted = countedOf(last);
+    // Undoing the previous step introduces no further set of replicas.
+    if (countedOf(now).some((actor) => actor === outgoingReplicaOf(last))) return undefined;
     const behind = counted.filter((actor) => {
       const report = this.#reportOf(actor, partition);
       return report?.state === 'whole' && report.position.term.placement < last.number;

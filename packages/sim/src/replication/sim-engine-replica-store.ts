@@ -182,7 +182,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     source: ReplicaToMergeIntoLeader,
     page: RecordPageForKeyRange,
     changed: (changes: EncodedRecordChanges) => number,
-  ): boolean {
+  ): boolean | 'unfinished' {
     return super.gather(source, page, (changes) => {
       const number = changed(changes);
       this.touched.set(`${source.partition}/${letterIn(changes)}`, number);

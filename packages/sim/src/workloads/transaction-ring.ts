@@ -41,7 +41,7 @@ export class TransactionRing {
     seed: number,
     planted: readonly PlantedBug[],
     always: readonly string[] = [],
-    worldOptions: Pick<ClusterWorldOptions, 'engineScale' | 'overrides'> = {},
+    worldOptions: Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'overrides' | 'spareAfterMs'> = {},
   ) {
     const racks = ['r', 'r', 'r', 'r', 'r'];
     const options = {

@@ -45,14 +45,20 @@ export class RestoredReplicaMerger {
     return this.#context.flaws.oldCopiesAlike || (inventory.base !== 0 && inventory.base === base);
   }
 
-  begin(stream: OutgoingStream, { partition }: LeaderState, inventory: ReplicaStateForNewLeader): void {
+  begin(stream: OutgoingStream, state: LeaderState, inventory: ReplicaStateForNewLeader): void {
+    const { partition } = state;
     if (this.#context.flaws.oldCopiesNotGathered)
       return stream.setProgress(partition, { phase: 'catching-up', inventory, isGathered: true });
     const isWanted = (): boolean => {
       const progress = stream.progressOf(partition);
       return !stream.isOver && progress?.phase === 'gathering' && progress.source === source;
     };
-    const source: ReplicaToMergeIntoLeader = { partition, isAncestor: inventory.state === 'whole', isWanted };
+    const source: ReplicaToMergeIntoLeader = {
+      partition,
+      isAncestor: inventory.state === 'whole',
+      isWanted,
+      isServing: () => state.serves,
+    };
     stream.setProgress(partition, {
       phase: 'gathering',
       source,
@@ -87,14 +93,15 @@ export class RestoredReplicaMerger {
     const { partition } = state;
     const progress = stream.progressOf(partition);
     if (progress?.phase !== 'gathering' || compareTerms(state.term, term) !== 0) return;
-    const isAll = store.gather(progress.source, { changes, next }, (change) => {
+    const outcome = store.gather(progress.source, { changes, next }, (change) => {
       probe.reached('leader: an old copy had more');
       return this.#leader.append(state, byteRangeOfRecordChanges(change));
     });
     // Stop if the leader ran out of space before it had merged all the records in this page. The follower will be asked
     // for the same page again.
-    if (!isAll) return;
+    if (outcome === false) return;
     state.progressMs = nowMs;
+    if (outcome === 'unfinished') return;
     if (next !== undefined) return stream.setProgress(partition, { ...progress, from: next, number: 0, againMs: 0 });
     state.gathered = state.touched;
     stream.setProgress(partition, { phase: 'catching-up', inventory: progress.inventory, isGathered: true });

@@ -1,5 +1,6 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
 import { acceptDataLoss } from '@torc/ring/membership/data-loss';
+import { forgetRestore } from '@torc/ring/membership/restore-record';
 import { parsePartitionRecoveryStep } from '@torc/ring/replication/recovery/stuck-partitions';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
@@ -24,7 +25,7 @@ export const torcRecover: AdminCommandRow = {
     if (recovery === undefined) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
     if (args.count === 2 && call.isWord(1, 'accept-loss'))
-      return acceptDataLoss(call.node.engine)
+      return acceptDataLoss(call.node.engine) && forgetRestore(call.node.engine)
         ? reply.ok()
         : reply.error(`DISKFULL ${call.node.engine.fullDiskMessage()}`);
     const step = args.count === 4 ? parsePartitionRecoveryStep(call.text(1, MAX_CHARS)) : undefined;

@@ -35,7 +35,7 @@ export class PartitionPageReader {
   readonly #isForMerge: boolean;
   readonly #key = new EngineKey();
 
-  /** A merge ignores flush marks, so a page for a merge has tombstones in place of the records that they hide. */
+  /** A page for a merge has tombstones in place of the records that flush marks hide. */
   constructor(engine: Engine, ranges: readonly KeyRange[], isForMerge: boolean) {
     this.#isForMerge = isForMerge;
     this.#engine = engine;

@@ -127,7 +127,7 @@ export class ReplicaCollectionMerger {
 }
 
 /** Whether merging `incoming` would make its winning version the key's new value. */
-function wins(incoming: TorcRecord, local: TorcRecord | undefined): boolean {
+export function wins(incoming: TorcRecord, local: TorcRecord | undefined): boolean {
   if (local === undefined) return true;
   const { dot } = incoming.siblings[0] as Sibling;
   const isWinnerOf = ({ siblings: [winner] }: TorcRecord): boolean => winner !== undefined && sameDot(winner.dot, dot);
