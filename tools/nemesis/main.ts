@@ -69,8 +69,8 @@ const options = await parseCommandLine({
   },
   footer: `${helpList('Faults', FAULT_NAMES, (name) => FAULTS[name].summary)}
 
-Exit codes: 0 passed; 1 a violation, a crash, an election without a fault or no convergence (data and logs are kept);
-2 invalid arguments.`,
+Exit codes: 0 passed; 1 a violation, a crash, a missed bound, an election without a fault or no convergence (data and
+logs are kept); 2 invalid arguments.`,
 });
 
 function parseFaults(list: string): readonly FaultName[] {

@@ -20,8 +20,8 @@ export interface NemesisReport {
   readonly nodes: number;
   readonly loadSeconds: number;
   /**
-   * True if there was no violation, crash, failure, wrong reply or election without a fault, the ring converged, its
-   * replicas are equal, and all histories are linearizable.
+   * True if there was no violation, crash, failure, wrong reply, missed bound or election without a fault, the ring
+   * converged, its replicas are equal, and all histories are linearizable.
    */
   readonly isSound: boolean;
   /**
@@ -72,6 +72,8 @@ export interface NemesisReport {
   };
   /** The total length of the calm periods, and the elections in them. */
   readonly elections: { readonly calmSeconds: number; readonly unprovoked: readonly string[] };
+  /** The partial failures that the ring did not overcome in time. */
+  readonly missedBounds: readonly string[];
   /** Describes the pause of a node's event loop that used the most CPU time. */
   readonly busiestPause: string;
   readonly violations: readonly ConsistencyAnomaly[];
@@ -127,6 +129,7 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
     outcome.queueViolations,
     large.violations,
     unprovoked,
+    outcome.trouble.missedBounds,
     crashes,
     failures,
   ];
@@ -159,6 +162,7 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
     jobs: { ...outcome.queues.totals, violations: outcome.queueViolations },
     large,
     elections: { calmSeconds: round(calmMs / 1000), unprovoked },
+    missedBounds: outcome.trouble.missedBounds,
     busiestPause: busiestPause(ring),
     violations,
     complaints: load.complaints,
@@ -190,6 +194,7 @@ export function reportLines(report: NemesisReport): string[] {
     report.jobs.violations,
     report.large.violations,
     report.elections.unprovoked,
+    report.missedBounds,
   ];
   return summaryLines(rowsOf(report), wrongs, report.folder);
 }
@@ -249,6 +254,7 @@ function rowsOf(report: NemesisReport): Row[] {
     ['violations in queues', jobs.violations.length],
     ['violations in large keys', large.violations.length],
     ['elections without a fault', `${elections.unprovoked.length} in ${elections.calmSeconds} s of calm`],
+    ['missed bounds', report.missedBounds.length],
     ['crashes', report.crashes.length],
     ['allowed', `${findings.behind} behind at quorum, ${findings.reordered} reordered by stamps`],
     ['verdict', report.isSound ? 'sound' : 'VIOLATED'],

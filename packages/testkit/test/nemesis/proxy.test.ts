@@ -33,6 +33,13 @@ test('the proxy holds back data and EOF in a blocked direction until it is unblo
   assert.equal(String(await once(near, 'data')), 'back');
   assert.deepEqual([arrived, far.readableEnded, back.delayedChunks], ['', false, 0]);
 
+  const losses = [true];
+  back.isLost = () => losses.pop() === true;
+  const sentMs = performance.now();
+  far.write('again');
+  assert.equal(String(await once(near, 'data')), 'again');
+  assert.ok(performance.now() - sentMs >= 200, 'a lost chunk arrives after a retransmission timeout');
+
   forth.delayMs = 0;
   await once(far, 'end');
   assert.equal(arrived, 'one two');

@@ -14,6 +14,9 @@ const POLL_MS = 500;
 /** A calm period begins after this time even if leaders keep changing, since the faults no longer explain that. */
 const MAX_SETTLE_MS = 90_000;
 
+/** A member that was slow regains its partitions within this time after its probation. */
+const RETURN_MS = 20_000;
+
 /** An election is reported with each node's longest pause in this time before it. */
 const CAUSE_MS = 3000;
 
@@ -34,10 +37,14 @@ export class ElectionMonitor {
   async watch(ms: number, signal: AbortSignal): Promise<void> {
     const giveUpMs = performance.now() + MAX_SETTLE_MS;
     let before = await this.#poll();
+    let returnsByMs = 0;
     while (!before.every(isSettled) && performance.now() < giveUpMs && !signal.aborted) {
       await sleep(POLL_MS);
       before = await this.#poll();
+      if (before.some(knowsSlowMember)) returnsByMs = performance.now() + RETURN_MS;
     }
+    // After repeated faults, a probation can outlast the wait. Its end would look like an election without a fault.
+    if (Number.isFinite(ms) && !before.every(isSettled) && performance.now() < returnsByMs) return;
     const [beganMs, earlierMs] = [performance.now(), this.calmMs];
     while (this.calmMs - earlierMs < ms && !signal.aborted) {
       const sinceMs = Date.now();
@@ -89,6 +96,10 @@ function causesOf(before: NodeStatus | undefined, now: NodeStatus | undefined): 
     ([cause, count]) => count !== earlier[cause],
   );
   return risen.map(([cause]) => cause).join(', ') || `so far ${JSON.stringify(earlier)}`;
+}
+
+function knowsSlowMember(status: NodeStatus | undefined): boolean {
+  return status?.ring?.members.some(({ gossip }) => gossip?.facts?.slowness?.verdict !== undefined) === true;
 }
 
 function isSettled(status: NodeStatus | undefined): boolean {

@@ -40,6 +40,8 @@ export class FaultScheduler {
   readonly log: string[] = [];
   /** Errors that ended fault injection early, such as a node that does not start or a ring that does not converge. */
   readonly failures: string[] = [];
+  /** One line for each time that the ring did not overcome a partial failure in time. */
+  readonly missedBounds: string[] = [];
   readonly elections: ElectionMonitor;
   readonly #ring: NemesisRing;
   readonly #options: FaultScheduleOptions;
@@ -95,8 +97,10 @@ export class FaultScheduler {
       const name = deck.pop() as FaultName;
       const machines = shuffled(this.#ring.machines, draw);
       const ended = new AbortController();
-      const beside = this.#injectSecondaryFaults(name, machines.slice(1), draw.fork('beside'), ended.signal);
-      const main = this.#inject(name, machines, draw, signal);
+      const { hasBound = false, isExclusive = false } = FAULTS[name];
+      const isAlone = isExclusive || (hasBound && Math.floor(round / this.#options.faults.length) % 2 === 0);
+      const beside = isAlone ? undefined : this.#injectSecondaryFaults(name, machines.slice(1), draw.fork('beside'), ended.signal);
+      const main = this.#inject(name, machines, draw, signal, isAlone);
       this.#round = Promise.allSettled([main, beside]);
       try {
         await main;
@@ -125,7 +129,7 @@ export class FaultScheduler {
   ): Promise<void> {
     const isLink = (name: FaultName): boolean => FAULTS[name].needs === 'proxies';
     const names = this.#options.faults.filter((name) => !FAULTS[name].isExclusive && !(isLink(name) && isLink(first)));
-    if (FAULTS[first].isExclusive || names.length === 0) return;
+    if (names.length === 0) return;
     for (let turn = 0; await wait(draw.fraction() * 3000, ended); turn += 1) {
       const name = names[draw.below(names.length)] as FaultName;
       const own = draw.fork(`turn ${turn}`);
@@ -138,13 +142,18 @@ export class FaultScheduler {
     machines: readonly FaultInjectableMachine[],
     draw: Random,
     ended: AbortSignal,
+    isAlone = false,
   ): Promise<void> {
     const [victim, ...others] = machines as [FaultInjectableMachine, ...FaultInjectableMachine[]];
     const note = (text: string): void => {
       this.log.push(`${new Date().toISOString()} ${name} ${victim.name}: ${text}`);
     };
+    const missedBound = (text: string): void => {
+      note(text);
+      this.missedBounds.push(this.log.at(-1) as string);
+    };
     const count = this.counts.get(name) as FaultInjectionCounts;
-    const scene = { ring: this.#ring, victim, others, draw, longestMs: this.#options.longestMs, note };
+    const scene = { ring: this.#ring, victim, others, draw, longestMs: this.#options.longestMs, isAlone, note, missedBound };
     count.tried += 1;
     note('begins');
     const hasStruck = await FAULTS[name].inject({ ...scene, wait: (ms) => wait(ms, ended) });

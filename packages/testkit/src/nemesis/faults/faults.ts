@@ -10,10 +10,13 @@ import type { NodeStatus } from '@torc/server/status';
 import { OpenLoopLoad } from '@torc/sim/load/open-loop-load';
 import { HotKeyTransfers, PlainWrites } from '@torc/sim/load/write-workloads';
 import { loadTargetAt } from '../../clients/load-target.ts';
+import { starve } from '../../processes/starve.ts';
 import { until } from '../../until.ts';
 import { NemesisClient } from '../client.ts';
 import type { FaultInjectableMachine } from './fault-injectable-machine.ts';
+import type { OneWayProxyLink } from './proxy.ts';
 import type { NemesisRing } from './ring.ts';
+import { BROKEN_LINK_BOUND_MS, outagesDuring, SLOW_LEADER_BOUND_MS } from './serving-check.ts';
 
 const LOOK_MS = 100;
 const GREETING_MS = 60_000;
@@ -23,6 +26,8 @@ const FILLER_BYTES = 256 * 1024;
 const HOUR_MS = 3_600_000;
 const OVERLOAD_CONNECTIONS = 300;
 const OVERLOAD_PER_SECOND = 50_000;
+/** The times in ms for which a starved node is stopped, and then runs. */
+const DUTY_CYCLES = [[150, 30], [50, 50], [80, 20], [400, 100], [900, 100]] as const;
 
 export interface FaultContext {
   readonly ring: NemesisRing;
@@ -31,10 +36,14 @@ export interface FaultContext {
   readonly others: readonly FaultInjectableMachine[];
   readonly draw: Random;
   readonly longestMs: number;
+  /** No other fault is injected while this one lasts. */
+  readonly isAlone: boolean;
   /** Waits for `ms`, or until the fault must end. Resolves to whether the fault may continue. */
   readonly wait: (ms: number) => Promise<boolean>;
   /** Adds a line to the fault log. */
   readonly note: (text: string) => void;
+  /** Reports that the ring did not overcome the fault in time, which fails the run. */
+  readonly missedBound: (text: string) => void;
 }
 
 export interface Fault {
@@ -42,6 +51,8 @@ export interface Fault {
   readonly needs?: 'proxies' | 'small disks';
   /** No other fault is injected while this one lasts. */
   readonly isExclusive?: boolean;
+  /** The ring must overcome this fault within a time. To check that, it is alone in every second of its rounds. */
+  readonly hasBound?: boolean;
   /**
    * True if the fault can make write timestamps disagree with real time. A write that was accepted without a leader (a
    * hint) is ordered by its timestamp, so it may then take effect out of real-time order.
@@ -51,6 +62,7 @@ export interface Fault {
 }
 
 const LINK = { needs: 'proxies', reordersHints: true } as const;
+const PARTIAL = { ...LINK, hasBound: true } as const;
 const DISK = { isExclusive: true, reordersHints: true } as const;
 
 const TABLE = {
@@ -61,6 +73,11 @@ const TABLE = {
   cut: { summary: 'one link, one node or two nodes are cut off for 1 to 20 s', ...LINK, inject: cut },
   'one-way': { summary: 'a cut in one direction only', ...LINK, inject: oneWay },
   slow: { summary: 'links are delayed by 20 ms to 2 s', ...LINK, inject: slow },
+  'link-reset': { summary: 'one link resets all connections', ...PARTIAL, inject: resetLink },
+  'link-hole': { summary: 'one link drops everything', ...PARTIAL, inject: (scene) => blockLink(scene, 'both') },
+  'link-one-way': { summary: 'one link drops one direction', ...PARTIAL, inject: (scene) => blockLink(scene, 'one') },
+  'link-lossy': { summary: 'one link loses 5 to 50 % of its transmissions', ...PARTIAL, inject: lossyLink },
+  starved: { summary: 'a node is stopped for 50 to 90 % of the time, in short turns', hasBound: true, inject: starved },
   'full-disk': { summary: 'a disk is full for 1 to 10 s', needs: 'small disks', inject: fullDisk },
   clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', reordersHints: true, inject: clock },
   overload: {
@@ -140,6 +157,84 @@ async function disruptLinks(scene: FaultContext, way: 'between' | 'from' | 'to',
   if (isReset) for (const [one, other] of pairs) ring.network.reset(one, other);
   for (const wire of wires) wire.delayMs = 0;
   return hindered() > before;
+}
+
+function resetLink(scene: FaultContext): Promise<boolean> {
+  return breakLink(scene, async (one, other, hold) => {
+    using _ = scene.ring.network.reject(one, other);
+    await hold();
+    return true;
+  });
+}
+
+function blockLink(scene: FaultContext, directions: 'one' | 'both'): Promise<boolean> {
+  return impairWires(scene, directions, (wire, isOn) => (wire.delayMs = isOn ? Infinity : 0));
+}
+
+function lossyLink(scene: FaultContext): Promise<boolean> {
+  const [percent, losses] = [logUniform(scene.draw, 5, 50), scene.draw.fork('losses')];
+  scene.note(`${percent} % of the transmissions are lost`);
+  return impairWires(scene, 'both', (wire, isOn) => (wire.isLost = () => isOn && losses.below(100) < percent));
+}
+
+function impairWires(
+  scene: FaultContext,
+  directions: 'one' | 'both',
+  impair: (wire: OneWayProxyLink, isOn: boolean) => unknown,
+): Promise<boolean> {
+  const { network } = scene.ring;
+  return breakLink(scene, async (one, other, hold) => {
+    const [forth, back] = [network.wire(one, other), network.wire(other, one)];
+    const wires = directions === 'both' ? [forth, back] : [scene.draw.below(2) === 0 ? forth : back];
+    const hindered = (): number => wires.reduce((sum, wire) => sum + wire.delayedChunks, 0);
+    const before = hindered();
+    for (const wire of wires) impair(wire, true);
+    await hold();
+    for (const wire of wires) impair(wire, false);
+    return hindered() > before;
+  });
+}
+
+/** Breaks the link between the victim and one other node. `breakWhile` calls `hold` while the link is broken. */
+async function breakLink(
+  scene: FaultContext,
+  breakWhile: (one: number, other: number, hold: () => Promise<void>) => Promise<boolean>,
+): Promise<boolean> {
+  const { ring, victim, others, isAlone, longestMs, wait, note } = scene;
+  const [other] = others as [FaultInjectableMachine];
+  const ms = Math.min((isAlone ? BROKEN_LINK_BOUND_MS : 0) + randomDurationMs(scene, 20_000), longestMs);
+  if (isAlone) await ring.settle();
+  note(`the link to ${other.name} is broken for up to ${ms} ms`);
+  return breakWhile(victim.index, other.index, () => checkServing(scene, BROKEN_LINK_BOUND_MS, wait(ms)));
+}
+
+async function starved(scene: FaultContext): Promise<boolean> {
+  const { ring, victim, draw, isAlone, note } = scene;
+  const [stoppedMs, runningMs] = DUTY_CYCLES[draw.below(DUTY_CYCLES.length)] ?? DUTY_CYCLES[0];
+  const ms = randomDurationMs(scene, 20_000);
+  if (isAlone) await ring.settle();
+  note(`${victim.name} is stopped for ${stoppedMs} ms and runs for ${runningMs} ms, in turn`);
+  await using _ = starve((signal) => victim.signal(signal), { stoppedMs, runningMs });
+  const handedOver = isAlone ? checkHandOver(scene) : Promise.resolve();
+  await checkServing(scene, SLOW_LEADER_BOUND_MS, handedOver.then(() => scene.wait(ms)));
+  return victim.isRunning;
+}
+
+async function checkHandOver(scene: FaultContext): Promise<void> {
+  const { victim, longestMs, wait, note, missedBound } = scene;
+  if (longestMs < SLOW_LEADER_BOUND_MS) return;
+  const beganMs = performance.now();
+  const leadsNothing = async (): Promise<boolean> => (await victim.status())?.ring?.leaders?.leads === 0;
+  if (await watch(scene, SLOW_LEADER_BOUND_MS, leadsNothing))
+    note(`${victim.name} leads nothing after ${Math.round(performance.now() - beganMs)} ms`);
+  else if (await wait(0)) missedBound(`${victim.name} still leads after ${SLOW_LEADER_BOUND_MS} ms`);
+}
+
+/** Waits for `during`. If the fault is alone, every node must serve meanwhile. */
+async function checkServing(scene: FaultContext, boundMs: number, during: Promise<unknown>): Promise<void> {
+  const { ring, draw, isAlone, missedBound } = scene;
+  if (isAlone) for (const line of await outagesDuring(during, ring.machines, boundMs, draw)) missedBound(line);
+  await during;
 }
 
 /**

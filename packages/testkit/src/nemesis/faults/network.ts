@@ -56,9 +56,22 @@ export class ProxiedNetwork implements Disposable {
 
   /** Ends the connections between two nodes. */
   reset(one: number, other: number): void {
-    for (const { from, to, proxy } of this.#routes) {
-      if ((from === one && to === other) || (from === other && to === one)) proxy.reset();
-    }
+    for (const proxy of this.#proxiesBetween(one, other)) proxy.reset();
+  }
+
+  /** Ends the connections between two nodes, and resets new ones until the returned object is disposed. */
+  reject(one: number, other: number): Disposable {
+    const set = (rejects: boolean): void => {
+      for (const proxy of this.#proxiesBetween(one, other)) proxy.rejects = rejects;
+    };
+    set(true);
+    this.reset(one, other);
+    return { [Symbol.dispose]: () => set(false) };
+  }
+
+  #proxiesBetween(one: number, other: number): Proxy[] {
+    const routes = this.#routes.filter(({ from, to }) => (from === one && to === other) || (from === other && to === one));
+    return routes.map(({ proxy }) => proxy);
   }
 
   [Symbol.dispose](): void {

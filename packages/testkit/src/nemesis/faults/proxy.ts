@@ -13,6 +13,10 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
  */
 const MAX_HELD_BYTES = 1024 * 1024;
 
+/** Linux's shortest retransmission timeout. It doubles with each loss of the same data. */
+const RETRANSMIT_MS = 200;
+const MAX_LOST_MS = 3000;
+
 /** All traffic in one direction between two nodes, regardless of which one opened the connection. */
 export class OneWayProxyLink {
   /**
@@ -20,6 +24,8 @@ export class OneWayProxyLink {
    * effect.
    */
   delayedChunks = 0;
+  /** Decides whether one transmission of a chunk is lost. Later chunks of its connection wait for the retransmission. */
+  isLost: () => boolean = () => false;
   readonly streams = new Set<Stream>();
   #delayMs = 0;
 
@@ -36,12 +42,15 @@ export class OneWayProxyLink {
 
 export class Proxy {
   readonly port: number;
+  /** Whether new connections are reset at once, as by a firewall. */
+  rejects = false;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
   constructor(ports: { readonly own: number; readonly target: number }, forth: OneWayProxyLink, back: OneWayProxyLink) {
     this.port = ports.own;
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
+      if (this.rejects) return void near.resetAndDestroy();
       const far = connect({ host: '127.0.0.1', port: ports.target, allowHalfOpen: true, noDelay: true });
       for (const socket of [near, far]) {
         this.#sockets.add(socket);
@@ -69,6 +78,7 @@ export class Proxy {
 }
 
 interface Parcel {
+  /** When the parcel was sent, or last retransmitted. */
   readonly sinceMs: number;
   readonly content: Buffer | 'end' | 'close';
 }
@@ -110,11 +120,13 @@ class Stream {
   }
 
   #take(content: Parcel['content']): void {
+    let lostMs = 0;
     if (typeof content !== 'string') {
       this.#heldBytes += content.length;
-      if (this.#wire.delayMs > 0) this.#wire.delayedChunks += 1;
+      while (lostMs < MAX_LOST_MS && this.#wire.isLost()) lostMs = 2 * lostMs + RETRANSMIT_MS;
+      if (this.#wire.delayMs + lostMs > 0) this.#wire.delayedChunks += 1;
     }
-    this.#held.push({ sinceMs: performance.now(), content });
+    this.#held.push({ sinceMs: performance.now() + lostMs, content });
     this.flush();
   }
 

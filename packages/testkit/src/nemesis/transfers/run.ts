@@ -55,6 +55,7 @@ export function runTransfers(options: TransferRunOptions): Promise<TransferRepor
       ...ending.violations,
       ...load.violations,
       ...trouble.elections.unprovoked,
+      ...trouble.missedBounds,
       ...(backups.counts.checked === 0 ? ['no backup succeeded'] : []),
       ...(load.acknowledgedTransfers === 0 ? ['no transfer succeeded'] : []),
       ...((load.counts.get('audit')?.acknowledged ?? 0) === 0 ? ['no atomic read succeeded'] : []),
