@@ -78,6 +78,12 @@ test('a starved member of a sharded ring hands over all its partitions, and is n
   assert.deepEqual(await ring.finish(), []);
 });
 
+test('a member that runs for 8 ms in each second hands over hundreds of partitions in time', async () => {
+  const ring = await SlowMemberRing.start({ partitionBits: 10, pauseMs: 200 });
+  await ring.expectHandOver([ring.replicas[0]], pauses(990, 8), 2000);
+  assert.deepEqual(await ring.finish(), []);
+});
+
 test('leadership does not follow the clients to a slow member', async () => {
   const ring = await SlowMemberRing.start({ pauseMs: 3 });
   const [, , entry] = ring.replicas;

@@ -151,13 +151,15 @@ export class HandOverScheduler {
   }
 
   tick(): void {
-    const { nowMs, replicas } = this.#context;
+    const { avoided, node, nowMs, replicas } = this.#context;
     if (this.isIdle) return;
     for (const [state, attempt] of this.#attempts) this.#continueAttempt(state, attempt);
     if (nowMs < this.#dueMs) return;
     const led: LeaderState[] = [];
     for (const { role } of replicas.values()) if (role.kind === 'leader') led.push(role.state);
     let quota = this.#quota(led);
+    // Each batch of transfers can cost a slow node several of its pauses.
+    const maxAttempts = avoided.get(node) === 'slow' ? Number.POSITIVE_INFINITY : MAX_RETURNED;
     this.#dueMs = this.#stop === undefined ? nowMs + CHECK_INTERVAL_MS : 0;
     this.#context.mayNeedHandOver = this.#attempts.size > 0;
     for (const state of led) {
@@ -166,7 +168,7 @@ export class HandOverScheduler {
       if (when !== 'never') this.#context.mayNeedHandOver = true;
       const isDue = when === 'now' || (when === 'gradually' && quota > 0);
       state.isLeaving = isDue && this.#mustHandOver(state);
-      if (!isDue || (!state.isLeaving && this.#attempts.size >= MAX_RETURNED)) continue;
+      if (!isDue || (!state.isLeaving && this.#attempts.size >= maxAttempts)) continue;
       quota -= 1;
       this.#triedMs.set(state, nowMs);
       this.#preferred.delete(state);

@@ -11,7 +11,7 @@ import { lastResortLeadersOf } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Clock } from '@torc/base/ports/clock';
 import type { RingView } from '../membership/ring-view.ts';
-import type { SlowMembers } from '../membership/slow-members.ts';
+import type { SlowMembers, SlownessVerdict } from '../membership/slow-members.ts';
 import type { RequestRole } from '../request.ts';
 
 /** Interval between checks of which members are slow, and whether a quiesced member may lead partitions again. */
@@ -21,7 +21,7 @@ export interface LeaderToClientAffinityDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'dcOf' | 'topology'>;
   readonly leaderPlacement: LeaderPlacementPolicy;
-  readonly slowMembers: Pick<SlowMembers, 'verdicts'>;
+  readonly slowMembers: Pick<SlowMembers, 'verdictOf' | 'verdicts'>;
 }
 
 /** Counts of this node's client commands since startup, split into those run locally and those forwarded. */
@@ -34,6 +34,7 @@ export class LeaderToClientAffinity {
   readonly #deps: LeaderToClientAffinityDeps;
   readonly #writeOrigins: WriteOriginTracker;
   #lastCheck: { readonly topology: Topology; readonly leadership: Leadership; readonly atMs: number } | undefined;
+  #ownVerdict: SlownessVerdict | undefined;
   #ownWrites = 0;
 
   constructor(deps: LeaderToClientAffinityDeps) {
@@ -85,7 +86,10 @@ export class LeaderToClientAffinity {
 
   #avoid(leadership: Leadership, nowMs: number): void {
     const { clock, ring, slowMembers } = this.#deps;
-    const last = this.#lastCheck;
+    // A starved node runs rarely, so it acts on its own verdict at once.
+    const verdict = slowMembers.verdictOf(ring.actor);
+    const last = verdict === this.#ownVerdict ? this.#lastCheck : undefined;
+    this.#ownVerdict = verdict;
     if (last?.topology === ring.topology && last.leadership === leadership && nowMs < last.atMs + CHECK_MS) return;
     this.#lastCheck = { topology: ring.topology, leadership, atMs: nowMs };
     const avoided = new Map<number, ReasonNotToLead>();

@@ -2,6 +2,7 @@
  * All log events. Event and field names are stable across versions, and field names end with their unit. Fields never
  * contain user keys or values. `docs/reference/events.md` is generated from this table.
  */
+// oxlint-disable max-lines -- one table lists every event
 import type { Level } from 'pino';
 
 export interface LogEvent {

@@ -99,7 +99,9 @@ export class FaultScheduler {
       const ended = new AbortController();
       const { hasBound = false, isExclusive = false } = FAULTS[name];
       const isAlone = isExclusive || (hasBound && Math.floor(round / this.#options.faults.length) % 2 === 0);
-      const beside = isAlone ? undefined : this.#injectSecondaryFaults(name, machines.slice(1), draw.fork('beside'), ended.signal);
+      const beside = isAlone
+        ? undefined
+        : this.#injectSecondaryFaults(name, machines.slice(1), draw.fork('beside'), ended.signal);
       const main = this.#inject(name, machines, draw, signal, isAlone);
       this.#round = Promise.allSettled([main, beside]);
       try {
@@ -153,7 +155,16 @@ export class FaultScheduler {
       this.missedBounds.push(this.log.at(-1) as string);
     };
     const count = this.counts.get(name) as FaultInjectionCounts;
-    const scene = { ring: this.#ring, victim, others, draw, longestMs: this.#options.longestMs, isAlone, note, missedBound };
+    const scene = {
+      ring: this.#ring,
+      victim,
+      others,
+      draw,
+      longestMs: this.#options.longestMs,
+      isAlone,
+      note,
+      missedBound,
+    };
     count.tried += 1;
     note('begins');
     const hasStruck = await FAULTS[name].inject({ ...scene, wait: (ms) => wait(ms, ended) });

@@ -27,7 +27,13 @@ const HOUR_MS = 3_600_000;
 const OVERLOAD_CONNECTIONS = 300;
 const OVERLOAD_PER_SECOND = 50_000;
 /** The times in ms for which a starved node is stopped, and then runs. */
-const DUTY_CYCLES = [[150, 30], [50, 50], [80, 20], [400, 100], [900, 100]] as const;
+const DUTY_CYCLES = [
+  [150, 30],
+  [50, 50],
+  [80, 20],
+  [400, 100],
+  [900, 100],
+] as const;
 
 export interface FaultContext {
   readonly ring: NemesisRing;
@@ -216,7 +222,11 @@ async function starved(scene: FaultContext): Promise<boolean> {
   note(`${victim.name} is stopped for ${stoppedMs} ms and runs for ${runningMs} ms, in turn`);
   await using _ = starve((signal) => victim.signal(signal), { stoppedMs, runningMs });
   const handedOver = isAlone ? checkHandOver(scene) : Promise.resolve();
-  await checkServing(scene, SLOW_LEADER_BOUND_MS, handedOver.then(() => scene.wait(ms)));
+  await checkServing(
+    scene,
+    SLOW_LEADER_BOUND_MS,
+    handedOver.then(() => scene.wait(ms)),
+  );
   return victim.isRunning;
 }
 

@@ -70,7 +70,9 @@ export class ProxiedNetwork implements Disposable {
   }
 
   #proxiesBetween(one: number, other: number): Proxy[] {
-    const routes = this.#routes.filter(({ from, to }) => (from === one && to === other) || (from === other && to === one));
+    const routes = this.#routes.filter(
+      ({ from, to }) => (from === one && to === other) || (from === other && to === one),
+    );
     return routes.map(({ proxy }) => proxy);
   }
 

@@ -24,7 +24,9 @@ export class OneWayProxyLink {
    * effect.
    */
   delayedChunks = 0;
-  /** Decides whether one transmission of a chunk is lost. Later chunks of its connection wait for the retransmission. */
+  /**
+   * Decides whether one transmission of a chunk is lost. Later chunks of its connection wait for the retransmission.
+   */
   isLost: () => boolean = () => false;
   readonly streams = new Set<Stream>();
   #delayMs = 0;

@@ -34,7 +34,8 @@ export async function outagesDuring(
       const key = `serving:${served % KEYS}`;
       const outcome = await client.ask(['INCR', key]);
       const waitedMs = Math.round(performance.now() - sinceMs);
-      if (waitedMs > boundMs) return [`${name} did not serve INCR ${key} for ${waitedMs} ms: ${JSON.stringify(outcome)}`];
+      if (waitedMs > boundMs)
+        return [`${name} did not serve INCR ${key} for ${waitedMs} ms: ${JSON.stringify(outcome)}`];
       if (isOver) return [];
       await sleep(PAUSE_MS);
       if (outcome.kind === 'answered') [served, sinceMs] = [served + 1, performance.now()];
