@@ -94,3 +94,15 @@ test('with siblings, a hint is concurrent with a DEL and stays, but a flush dele
   await ring.world.pass(5000);
   assert.deepEqual(await ring.pipeline('n1')('EXISTS k', 'DBSIZE', 'SELECT 1', 'EXISTS k'), [1, 1, 'OK', 0]);
 });
+
+test('a forwarded write that became a hint does not run after a later DEL', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x } = ring.keys;
+  const [leader, holder] = [ring.leaderOf(x), ring.followerOf(x)];
+  const cut = ring.world.network.isolate([holder.host]);
+  assert.equal(await ring.ask(holder, `SET ${x} old`), 'OK');
+  assert.equal(await ring.ask(leader, `DEL ${x}`), '0');
+  cut.heal();
+  await ring.world.pass(5000);
+  assert.equal(await ring.read(x), 'null');
+});
