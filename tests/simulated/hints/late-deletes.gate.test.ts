@@ -106,3 +106,13 @@ test('a forwarded write that became a hint does not run after a later DEL', asyn
   await ring.world.pass(5000);
   assert.equal(await ring.read(x), 'null');
 });
+
+test('the cutoffs of a flush are no keys, and no reason against sharding', async () => {
+  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  await ring.stopNode('n3');
+  await ring.world.pass(3000);
+  const ask = ring.pipeline('n1');
+  assert.deepEqual(await ask('SET k v', 'FLUSHDB', 'DBSIZE', 'KEYS *', 'RANDOMKEY'), ['OK', 'OK', 0, [], null]);
+  await ring.world.pass(3000);
+  for (const id of ['n1', 'n2']) assert.doesNotMatch(String(await ring.pipeline(id)('TORC.DB LIST')), /UNLINK/);
+});

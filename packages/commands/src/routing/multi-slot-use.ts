@@ -7,6 +7,7 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
 import { slotOf } from '@torc/base/position';
+import { isFlushCutoffKey } from '@torc/node/store/flush-cutoffs';
 import { type KeyBytes, quoted } from '@torc/node/usage/key-prefix';
 import type { MultiSlotUsageKind } from '@torc/node/usage/multi-slot-usage-record';
 import { isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
@@ -81,6 +82,8 @@ function recordCommand(call: Call, command: Command): UseMeter | undefined {
   if (haveOneTagPrefix(command, args) || !isUnshardedDatabase(call, db)) return undefined;
   const { differing } = new SlotComparison().addKeys(command, args);
   if (differing === undefined) return undefined;
+  // A flush deletes these keys itself, and works in both layouts.
+  if (isFlushCutoffKey(args.bytes, args.starts[1] as number, args.ends[1] as number)) return undefined;
   const mayBlock = isBlockingCommand(command) && blockingTimeoutMsOf(command, args) !== undefined;
   const kind = EFFECTS[routeOfCommand(command, mayBlock)];
   node.uses.note(db, kind, new UseDescription(nameOf(command), differing));
