@@ -201,7 +201,7 @@ groups:
           summary: 'the last SAVE or BGSAVE on {{ $labels.instance }} failed, so its backup may be stale'
 
       - alert: TorcDataLost
-        expr: max by (instance) (torc_lost_partitions) > 0
+        expr: max by (instance) (torc_lost_partitions) > 0 or max by (instance) (torc_lost_keys) > 0
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.instance }} has lost the only replica of some partitions'
+          summary: '{{ $labels.instance }} reports lost data'

@@ -145,6 +145,10 @@ export class RingApi {
   }
 
   /** The operations that the CLI command `torc recover` uses to recover partitions that cannot elect a leader. */
+  get lostWrites(): Pick<RingMember['lostWrites'], 'saved' | 'accept'> {
+    return this.#member.lostWrites;
+  }
+
   get recovery(): Pick<ReplicaRecovery, 'reports' | 'recover'> {
     return this.#member.leaders.recovery;
   }

@@ -21,9 +21,13 @@ import { EvictionPeers } from './eviction/eviction-peers.ts';
 import { GossipedNodeStatusSource } from './gossiped-node-status-source.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
+import { DiskHistoryCheck } from './lost-writes/disk-history-check.ts';
+import { LeaderHistoryCheck } from './lost-writes/leader-history-check.ts';
+import { LostWritesFile } from './lost-writes/lost-writes-file.ts';
 import type { OpenedMember } from './member-startup.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { FalseRingCheck } from './membership/false-ring.ts';
+import { LogProgressExchange } from './membership/log-progress-exchange.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import { PartitionSplitProposer } from './membership/partition-split-proposer.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
@@ -69,7 +73,9 @@ export interface ComposedRing {
 }
 
 /** The parts that know the other members, and are needed by nearly all others. */
-interface MembershipParts extends Pick<RingParts, 'ring' | 'peers' | 'changes' | 'recoveryStatus' | 'falseRing'> {
+interface MembershipParts
+  extends Pick<RingParts, 'ring' | 'peers' | 'changes' | 'recoveryStatus' | 'falseRing' | 'lostWrites'> {
+  readonly progress: LogProgressExchange;
   readonly transport: Transport;
   readonly deadlines: Deadlines;
   readonly requests: ReplicaStateChangeRequester;
@@ -81,20 +87,16 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const { clock, probe } = local.ports;
   const { hintPolicy = DEFAULT_HINT_POLICY, leaderPlacement = 'follow-clients' } = options;
   const membership = membershipOf(opened, options);
-  const { ring, peers, changes, recoveryStatus, falseRing, transport } = membership;
-  const startCheck = startCheckOf(opened, membership, () => leaders.recovery.markReplicasEmpty(), options.diskListener);
+  const { ring, peers, changes, recoveryStatus, falseRing, transport, lostWrites } = membership;
+  const startCheck = startCheckOf(opened, membership, () => leaders, options.diskListener);
   const leaders: ReplicationHost = replicationOf(opened, membership);
   const slowMembers = slowMembersOf(local, membership, () => gossip);
   const affinity = new LeaderToClientAffinity({ clock, ring, leaderPlacement, slowMembers });
   leaders.store.merger.transactionMergerOf = (partition) =>
     new TransactionRecordMerger(local, partition, () => leaders.partitions.rangesOf(partition));
   const router = routerOf(opened, membership, { leaders, affinity }, hintPolicy, options.withoutMajority);
-  const { gossip, horizon } = gossipOf(
-    opened,
-    { ring, peers, leaders, router, slowMembers },
-    hintPolicy,
-    options.release,
-  );
+  const gossiped = { ring, peers, leaders, router, slowMembers };
+  const { gossip, horizon } = gossipOf(opened, gossiped, hintPolicy, options.release);
   const { uses, levels, users, functions } = exchangesOf(opened, { ring, peers }, options);
   const scripts = new ScriptBroadcast({ clock, peers, ring });
   const reports = new PeerDashboardReports({ clock, peers });
@@ -133,7 +135,13 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   };
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
   const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, scans, transactions };
-  const state = { slowMembers, falseRing, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
+  const state = {
+    slowMembers,
+    falseRing,
+    lostWrites,
+    peerBoots: files.peerBoots,
+    isRestored: files.restored !== undefined,
+  };
   return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
 }
 
@@ -163,9 +171,12 @@ function membershipOf(opened: OpenedMember, options: RingOptions): MembershipPar
     vote,
   });
   const requests = new ReplicaStateChangeRequester({ clock, ring, peers, changes });
+  const { engine } = parts;
+  const progress = new LogProgressExchange({ peers, engine, stamps, peerBoots: files.peerBoots, bootId: start.bootId });
+  const lostWrites = new LostWritesFile(opened.disk, probe);
   const falseRing = falseRingCheckOf(opened, { ring, peers, recoveryStatus }, options.diskListener);
   exchangeTopologies({ clock, ring, peers, stamps }, falseRing);
-  return { ring, peers, changes, recoveryStatus, falseRing, transport, deadlines, requests };
+  return { ring, peers, changes, recoveryStatus, falseRing, transport, deadlines, requests, progress, lostWrites };
 }
 
 function falseRingCheckOf(
@@ -189,13 +200,16 @@ function falseRingCheckOf(
 }
 
 function startCheckOf(
-  { node, parts, files: { peerBoots, ownBoots, marker }, start, listener }: OpenedMember,
-  { ring, peers, recoveryStatus, falseRing, requests }: MembershipParts,
-  markReplicasEmpty: () => boolean,
+  { node, parts, files: { peerBoots, ownBoots, marker }, start, listener, random }: OpenedMember,
+  { ring, peers, recoveryStatus, falseRing, requests, progress, lostWrites }: MembershipParts,
+  leaders: () => ReplicationHost,
   diskListener: DiskHistoryListener | undefined,
 ): StaleDiskCheck {
+  const { clock, probe } = parts.ports;
+  const shared = { clock, probe, peers, recoveryStatus, start, ownBoots, peerBoots, progress, lostWrites, leaders };
   return new StaleDiskCheck({
-    clock: parts.ports.clock,
+    clock,
+    history: new DiskHistoryCheck({ ...shared, node: parts, random: random.fork('restamping') }),
     node,
     ring,
     peers,
@@ -208,7 +222,7 @@ function startCheckOf(
     start,
     listener: diskListener,
     skipLostStamps: clockAdvancerAfterLoss(parts.stamps, parts.recordStore),
-    markReplicasEmpty,
+    markReplicasEmpty: () => leaders().recovery.markReplicasEmpty(),
     onSuperseded: (error) => {
       peers.close();
       listener.stopped(error);
@@ -217,12 +231,12 @@ function startCheckOf(
 }
 
 function replicationOf(
-  { parts, listener, random }: OpenedMember,
-  { ring, peers, recoveryStatus, requests }: MembershipParts,
+  { node, parts, listener, random }: OpenedMember,
+  { ring, peers, recoveryStatus, requests, progress, lostWrites }: MembershipParts,
 ): ReplicationHost {
   const { broker, workMemory } = parts;
   const { clock, probe } = parts.ports;
-  return new ReplicationHost({
+  const leaders = new ReplicationHost({
     clock,
     probe,
     random: random.fork('trees'),
@@ -231,6 +245,8 @@ function replicationOf(
     peers,
     recoveryStatus,
     requests,
+    progress,
+    mayFollow: (replica, term) => check.mayFollow(replica, term),
     // The outcome of log batches goes first to the keyspace events that wait for them, and then to the replies.
     onCommitted: (batch) => {
       workMemory.committed(batch);
@@ -243,6 +259,8 @@ function replicationOf(
       listener.abandoned?.(above);
     },
   });
+  const check: LeaderHistoryCheck = new LeaderHistoryCheck({ clock, probe, peers, node, leaders, file: lostWrites });
+  return leaders;
 }
 
 function routerOf(

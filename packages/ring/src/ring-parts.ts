@@ -9,6 +9,7 @@ import type { EvictionPeers } from './eviction/eviction-peers.ts';
 import type { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
 import type { HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
+import type { LostWritesFile } from './lost-writes/lost-writes-file.ts';
 import type { FalseRingCheck } from './membership/false-ring.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import type { PeerBootIds } from './membership/peer-boot-ids.ts';
@@ -78,6 +79,7 @@ export interface RingParts {
   readonly recoveryStatus: RecoveryStatus;
   readonly falseRing: FalseRingCheck;
   readonly peerBoots: PeerBootIds;
+  readonly lostWrites: LostWritesFile;
   /** This is the first start of a directory that was restored from a backup. */
   readonly isRestored: boolean;
   readonly leaders: ReplicationHost;

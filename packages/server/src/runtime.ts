@@ -10,7 +10,7 @@ import type { LatencyEvents } from '@torc/commands/admin/info/latency-events';
 import type { NodePorts } from '@torc/node/compose';
 import type { EvictionPolicy } from '@torc/node/eviction/budget';
 import { FalseRingError } from '@torc/ring/membership/false-ring';
-import { ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
+import { ProcessRevertedError, ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { MAX_VALUE_BYTES } from '@torc/node/limits';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
@@ -135,6 +135,7 @@ export class NodeRuntime {
         if (error instanceof DirectoryLockLostError) return;
         if (error instanceof ProcessSupersededError) log.emit('superseded', { error: error.message });
         else if (error instanceof FalseRingError) this.#noteFalseRing(error);
+        else if (error instanceof ProcessRevertedError) log.emit('reverted', { error: error.message });
         else log.emit('disk-failed', { error: error.message });
         this.server?.stopped(error);
         fail(error);

@@ -14,6 +14,7 @@ import {
   FalseRingError,
   resolveOwnAddress,
   REJOIN_ADVICE,
+  ProcessRevertedError,
   ProcessSupersededError,
 } from '@torc/server/join/peer-network';
 import { UnsafeBindError } from '@torc/server/secure-bind';
@@ -155,6 +156,8 @@ async function runUntilClosed(
 
 function failureText(error: Error): string {
   if (error instanceof FalseRingError) return `${error.message}. ${FALSE_RING_REMEDY}`;
+  if (error instanceof ProcessRevertedError)
+    return `this machine was reverted to a snapshot: ${error.message}. Start the node again, and it is rebuilt`;
   if (error instanceof ProcessSupersededError)
     return `another process is running as this member: ${error.message}. Do not restart this node while that process is running`;
   return `${error instanceof DirectoryLockLostError ? 'another process has taken over the data directory' : 'the disk failed'}: ${error.message}`;

@@ -83,6 +83,8 @@ export class JsonLinesDecoder {
         kind: 'library',
         code: parseJsonBytes(parseJsonObject(record, 'a library', ['type', 'value'])['value'], '"value"'),
       };
+    } else if (type === 'string' && record['incomplete'] === true) {
+      yield { kind: 'skipped', key: keyOf(record), reason: 'too-large', detail: 'a value whose export is incomplete' };
     } else if (type === 'string') {
       parseJsonObject(record, 'the record', STRING_PROPERTIES);
       yield { kind: 'string', key: keyOf(record), value: parseJsonBytes(record['value'], 'the "value" of a string') };

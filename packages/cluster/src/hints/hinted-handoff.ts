@@ -178,6 +178,13 @@ export class HintedHandoff {
     this.#onStored.delete(requestIdText(id));
   }
 
+  /** Gives up the hints `removed` without delivering them, and stores `added` on this node. */
+  replace(removed: readonly Hint[], added: readonly Hint[]): void {
+    for (const hint of added) this.#storeLocally(hint);
+    for (const { id } of removed) this.#onCommitted({ id, at: ZERO_POSITION });
+    for (const [partition, queue] of this.#queues) this.#dropDelivered(partition, queue);
+  }
+
   get partitions(): Iterable<number> {
     return this.#queues.keys();
   }

@@ -15,7 +15,7 @@ import { assert } from '@torc/base/assert';
 import { readF64, readU32, dataViewOf } from '@torc/base/bytes';
 import type { KeysMissedByFollower } from './catch-up/missed-keys.ts';
 import type { EncodedRecordChanges, ReplicaStore, EncodedKeys } from './changes.ts';
-import { comparePositions, type LogPosition } from './position.ts';
+import { comparePositions, type LogPosition, ZERO_POSITION } from './position.ts';
 import { compareTerms, type Term } from './term.ts';
 
 export interface BacklogEntry {
@@ -257,6 +257,16 @@ export class Backlog {
    */
   after(position: LogPosition): EncodedKeys[] {
     return this.#chunks.flatMap((chunk) => chunk.startsAfter(position).map((at) => chunk.keysAt(at)));
+  }
+
+  /** Like `after`, for the last `count` entries, newest first. */
+  newest(count: number): EncodedKeys[] {
+    const lists: EncodedKeys[] = [];
+    for (const chunk of this.#chunks.slice(-count).reverse()) {
+      const starts = lists.length < count ? chunk.startsAfter(ZERO_POSITION).reverse() : [];
+      for (const at of starts.slice(0, count - lists.length)) lists.push(chunk.keysAt(at));
+    }
+    return lists;
   }
 
   /** Returns the total size in bytes of the writes after a log position. */

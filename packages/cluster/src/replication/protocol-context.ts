@@ -21,6 +21,7 @@ import { AdaptiveTimeout } from './adaptive-timeout.ts';
 import type { ReplicaConfiguration, Replica } from './replica.ts';
 import { SavedReplyMemoryBudget } from './saved-reply-memory-budget.ts';
 import type { RequestLogLimits, RequestLog } from './request-log.ts';
+import type { Term } from './term.ts';
 
 export interface LeaderOptions extends RequestLogLimits {
   /**
@@ -95,6 +96,11 @@ export interface ReplicationProtocolDeps {
    * omitted, all key ranges are treated as different.
    */
   readonly compare?: (request: ReplicaComparisonRequest) => RunningReplicaComparison;
+  /**
+   * Whether the leader of `term` may overwrite a complete replica that does not follow it yet. If not, the
+   * leader is rejected, and probes again. Default: always.
+   */
+  readonly mayFollow?: (replica: Replica, term: Term) => boolean;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
   readonly tables?: SstableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
@@ -154,6 +160,7 @@ export class ReplicationProtocolContext {
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (request: ReplicaComparisonRequest) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
+  readonly mayFollow: (replica: Replica, term: Term) => boolean;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;
   readonly hasClients: () => boolean;
@@ -216,6 +223,7 @@ export class ReplicationProtocolContext {
     const requestLogs = (): RequestLog[] => [...this.replicas.values()].map(({ requests }) => requests);
     this.replyBudget = new SavedReplyMemoryBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
     this.compare = compare ?? (() => COMPARISON_WITH_ALL_RANGES_DIFFERING);
+    this.mayFollow = deps.mayFollow ?? (() => true);
     this.tables = deps.tables ?? NO_TABLES;
     this.pace = deps.pace ?? atOnce;
     this.holdsCommands = deps.holdsCommands ?? (() => false);

@@ -3,6 +3,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { Backlog } from './backlog.ts';
+import type { EncodedKeys } from './changes.ts';
 import { isCommitted } from './leader/commits.ts';
 import type { ReasonNotToLead, ReplicationProtocolContext } from './protocol-context.ts';
 import type { Follower } from './follower/follower.ts';
@@ -11,6 +12,7 @@ import { type ReplicaDataStatus, logPositionOf, type LogRangeWithoutPartitionWri
 import type { DivergedFollowerRepairMode } from './leader/outgoing-stream.ts';
 import { ZERO_POSITION, type LogPosition } from './position.ts';
 import type { PartitionRecoveryStep, ReplicaStateForPartitionRecovery } from './recovery-plan.ts';
+import type { Replica } from './replica.ts';
 import { compareTerms, type Term } from './term.ts';
 
 /**
@@ -18,6 +20,8 @@ import { compareTerms, type Term } from './term.ts';
  * command time to reach all replicas.
  */
 const MERGE_AFTER_MS = 2000;
+
+const NEWEST_CHANGES = 4;
 
 export class ReplicaMaintenance {
   readonly #context: ReplicationProtocolContext;
@@ -35,6 +39,11 @@ export class ReplicaMaintenance {
   /** Undefined if the partition has no local replica. */
   stateOf(partition: number): ReplicaDataStatus | undefined {
     return this.#context.replicas.get(partition)?.copy.state;
+  }
+
+  /** Whether the replica has been neither dropped, nor replaced by a split or a restart of the protocol. */
+  isCurrent(replica: Replica): boolean {
+    return this.#context.replicas.get(replica.partition) === replica;
   }
 
   /** Records a node's `Ack.condition`. A change of this node's own condition is reported to its leaders at once. */
@@ -150,6 +159,12 @@ export class ReplicaMaintenance {
       if (copy.state === 'whole') positions.set(partition, backlog.lastChange);
     }
     return positions;
+  }
+
+  /** The keys of the last changes of each replica that has others, newest first. They are valid until a change. */
+  get newestKeys(): Map<number, EncodedKeys[]> {
+    const shared = [...this.#context.replicas.values()].filter(({ placement }) => placement.replicas.length > 1);
+    return new Map(shared.map(({ backlog, partition }) => [partition, backlog.newest(NEWEST_CHANGES)]));
   }
 
   get hasOldCopies(): boolean {

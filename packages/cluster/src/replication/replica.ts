@@ -128,6 +128,8 @@ export class Replica {
   /** When this node voted in the current election, for itself or another candidate. */
   votedMs: number = Number.NEGATIVE_INFINITY;
   highestSeen: Term = NO_TERM;
+  /** The last term whose candidate had this replica's log position, or a later one in the same term. */
+  continuedIn: Term = NO_TERM;
   /**
    * Identifies the leader to which this replica granted a lease, by that leader's replication stream. It stays set
    * after the replica stops following the leader, because the replica must not vote for another node until the lease

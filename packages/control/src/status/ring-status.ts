@@ -8,6 +8,7 @@ import { type DcOutOfServiceState, outOfServiceDcs, quiescedMembersOf } from '@t
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { ContendedKey } from '@torc/ring/transactions/lock-contention';
+import type { SavedWrites } from '@torc/ring/lost-writes/lost-writes-file';
 import { type DataLoss, dataLossOf } from '@torc/ring/membership/data-loss';
 import { type RestoreRecord, restoreRecordOf } from '@torc/ring/membership/restore-record';
 import type { GossipStatus } from '@torc/ring/membership/gossip-host';
@@ -139,6 +140,8 @@ export interface RingStatus {
   readonly dataLoss?: DataLoss;
   /** Present if the member was restored from a copy of its directory. */
   readonly restored?: RestoreRecord & { readonly allowsCrossSlot: boolean };
+  /** Present from the saving of writes that the ring has lost until the operator accepts the loss. */
+  readonly lostWrites?: SavedWrites;
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -190,6 +193,7 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(falseRings.length > 0 && { falseRings }),
     ...(dataLoss && { dataLoss }),
     ...(restored && { restored: { ...restored, allowsCrossSlot: leaders.partitions.allowsTransactions } }),
+    ...(member.lostWrites.saved && { lostWrites: member.lostWrites.saved }),
   };
 }
 

@@ -35,6 +35,10 @@ export class OwnBootHistory {
     return this.#wasAccepted;
   }
 
+  get all(): readonly NodeBootCountAndBootId[] {
+    return this.#boots;
+  }
+
   knows(start: NodeBootCountAndBootId): boolean {
     const [oldest] = this.#boots;
     if (this.#boots.length === MAX_STARTS && oldest !== undefined && start.boot < oldest.boot) return true;

@@ -4,14 +4,20 @@
  * Each node keeps a list of its own boots on its disk. When a peer reports a new boot, this node accepts it only if the
  * peer's list also contains the boot that is stored here. The list on a replaced or restored disk does not. The stored
  * boot is then kept, as evidence that the peer's disk is stale.
+ *
+ * The peer's earlier boots are stored too, so that a stale disk can tell which of its boots the ring has never known.
  */
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { AtomicFile } from '@torc/node/documents/atomic-file';
 import { decodeNodeBootList, encodeNodeBootList, isSameBoot } from './boot-list.ts';
 
+export const BOOTS_PER_PEER = 32;
+
 export class PeerBootIds {
   readonly #file: AtomicFile;
-  readonly #boots = new Map<number, NodeBootCountAndBootId>();
+  /** The last boot of each list is the latest that was accepted. */
+  readonly #boots = new Map<number, readonly NodeBootCountAndBootId[]>();
+  readonly #offered = new Map<number, readonly NodeBootCountAndBootId[]>();
   /**
    * Incremented whenever a peer's stored boot changes in memory. `#savedVersion` is the value that it had at the last
    * durable save.
@@ -25,12 +31,21 @@ export class PeerBootIds {
     const bytes = file.read();
     if (bytes === undefined) return;
     for (const { actor, boot, bootId } of decodeNodeBootList(bytes, file.path).starts)
-      this.#boots.set(actor, { boot, bootId });
+      this.#boots.set(actor, [...this.allOf(actor), { boot, bootId }]);
   }
 
   /** The last known boot of a peer. */
   of(actor: number): NodeBootCountAndBootId | undefined {
-    return this.#boots.get(actor);
+    return this.#boots.get(actor)?.at(-1);
+  }
+
+  allOf(actor: number): readonly NodeBootCountAndBootId[] {
+    return this.#boots.get(actor) ?? [];
+  }
+
+  /** Notes the boots on a peer's disk. They are stored when its current boot is recorded. */
+  offer(actor: number, boots: readonly NodeBootCountAndBootId[]): void {
+    this.#offered.set(actor, boots);
   }
 
   /**
@@ -45,10 +60,12 @@ export class PeerBootIds {
     start: NodeBootCountAndBootId,
     after: NodeBootCountAndBootId | undefined,
   ): Promise<NodeBootCountAndBootId | undefined> {
-    const known = this.#boots.get(actor);
+    const known = this.of(actor);
     if (known !== undefined && !isSameBoot(known, start) && !isSameBoot(known, after)) return known;
     if (!isSameBoot(known, start)) {
-      this.#boots.set(actor, { boot: start.boot, bootId: start.bootId });
+      const listed = [...this.allOf(actor), ...(this.#offered.get(actor) ?? []), start];
+      const distinct = listed.filter((one, at) => listed.findLastIndex((other) => isSameBoot(one, other)) === at);
+      this.#boots.set(actor, distinct.slice(-BOOTS_PER_PEER));
       this.#version += 1;
     }
     const version = this.#version;
@@ -60,7 +77,7 @@ export class PeerBootIds {
   }
 
   #bytes(): Uint8Array {
-    const starts = [...this.#boots].map(([actor, start]) => ({ actor, ...start }));
+    const starts = [...this.#boots].flatMap(([actor, boots]) => boots.map((start) => ({ actor, ...start })));
     return encodeNodeBootList({ wasAccepted: false, starts: starts.sort((a, b) => a.actor - b.actor) });
   }
 }

@@ -12,10 +12,8 @@
  * to a new disk, which a majority of the members must accept first. Such a disk may be an empty replacement, with which
  * the node would have no data and would reuse timestamps, and other empty replacements have no evidence against it.
  *
- * There are two limitations:
- * - Peers recognize an older copy because they have recorded a later start of this node. While all such peers are down,
- *   the copy is accepted, until one of them returns.
- * - A copy that was made after the node's last start on the original disk is never detected.
+ * An older copy is accepted while no reachable peer has evidence against it. The writes that it has lost are then found
+ * when a replica that has them returns (`lost-writes/leader-history-check.ts`).
  */
 import { assert } from '@torc/base/assert';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';

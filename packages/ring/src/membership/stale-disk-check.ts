@@ -36,6 +36,11 @@ export class ProcessSupersededError extends Error {
   override readonly name = 'ProcessSupersededError';
 }
 
+/** The machine was reverted to a snapshot that includes this process's memory, so its ids have been used before. */
+export class ProcessRevertedError extends Error {
+  override readonly name = 'ProcessRevertedError';
+}
+
 /** Receives the results of the startup handshake. */
 export interface DiskHistoryListener {
   /**
@@ -47,12 +52,23 @@ export interface DiskHistoryListener {
   onFalseRingSaved(path: string, keys: number): void;
 }
 
+/** `unknown`: the peer did not answer, or the hints could not be stored. */
+export type DiskVerdict = 'current' | 'outdated' | 'reverted-with-memory' | 'unknown';
+
+/** Finds the old copies that boots do not reveal. Both methods reject if the disk is full. */
+export interface DiskHistory {
+  ask(peer: number): Promise<DiskVerdict>;
+  /** Saves the writes that this node has accepted and not delivered. Returns their file, if there are any. */
+  saveUndeliveredHints(): Promise<string | undefined>;
+}
+
 export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly node: TorcNode;
   readonly listener: DiskHistoryListener | undefined;
   readonly falseRing: FalseRingCheck;
   readonly peerBoots: PeerBootIds;
   readonly ownBoots: OwnBootHistory;
+  readonly history: DiskHistory;
   readonly requests: ReplicaStateChangeRequester;
   /**
    * A file whose existence records that this disk may have lost data. It is removed once this node's replicas have been
@@ -68,8 +84,8 @@ export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring
   skipLostStamps(): boolean;
   /** Durably marks this node's replicas as empty. Returns false if the call must be retried later. */
   markReplicasEmpty(): boolean;
-  /** Called at most once, when another process has started as the same member. This node must then stop. */
-  onSuperseded(error: ProcessSupersededError): void;
+  /** Called at most once, when this process is not the member's newest. This node must then stop. */
+  onSuperseded(error: ProcessSupersededError | ProcessRevertedError): void;
 }
 
 export class StaleDiskCheck {
@@ -150,6 +166,7 @@ export class StaleDiskCheck {
   async #greet(actor: number): Promise<void> {
     const { peers, clock, start, recoveryStatus, ownBoots, marker, node, listener } = this.#deps;
     const reached = this.#connectionCounts.get(actor);
+    if (peers.protocols.has(actor, 6) && !(await this.#checkHistory(actor))) return;
     let after: NodeBootCountAndBootId | undefined;
     for (;;) {
       const greet = { kind: 'greet', ...start, ...(after === undefined ? {} : { after }) } as const;
@@ -196,6 +213,20 @@ export class StaleDiskCheck {
     }
   }
 
+  /** Returns whether the greeting may follow. */
+  async #checkHistory(actor: number): Promise<boolean> {
+    const { history, marker, recoveryStatus, ring } = this.#deps;
+    const verdict = await history.ask(actor);
+    if (this.#isClosed || verdict === 'unknown') return false;
+    if (verdict === 'current') return true;
+    recoveryStatus.suspect(verdict);
+    if (marker.read() === undefined) await marker.save(MARKER_FILE_PLACEHOLDER_CONTENT);
+    if (verdict === 'outdated' || this.#isClosed) return !this.#isClosed;
+    this.close();
+    this.#deps.onSuperseded(new ProcessRevertedError(`${ring.nameOf(actor)} has seen a later state of this process`));
+    return false;
+  }
+
   #isForeign(start: NodeBootCountAndBootId): boolean {
     if (this.#foreign.some((foreign) => isSameBoot(foreign, start))) return true;
     if (this.#deps.ownBoots.knows(start)) return false;
@@ -203,11 +234,18 @@ export class StaleDiskCheck {
     return true;
   }
 
-  #stopSuperseded(witness: number): void {
-    const { ring } = this.#deps;
+  async #stopSuperseded(witness: number): Promise<void> {
+    const { history, peers, ring } = this.#deps;
     const [own, peer] = [ring.actor, witness].map((actor) => ring.nameOf(actor));
     this.close();
-    this.#deps.onSuperseded(new ProcessSupersededError(`${peer} has seen a newer process running as ${own}`));
+    peers.close();
+    let text = `${peer} has seen a newer process running as ${own}`;
+    try {
+      const file = await history.saveUndeliveredHints();
+      if (file !== undefined) text += `, so the writes that this one has not delivered are saved in ${file}`;
+    } finally {
+      this.#deps.onSuperseded(new ProcessSupersededError(text));
+    }
   }
 
   #scheduleCheck(): void {

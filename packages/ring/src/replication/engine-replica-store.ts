@@ -61,6 +61,8 @@ import { PartitionRecordAccess } from './replica-store/partition-record-access.t
 import { FollowerPatchApplier } from './replica-store/follower-patch-applier.ts';
 import { UncommittedKeyArchive, RecoveredUncommittedChanges } from './replica-store/uncommitted-key-archive.ts';
 import { UncommittedBatches } from './replica-store/uncommitted-keys.ts';
+import { WitnessKeys } from './replica-store/witness-keys.ts';
+import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maintenance';
 import type { Partitions } from './partitions.ts';
 
 type LocalParts = Pick<
@@ -73,6 +75,12 @@ type LocalParts = Pick<
  * write.
  */
 const IDLE_COMMIT_MS = 1000;
+
+/**
+ * The same delay if the position commits a write. Only a write that is known to be committed can prove that a later
+ * leader has lost it (`lost-writes/leader-history-check.ts`).
+ */
+const WRITE_COMMIT_MS = 50;
 
 export class EngineReplicaStore implements ReplicaStore {
   readonly copyKeys: ReplicaStore['copyKeys'] = copyEntryHeadersAndKeys;
@@ -89,6 +97,7 @@ export class EngineReplicaStore implements ReplicaStore {
   /** Whether the persisted replication state could not be read because of a damaged block. */
   isStateLost = false;
   readonly merger: ReplicaMerger;
+  readonly witnesses: WitnessKeys;
   readonly #parts: LocalParts;
   readonly #partitions: () => Partitions;
   readonly #putter: LocalRecordOverwriter;
@@ -106,7 +115,7 @@ export class EngineReplicaStore implements ReplicaStore {
   /** The uncommitted changes recovered from the commit log. They are read on the first call of `found`. */
   #tail: RecoveredUncommittedChanges | undefined;
   #histories: ReadonlyMap<number, ChangedKeyHistory> | undefined;
-  #commitDueMs = 0;
+  #commitSavedMs: number = Number.NEGATIVE_INFINITY;
 
   /** `onLoaded` is called when a read that had to wait for the disk can be repeated. */
   constructor(parts: LocalParts, partitions: () => Partitions, onLoaded: () => void = () => {}) {
@@ -123,6 +132,7 @@ export class EngineReplicaStore implements ReplicaStore {
     );
     this.merger = new ReplicaMerger(parts, this.#putter, this.#records);
     this.#unchangedRanges = new ReplicationStateRecords(engine, this.#putter);
+    this.witnesses = new WitnessKeys(this.#unchangedRanges, partitions);
     this.#bookmarks = new LogPositionBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#state.beforeLocalWrite();
     this.#dropped = new DroppedPartitions(parts, {
@@ -147,6 +157,11 @@ export class EngineReplicaStore implements ReplicaStore {
 
   get hinted(): HintRecords {
     return this.#hints;
+  }
+
+  /** The highest tombstone horizon of the stored replicas. It is known before the protocol has loaded them. */
+  get highestHorizon(): number {
+    return this.#state.highestHorizon;
   }
 
   get batch(): number {
@@ -194,13 +209,16 @@ export class EngineReplicaStore implements ReplicaStore {
    * Periodically writes the partitions' replication positions to the commit log, and saves the commit position of an
    * idle leader. With these on disk, recovery from a crash needs no Merkle tree comparison.
    */
-  tick(protocol: { readonly lastChanges: ReadonlyMap<number, LogPosition> }, nowMs: number): void {
+  tick(protocol: Pick<ReplicaMaintenance, 'lastChanges' | 'newestKeys'>, nowMs: number): void {
     this.#histories = undefined;
     this.merger.prune();
     if (this.#parts.engine.isFull || this.#isAheadOfDisk()) return;
-    if (this.#bookmarks.isDue(nowMs)) this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
-    if (nowMs < this.#commitDueMs) return;
-    this.#commitDueMs = nowMs + IDLE_COMMIT_MS;
+    if (this.#bookmarks.isDue(nowMs)) {
+      if (!this.#bookmarks.hasLogGrown) this.witnesses.write(protocol.newestKeys);
+      this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
+    }
+    if (nowMs - this.#commitSavedMs < (this.#state.hasUnsavedCommit ? WRITE_COMMIT_MS : IDLE_COMMIT_MS)) return;
+    this.#commitSavedMs = nowMs;
     this.#state.writeOwnCommit();
   }
 
@@ -240,10 +258,11 @@ export class EngineReplicaStore implements ReplicaStore {
    * these ranges, a cluster whose nodes were all stopped would have to compare its replicas by Merkle tree before it
    * could serve.
    */
-  noteStop(spans: ReadonlyMap<number, LogRangeWithoutPartitionWrites>): void {
+  noteStop({ quietSpans, newestKeys }: Pick<ReplicaMaintenance, 'quietSpans' | 'newestKeys'>): void {
     try {
       this.#state.writeCommits();
-      for (const [partition, span] of spans)
+      this.witnesses.write(newestKeys);
+      for (const [partition, span] of quietSpans)
         this.#unchangedRanges.put(this.#unchangedRangeKey(partition), (to) =>
           writeLogRangeWithoutPartitionWrites(to, span),
         );
@@ -401,6 +420,7 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#tail = undefined;
     this.#histories = undefined;
     this.#bookmarks.reset();
+    this.witnesses.reset();
   }
 
   #unchangedRangeKey(partition: number): EngineKey {

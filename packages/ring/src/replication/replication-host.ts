@@ -20,6 +20,7 @@ import {
   type RateLimitedWorkKind,
 } from '@torc/cluster/replication/protocol-context';
 import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluster/replication/outbox';
+import type { Hint } from '@torc/cluster/replication/messages';
 import type { Renumbering } from '@torc/cluster/replication/partition-split';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
@@ -29,6 +30,7 @@ import { AntiEntropy } from '../anti-entropy/anti-entropy.ts';
 import { PeerWorkBudget } from '../pacing/peer-work-budget.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/message-io.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
+import type { LogProgressExchange } from '../membership/log-progress-exchange.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { hintWithRecomputedPartition } from './replica-store/hint-records.ts';
@@ -63,6 +65,8 @@ export interface ReplicationHostDeps
     'engine' | 'evictor' | 'identity' | 'keyLocks' | 'pacer' | 'ports' | 'recordStore' | 'stamps'
   >;
   readonly requests: ReplicaStateChangeRequester;
+  readonly progress: Pick<LogProgressExchange, 'beforeMessage'>;
+  readonly mayFollow: NonNullable<ReplicationProtocolDeps['mayFollow']>;
   /** Called when all batches up to this one are committed, so that their writes can be acknowledged. */
   onCommitted(batch: number): void;
   /** Called when this node loses leadership. Unacknowledged writes in batches after `above` may be rolled back. */
@@ -264,6 +268,14 @@ export class ReplicationHost {
     return this.leadership?.hasCompleteReplica(partition) === true && !this.recovery.damage.has(partition);
   }
 
+  /** Durably replaces hints that this node holds. Returns false if the disk is full. */
+  replaceHints(removed: readonly Hint[], added: readonly Hint[]): boolean {
+    if (removed.length === 0) return true;
+    this.#active()?.hints.replace(removed, added);
+    this.wake();
+    return this.#active() !== undefined && this.store.commit();
+  }
+
   observe(observer: ReplicationObserver): void {
     assert(this.#observer === undefined, 'replication must have only one observer');
     this.#observer = observer;
@@ -330,7 +342,7 @@ export class ReplicationHost {
 
   /** Records a clean stop on disk. Call it last, when no more appends can arrive. */
   noteStop(): void {
-    if (this.#lifecycle.state === 'closed') this.store.noteStop(this.#protocol.maintenance.quietSpans);
+    if (this.#lifecycle.state === 'closed') this.store.noteStop(this.#protocol.maintenance);
   }
 
   #active(): Leadership | undefined {
@@ -354,6 +366,7 @@ export class ReplicationHost {
       wake: (): void => this.#ticker.wake(),
       flushSoon: (): void => this.wake(),
       attemptMerge: (merge: () => void): boolean => this.peerWork.attempt('merges', merge),
+      mayFollow: this.#deps.mayFollow,
       busy: peers.busy,
       tables: this.transfers,
       store: this.store,
@@ -510,7 +523,7 @@ export class ReplicationHost {
     this.#deps.peers.cork();
     if (leadership === undefined) return;
     leadership.flush(nowMs);
-    for (const sent of leadership.takeMessages()) this.#send(leadership, sent);
+    for (const sent of leadership.takeMessages()) this.#send(leadership, sent, nowMs);
     // If this node lost leadership before some of its appends were committed, report those appends as abandoned first.
     // The commit position (`leadership.committed`) advances past abandoned appends, so recording it first would make
     // their writes appear committed.
@@ -538,16 +551,16 @@ export class ReplicationHost {
     this.#deps.onCommitted(agreedBatch);
   }
 
-  #send(leadership: Leadership, sent: OutgoingMessage): void {
+  #send(leadership: Leadership, sent: OutgoingMessage, nowMs: number): void {
     const { to, message } = sent;
-    const { clock, peers } = this.#deps;
+    const { peers, progress } = this.#deps;
     // Drop the append if the replication stream to this peer has ended, as it does when an earlier append did not fit
     // the send queue. A smaller append might still fit, but the peer would then see a gap in the stream.
     if (message.type === 'append' && this.#pendingStreams.has(to)) return;
     if (message.type === 'append') this.#hasSentAppend = true;
+    progress.beforeMessage(to, message.type === 'ack', nowMs);
     if (!this.#enqueue(sent) && message.type === 'append' && peers.isConnected(to)) {
       // A stream must have no gaps, so end it when an append does not fit the send queue.
-      const nowMs = clock.monotonicMs();
       leadership.streamEnded(to, nowMs);
       this.#pendingStreams.set(to, nowMs + RETRY_MS);
     }

@@ -38,12 +38,28 @@ export function unreadablePartitionProblems({ ring, answers }: ClusterView): str
 }
 
 export function dataLossProblems(node: string, status: NodeStatus): string[] {
-  const loss = dataLossText(node, status);
-  if (loss === undefined) return [];
-  return [`${loss}: restore a backup if you have one, and confirm the loss with torc recover --accept-loss`];
+  const confirm = 'confirm the loss with torc recover --accept-loss';
+  const [replicas, writes] = [lostReplicasText(node, status), lostWritesText(node, status)];
+  return [
+    ...(replicas === undefined ? [] : [`${replicas}: restore a backup if you have one, and ${confirm}`]),
+    ...(writes === undefined
+      ? []
+      : [`${writes}: review the file, load what you need with torc import, and ${confirm}`]),
+  ];
 }
 
-export function dataLossText(node: string, { ring, timeMs = 0 }: NodeStatus): string | undefined {
+export function dataLossText(node: string, status: NodeStatus): string | undefined {
+  const texts = [lostReplicasText(node, status), lostWritesText(node, status)].filter((text) => text !== undefined);
+  return texts.length === 0 ? undefined : texts.join('. ');
+}
+
+function lostWritesText(node: string, { ring }: NodeStatus): string | undefined {
+  if (ring?.lostWrites === undefined) return undefined;
+  const { keys, file, isFull } = ring.lostWrites;
+  return `${node} had acknowledged writes of ${countWithNounText(keys, 'key')} that the ring has lost, and has saved them in ${file} in its data directory${isFull ? ', which is full and may lack some' : ''}`;
+}
+
+function lostReplicasText(node: string, { ring, timeMs = 0 }: NodeStatus): string | undefined {
   if (ring?.dataLoss === undefined) return undefined;
   const age = durationText(Math.max(0, timeMs - ring.dataLoss.timeMs) / 1000);
   return `${node} has lost data of ${countWithNounText(ring.dataLoss.partitions, 'partition')} without another replica, because it started on an empty, outdated or salvaged disk ${age} ago`;

@@ -41,7 +41,7 @@ import { MemberAddressExchange } from './address-exchange.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemovedFromRing };
 export { FalseRingError } from '@torc/ring/membership/false-ring';
-export { ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
+export { ProcessRevertedError, ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
 
 /**
  * Timeout of each request in the startup check for a second process running as this member. It is short, so that an

@@ -515,6 +515,16 @@ export const EVENTS = {
     text: 'another process has started as the same member: shutting down. Run only one of the two',
     fields: { error: 'error text, naming the peer that detected the second process' },
   },
+  reverted: {
+    level: 'fatal',
+    text: 'this machine was reverted to a snapshot of its memory: shutting down. Start the node again',
+    fields: { error: 'error text, naming the peer that detected the revert' },
+  },
+  'lost-writes-saved': {
+    level: 'error',
+    text: 'the ring has lost acknowledged writes that this member had: review the file, and run torc recover',
+    fields: { keys: 'keys in the file', file: 'path in the data directory' },
+  },
   'damage-found': {
     level: 'error',
     text: 'found damaged key ranges in table files: commands on those keys fail with DAMAGED',

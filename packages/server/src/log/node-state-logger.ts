@@ -55,7 +55,10 @@ export interface NodeStatsSource {
   clockAheadMs(): number;
 }
 
-export type RingStateSource = Pick<RingApi, 'figures' | 'isIdle' | 'isJoined' | 'actor' | 'recoveryStatus'>;
+export type RingStateSource = Pick<
+  RingApi,
+  'figures' | 'isIdle' | 'isJoined' | 'actor' | 'recoveryStatus' | 'lostWrites'
+>;
 
 export class NodeStateLogger {
   readonly #clock: Clock;
@@ -68,6 +71,7 @@ export class NodeStateLogger {
   /** The number of consecutive polls that found the ring idle. */
   #idlePolls = 0;
   #hasWarnedNotJoined = false;
+  #lostKeys = 0;
   #recoveryStatus: RingStats['recoveryStatus'] | undefined;
   readonly #rebuilding = new DebouncedCondition();
   readonly #leaderless = new DebouncedCondition();
@@ -168,6 +172,9 @@ export class NodeStateLogger {
       this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
     }
     this.#recoveryStatus = recoveryStatus;
+    const { keys = 0, file = '' } = ring.lostWrites.saved ?? {};
+    if (keys > this.#lostKeys) this.#log.emit('lost-writes-saved', { keys, file });
+    this.#lostKeys = keys;
     this.#pollLeaders(leaders.leaderless);
     this.#pollSloppy(leaders);
     this.#pollComparisons(comparisons, members);

@@ -1,4 +1,5 @@
 /** Storage engine metrics: data size, write volume, backlog and faults. */
+import { memberOf } from '@torc/control/member';
 import { dataLossOf } from '@torc/ring/membership/data-loss';
 import { type Metric, defineMetrics, type Sample } from './metric.ts';
 
@@ -70,6 +71,10 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
   torc_lost_partitions: {
     help: 'Partitions whose only replica was on a disk that this member has lost. torc recover --accept-loss resets it.',
     read: ({ info }) => dataLossOf(info.node.engine)?.partitions ?? 0,
+  },
+  torc_lost_keys: {
+    help: 'Keys whose acknowledged writes the ring has lost, and this member has saved. torc recover --accept-loss resets it.',
+    read: ({ info }) => memberOf(info.node)?.lostWrites.saved?.keys ?? 0,
   },
   torc_damaged_ranges: {
     help: 'Damaged key ranges found in tables by compaction or scrubbing. Commands on these keys fail with DAMAGED. In a ring, the keys are restored from other replicas.',

@@ -204,6 +204,7 @@ class FakeRing implements RingStateSource {
   isIdle = false;
   fillingSeats = 0;
   recoveryStatus: RingStateSource['recoveryStatus'] = 'new';
+  lostWrites: RingStateSource['lostWrites'] = { saved: undefined, accept: () => {} };
   leaders = { leaderless: 0, hints: 0, sloppyCommands: 0 };
 
   figures(): RingStats {

@@ -213,7 +213,7 @@ tests:
         alertname: TorcDataLost
         exp_alerts:
           - exp_labels: { severity: page, instance: b }
-            exp_annotations: { summary: 'b has lost the only replica of some partitions' }
+            exp_annotations: { summary: 'b reports lost data' }
       - eval_time: 10m
         alertname: TorcSaveFailed
       - eval_time: 10m

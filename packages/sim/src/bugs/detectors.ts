@@ -12,6 +12,7 @@ import { ClusterRun } from '../cluster/cluster-run.ts';
 import { generatePlan } from '../cluster/plan-generator.ts';
 import { type LateHintScenarioName, runLateHintScenario } from '../deletes/late-hint-scenarios.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection-run.ts';
+import { OutdatedDiskRun } from '../workloads/outdated-disks.ts';
 import { runGossipSimulation } from '../gossip/gossip-run.ts';
 import {
   HOT_KEY_OVERLOAD,
@@ -371,6 +372,10 @@ const resurrectionRun: BugDetector = {
     ).run(),
 };
 
+function outdatedDisk(name: string, scenario: keyof OutdatedDiskRun): BugDetector {
+  return { name, cost: 5, run: (seed, planted) => new OutdatedDiskRun(seed, planted)[scenario]() };
+}
+
 function contended(
   type: ContendedCollectionsOptions['type'],
   nodes = 3,
@@ -543,6 +548,10 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'accusation-undeniable': gossipRun,
   'tombstone-purged-by-age': resurrectionRun,
   'hint-below-horizon-merged': resurrectionRun,
+  'reverted-hints-keep-stamps': outdatedDisk('a reverted machine: its new writes survive', 'revertMachine'),
+  'delivered-hints-restamped': outdatedDisk('a reverted machine: deletes hold', 'revertMachine'),
+  'running-snapshot-trusted': outdatedDisk('a snapshot beside a running peer: no loss', 'restoreBesideWitness'),
+  'committed-tail-overwritten': outdatedDisk('a snapshot has lost writes: they are saved', 'restoreWithoutWitness'),
   'ring-replies-not-counted': {
     name: 'a deposed leader answers every command',
     cost: 20,

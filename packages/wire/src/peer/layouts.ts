@@ -17,6 +17,7 @@ import {
   u32,
   u53,
 } from './fields.ts';
+import type { CheckedWrite, LogProgress } from './disk-messages.ts';
 import type { LoadMetricsReply, AssignLeadersMessage } from './load-messages.ts';
 import {
   PEER_REFUSAL_CODES,
@@ -43,6 +44,12 @@ const key = blob('keyBytes');
 const document = blob('documentBytes');
 const start = { boot: u53, bootId: u32 };
 const otherStart = optional(struct<NodeBootCountAndBootId>(start));
+const boots = list(struct<NodeBootCountAndBootId>(start), 'pageEntries');
+const logProgress = { bootId: u32, connection: u53, frame: u53 };
+const checkedWrites = list(
+  struct<CheckedWrite>({ key: blob('engineKeyBytes'), actor: u32, dotStamp: u53, isValue: booleanField }),
+  'pageEntries',
+);
 const change = oneOf(['rebuilding', 'filled'] as const, 'replica change');
 const replicas = list(
   struct<PartitionReplicaReference>({ placementClass: asciiIdentifier, partition: u16, placement: u32 }),
@@ -156,6 +163,14 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   beat: [10, struct({ epoch: u53, boot: u53, lagMs: u32, nowMs: u53 })],
   greet: [14, struct({ ...request, ...start, after: otherStart })],
   greeted: [15, struct({ ...reply, epoch: u53, knows: otherStart })],
+  progress: [230, struct(logProgress)],
+  'ask-history': [231, struct({ ...request, boots })],
+  history: [
+    232,
+    struct({ ...reply, boots, horizon: u53, wallMs: u53, progress: optional(struct<LogProgress>(logProgress)) }),
+  ],
+  'check-writes': [233, struct({ ...request, writes: checkedWrites })],
+  'writes-checked': [234, struct({ ...reply, missing: list(u16, 'pageEntries') })],
   'change-replicas': [16, struct({ ...request, change, replicas })],
   'replicas-changed': [17, struct({ ...reply, document })],
   lead: [18, opaqueMessageBodyCodec],

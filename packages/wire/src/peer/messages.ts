@@ -17,6 +17,7 @@ import type {
   ShardingLayoutSwitchReply,
   MergeMultiSlotCommandUsageReply,
 } from './database-messages.ts';
+import type { DiskMessage } from './disk-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 import type { EvictionMessage } from './eviction-messages.ts';
 import type { LevelMessage } from './level-messages.ts';
@@ -341,6 +342,7 @@ export type PeerMessage =
   | DrainStatusReply
   | MergeMultiSlotCommandUsageRequest
   | MergeMultiSlotCommandUsageReply
+  | DiskMessage
   | EvictionMessage
   | LevelMessage
   | DatabaseStatsRequest

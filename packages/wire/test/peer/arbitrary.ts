@@ -223,6 +223,18 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'scripts-managed': fields({ kind: only('scripts-managed'), ...reply, hasKilled: fc.boolean() }),
   'merge-functions': fields({ kind: only('merge-functions'), ...request, document: bytes }),
   'functions-merged': fields({ kind: only('functions-merged'), ...reply }, { document: bytes }),
+  progress: fields({ kind: only('progress'), stamp: u53, bootId: u32, connection: u53, frame: u53 }),
+  'ask-history': fields({ kind: only('ask-history'), ...request, boots: fc.array(fields({ boot: u53, bootId: u32 })) }),
+  history: fields(
+    { kind: only('history'), ...reply, boots: fc.array(fields({ boot: u53, bootId: u32 })), horizon: u53, wallMs: u53 },
+    { progress: fields({ bootId: u32, connection: u53, frame: u53 }) },
+  ),
+  'check-writes': fields({
+    kind: only('check-writes'),
+    ...request,
+    writes: fc.array(fields({ key: bytes, actor: u32, dotStamp: u53, isValue: fc.boolean() })),
+  }),
+  'writes-checked': fields({ kind: only('writes-checked'), ...reply, missing: fc.array(u16) }),
   'merge-uses': fields({ kind: only('merge-uses'), ...request, document: bytes }),
   'merge-levels': fields({ kind: only('merge-levels'), ...request, document: bytes }),
   'levels-merged': fields({ kind: only('levels-merged'), ...reply }, { document: bytes }),

@@ -31,7 +31,7 @@ import {
   NODE_STOPPING_FLAG,
   type Vote,
 } from '../messages.ts';
-import { comparePositions } from '../position.ts';
+import { comparePositions, type LogPosition } from '../position.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms, type Term, termAfter } from '../term.ts';
 import type { ElectionCause } from './election-cause.ts';
@@ -154,6 +154,8 @@ export class Elections {
     const { partition, term, isPreVote } = request;
     const replica = replicas.get(partition);
     if (!isPreVote) replica?.observeTerm(term);
+    if (!isPreVote && replica !== undefined && continues(request.position, logPositionOf(replica.copy)))
+      replica.continuedIn = term;
     const stickyMs = isPreVote && replica?.placement.number === term.placement ? this.#stickinessMs(replica, from) : 0;
     const reason = stickyMs > 0 ? 'lease' : this.#refusalReason(from, request, replica);
     if (replica !== undefined && reason === undefined) {
@@ -290,6 +292,10 @@ export class Elections {
   #nextTerm({ highestSeen, placement }: Replica): Term {
     return termAfter(highestSeen, placement.number, this.#context.node);
   }
+}
+
+function continues(later: LogPosition, earlier: LogPosition): boolean {
+  return compareTerms(later.term, earlier.term) === 0 && later.number >= earlier.number;
 }
 
 /** Returns the replica's pre-vote, unless its leader has sent an append since the pre-vote began. */

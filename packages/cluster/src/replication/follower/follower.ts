@@ -421,12 +421,20 @@ export class Follower {
       replica !== undefined &&
       isCurrent &&
       isReady &&
-      (flaws.lowerTermsTaken || compareTerms(term, replica.promised) >= 0)
+      (flaws.lowerTermsTaken || compareTerms(term, replica.promised) >= 0) &&
+      this.#trusts(replica, term)
     )
       return replica;
     if (!isCurrent) outbox.notify({ type: 'placement', partition, node: incoming.from });
     incoming.rejected.add(partition);
     return undefined;
+  }
+
+  /** Whether the leader of `term` is known to have the replica's committed writes, or they no longer matter. */
+  #trusts(replica: Replica, term: Term): boolean {
+    const { copy, role } = replica;
+    if (copy.state !== 'whole' || (role.kind === 'follower' && compareTerms(role.term, term) === 0)) return true;
+    return this.#context.mayFollow(replica, term);
   }
 
   #follows({ role }: Replica, incoming: IncomingStream): boolean {

@@ -1,4 +1,5 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
+import { DiskError } from '@torc/base/errors';
 import { acceptDataLoss } from '@torc/ring/membership/data-loss';
 import { forgetRestore } from '@torc/ring/membership/restore-record';
 import { parsePartitionRecoveryStep } from '@torc/ring/replication/recovery/stuck-partitions';
@@ -24,10 +25,17 @@ export const torcRecover: AdminCommandRow = {
     const recovery = host?.ring.recovery;
     if (recovery === undefined) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
-    if (args.count === 2 && call.isWord(1, 'accept-loss'))
+    if (args.count === 2 && call.isWord(1, 'accept-loss')) {
+      try {
+        host?.ring.lostWrites.accept();
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error;
+        return reply.error(`IOERR ${error.message}`);
+      }
       return acceptDataLoss(call.node.engine) && forgetRestore(call.node.engine)
         ? reply.ok()
         : reply.error(`DISKFULL ${call.node.engine.fullDiskMessage()}`);
+    }
     const step = args.count === 4 ? parsePartitionRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
     const list = step === undefined ? '' : call.text(3, MAX_CHARS);
     if (step === undefined || list.length >= MAX_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {

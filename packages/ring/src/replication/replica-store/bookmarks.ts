@@ -84,6 +84,11 @@ export class LogPositionBookmarks {
     this.#isFrequent = parts.ports.probe.cruel('frequent-bookmarks');
   }
 
+  /** Whether the next bookmark is due because of the log's growth. */
+  get hasLogGrown(): boolean {
+    return this.#parts.engine.log.writtenBytes >= this.#dueBytes;
+  }
+
   onMark(partition: number, state: ReplicaDataStatus, stream: ReplicationStreamRef | undefined): void {
     if (makesLogChangeHistoryIncomplete(state, stream, this.#parts.identity.actor)) this.#covered.delete(partition);
     if (state === 'whole' && !this.#covered.has(partition)) this.#isIncomplete = true;
@@ -103,8 +108,8 @@ export class LogPositionBookmarks {
    * the log.
    */
   isDue(nowMs: number): boolean {
-    const { log, parts } = this.#parts.engine;
-    if (log.writtenBytes >= this.#dueBytes || parts.manifest.contents.logFloor > this.#segment) return true;
+    const { parts } = this.#parts.engine;
+    if (this.hasLogGrown || parts.manifest.contents.logFloor > this.#segment) return true;
     return this.#isIncomplete && nowMs >= this.#writtenMs + MIN_INTERVAL_MS;
   }
 

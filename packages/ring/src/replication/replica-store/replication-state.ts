@@ -19,6 +19,7 @@ import {
   compareReplicationStreamIds,
   logPositionOf,
   stateAfterLeavingReplicationStream,
+  tombstonePurgeHorizonOf,
 } from '@torc/cluster/replication/persisted-state';
 import { comparePositions, type LogPosition } from '@torc/cluster/replication/position';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
@@ -165,6 +166,16 @@ export class ReplicationState {
       if (tail !== NO_TAIL) tails.set(partition, tail);
     }
     return tails;
+  }
+
+  get highestHorizon(): number {
+    return [...this.#held.values()].reduce((max, { mark }) => Math.max(max, tombstonePurgeHorizonOf(mark.copy)), 0);
+  }
+
+  /** Whether this node has committed a change as a leader, which its disk still shows as uncommitted. */
+  get hasUnsavedCommit(): boolean {
+    const own = this.#newest.get(this.#node);
+    return own?.open[0] !== undefined && own.open[0].number <= own.live.committed;
   }
 
   holds(partition: number): boolean {

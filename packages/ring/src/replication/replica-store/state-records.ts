@@ -27,6 +27,7 @@ export const REPLICATION_STATE_BUCKET: number = FIRST_RESERVED_BUCKET_NUMBER;
 /** The first byte of a key, which identifies the kind of record. */
 const PARTITION = 0x70;
 const QUIET = 0x71;
+const WITNESS = 0x77;
 const TAIL_SPAN = 0x61;
 const BOOKMARK = 0x62;
 const PLACES = { stream: 0x73, hint: 0x68, tail: 0x74 } as const;
@@ -107,6 +108,10 @@ export class ReplicationStateRecords {
 
   unchangedRangeKey(name: PersistentPartitionId): EngineKey {
     return namedKey(QUIET, name);
+  }
+
+  witnessKey(name: PersistentPartitionId): EngineKey {
+    return namedKey(WITNESS, name);
   }
 
   tailSpanKey(): EngineKey {

@@ -28,7 +28,10 @@ const LARGE_VALUE = 'v'.repeat(1024 * 1024);
 
 async function tick(world: ReplicaStoreWorld, lastChange: number): Promise<void> {
   await world.scheduler.runFor(100);
-  world.store.tick({ lastChanges: new Map([[PARTITION, logPositionAt(lastChange)]]) }, world.scheduler.nowMs());
+  world.store.tick(
+    { lastChanges: new Map([[PARTITION, logPositionAt(lastChange)]]), newestKeys: new Map() },
+    world.scheduler.nowMs(),
+  );
   await world.turn();
 }
 

@@ -67,7 +67,9 @@ export class ClusterOverviewBuilder {
       nodes,
       withoutMajority: countWithoutMajority(ring, down),
       unmetLevels: unmetLevelProblems(view),
-      hasLostData: [...view.answers.values()].some((one) => 'ring' in one && one.ring?.dataLoss !== undefined),
+      hasLostData: [...view.answers.values()].some(
+        (one) => 'ring' in one && (one.ring?.dataLoss ?? one.ring?.lostWrites) !== undefined,
+      ),
       leaderlessMs: timeMs - (this.#leaderlessSinceMs ?? timeMs),
       // All users get the same headline, so it names no keys.
       problems: [...ringProblems({ ...view, ring: { ...ring, members } }), ...ringWarnings(view, () => false)],

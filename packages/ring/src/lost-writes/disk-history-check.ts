@@ -1,0 +1,219 @@
+/**
+ * Compares this node's disk with what a peer remembers of it, before each greeting (`stale-disk-check.ts`).
+ *
+ * 1. The disk is outdated if the peer has seen more of its commit log than it has. If that log belongs to the running
+ *    process, the machine was reverted together with its memory.
+ * 2. A reverted machine may have accepted writes under an old clock. Leaders would ignore these hints as delivered
+ *    long ago, so they get new stamps. The hints that were already on the copy did get delivered, and must keep theirs.
+ * 3. A peer stores a member's boots before it takes any hint from it. A hint is therefore *new* if its boot follows the
+ *    last one that the disk and the peer share. After a revert with memory, it is new if it was made after the process
+ *    found a connection closed that was still open in the snapshot.
+ * 4. A hint below the horizon that may be either is saved as a lost write.
+ */
+import { groupBy } from '@torc/base/group-by';
+import type { Random } from '@torc/base/ports/random';
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { actorIdForHintedHandoffWrites, HYBRID_CLOCK_STAMPS_PER_MS, stampFromWallMs } from '@torc/base/record/dot';
+import type { Sibling, TorcRecord } from '@torc/base/record/record';
+import type { Hint } from '@torc/cluster/replication/messages';
+import { EngineKey } from '@torc/storage/key';
+import type { DiskHistoryReply, DiskHistoryRequest } from '@torc/wire/peer/disk-messages';
+import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
+import type { NodeParts } from '@torc/node/node-parts';
+import { restampedRecord } from '../hints/restamped-hint.ts';
+import { keyLineOf } from './key-lines.ts';
+import type { LostWritesFile } from './lost-writes-file.ts';
+import type { ReplyBody } from '../peers/peer-request.ts';
+import { ChangeListReader, ChangeListWriter, keyBytesToString } from '../replication/replica-store/change-list.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+import { isSameBoot } from '../membership/boot-list.ts';
+import type { LogProgressExchange } from '../membership/log-progress-exchange.ts';
+import type { OwnBootHistory } from '../membership/own-boot-history.ts';
+import { BOOTS_PER_PEER, type PeerBootIds } from '../membership/peer-boot-ids.ts';
+import type { DiskHistory, DiskVerdict } from '../membership/stale-disk-check.ts';
+
+const ASK_WITHIN_MS = 2000;
+
+/** An outdated disk's new hints are also restamped above the horizon, if its clock is behind by more than this. */
+const MAX_BEHIND_MS = 5000;
+
+export interface DiskHistoryCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'recoveryStatus'> {
+  readonly node: Pick<NodeParts, 'engine' | 'identity' | 'stamps'>;
+  readonly random: Random;
+  readonly start: NodeBootCountAndBootId;
+  readonly ownBoots: OwnBootHistory;
+  readonly peerBoots: PeerBootIds;
+  readonly progress: LogProgressExchange;
+  readonly lostWrites: LostWritesFile;
+  leaders(): ReplicationHost;
+}
+
+type HintAge = 'new' | 'old' | 'unknown';
+
+export class DiskHistoryCheck implements DiskHistory {
+  readonly #deps: DiskHistoryCheckDeps;
+  /** The wall clock at monotonic time 0. It keeps the error that the clock had at the start, even once corrected. */
+  readonly #wallOriginMs: number;
+  readonly #startedMs: number;
+  readonly #ignoresProgress: boolean;
+  readonly #keepsStamps: boolean;
+  readonly #restampsAll: boolean;
+  #hasCorrectedClock = false;
+
+  constructor(deps: DiskHistoryCheckDeps) {
+    const { clock, peers, probe } = deps;
+    this.#deps = deps;
+    this.#startedMs = clock.monotonicMs();
+    this.#wallOriginMs = clock.wallMs() - this.#startedMs;
+    this.#ignoresProgress = probe.planted('running-snapshot-trusted');
+    this.#keepsStamps = probe.planted('reverted-hints-keep-stamps');
+    this.#restampsAll = probe.planted('delivered-hints-restamped');
+    peers.handlers.onRequest('ask-history', (from, request) => this.#serve(from, request));
+  }
+
+  async ask(peer: number): Promise<DiskVerdict> {
+    const { clock, ownBoots, peers, progress } = this.#deps;
+    const request = { kind: 'ask-history', boots: ownBoots.all.slice(-BOOTS_PER_PEER) } as const;
+    const history = await peers.ask(peer, request, clock.monotonicMs() + ASK_WITHIN_MS);
+    if (typeof history === 'string' || history.kind !== 'history') return 'unknown';
+    const verdict = this.#verdictOf(peer, history);
+    if (!this.#keepsStamps && !(await this.#rescueHints(peer, history, verdict))) return 'unknown';
+    if (verdict !== 'reverted-with-memory') progress.resume(peer);
+    return verdict;
+  }
+
+  async saveUndeliveredHints(): Promise<string | undefined> {
+    const hints = this.#ownHints();
+    await this.#saveAsLost(hints);
+    return hints.length === 0 ? undefined : this.#deps.lostWrites.saved?.file;
+  }
+
+  #serve(from: number, request: DiskHistoryRequest): ReplyBody {
+    const { clock, peerBoots } = this.#deps;
+    const progress = this.#deps.progress.receivedFrom(from);
+    peerBoots.offer(from, request.boots);
+    return {
+      kind: 'history',
+      boots: peerBoots.allOf(from),
+      horizon: this.#deps.leaders().store.highestHorizon,
+      wallMs: Math.floor(clock.wallMs()),
+      ...(progress && { progress }),
+    };
+  }
+
+  #verdictOf(peer: number, { progress: seen }: DiskHistoryReply): DiskVerdict {
+    const { node, ownBoots, progress, recoveryStatus, start } = this.#deps;
+    if (seen === undefined || this.#ignoresProgress) return 'current';
+    if (seen.bootId === start.bootId) {
+      const { connection = 0, frame = 0 } = progress.reportedTo(peer) ?? {};
+      return seen.connection > connection || seen.frame > frame ? 'reverted-with-memory' : 'current';
+    }
+    // The list can also have a boot of a lost disk under this number, whose frames say nothing about this log.
+    const previous = ownBoots.all.filter(({ boot }) => boot === start.boot - 1);
+    const isPrevious = previous.length === 1 && previous[0]?.bootId === seen.bootId;
+    return isPrevious && seen.frame >= node.engine.log.firstBatch && !recoveryStatus.isCleared ? 'outdated' : 'current';
+  }
+
+  #ownHints(): Hint[] {
+    const { actor } = this.#deps.node.identity;
+    return this.#deps.leaders().store.hints.filter(({ id }) => id.node === actor);
+  }
+
+  /** Returns false if it must be repeated. */
+  async #rescueHints(peer: number, history: DiskHistoryReply, verdict: DiskVerdict): Promise<boolean> {
+    const { clock, ownBoots } = this.#deps;
+    const latest = history.boots.at(-1);
+    const isOutdated = verdict !== 'current' || (latest !== undefined && !ownBoots.knows(latest));
+    const behindMs = history.wallMs - this.#wallOriginMs - clock.monotonicMs();
+    const correctsClock = isOutdated && behindMs > MAX_BEHIND_MS && !this.#hasCorrectedClock;
+    const nowStamp = stampFromWallMs(history.wallMs);
+    const below = correctsClock ? nowStamp - MAX_BEHIND_MS * HYBRID_CLOCK_STAMPS_PER_MS : 0;
+    const late = this.#ownHints().filter(({ stamp }) => stamp < Math.max(history.horizon, below));
+    if (late.length === 0) return true;
+    const byAge = groupBy(late, this.#ageTestOf(peer, history, verdict));
+    const startStamp = stampFromWallMs(Math.max(history.wallMs - (clock.monotonicMs() - this.#startedMs), 0));
+    const rankOf = (stamp: number): number => {
+      const corrected = stamp + Math.round(Math.max(behindMs, 0) * HYBRID_CLOCK_STAMPS_PER_MS);
+      // The clock of an earlier boot may have had another error. Its writes precede this start.
+      return Math.max(Math.min(corrected >= history.horizon ? corrected : startStamp, nowStamp), history.horizon);
+    };
+    const unknown = (byAge.get('unknown') ?? []).filter(({ stamp }) => stamp < history.horizon);
+    if (!this.#restamp(byAge.get('new') ?? [], rankOf, Math.max(nowStamp, history.horizon))) return false;
+    this.#hasCorrectedClock ||= correctsClock;
+    await this.#saveAsLost(unknown);
+    return this.#deps.leaders().replaceHints(unknown, []);
+  }
+
+  #ageTestOf(peer: number, history: DiskHistoryReply, verdict: DiskVerdict): (hint: Hint) => HintAge {
+    const { node, ownBoots, progress, start } = this.#deps;
+    const shared = ownBoots.all.findLastIndex((own) => history.boots.some((boot) => isSameBoot(boot, own)));
+    const later = new Set(ownBoots.all.slice(shared + 1).map(({ bootId }) => bootId));
+    const reported = progress.reportedTo(peer);
+    const wasOpen = verdict === 'reverted-with-memory' && history.progress?.connection === reported?.connection;
+    return ({ id, stamp }) => {
+      if (this.#restampsAll) return 'new';
+      if (id.boot !== start.bootId) {
+        if (!later.has(id.boot)) return 'old';
+        // Without a shared boot, the peer has forgotten where the histories part.
+        return shared >= 0 ? 'new' : history.boots.length > 0 ? 'unknown' : 'old';
+      }
+      if (later.has(id.boot) || (wasOpen && stamp >= (reported?.closedAtStamp ?? 0))) return 'new';
+      // A refused batch can bring back a hint that was delivered.
+      return verdict === 'current' && node.engine.refusedBatches > 0 ? 'old' : 'unknown';
+    };
+  }
+
+  /** `highest` is an upper bound on the ranks. Returns false if the disk refused the new hints. */
+  #restamp(hints: readonly Hint[], rankOf: (stamp: number) => number, highest: number): boolean {
+    if (hints.length === 0) return true;
+    const { node, probe, random } = this.#deps;
+    const { identity, stamps } = node;
+    const seen = { highest: Math.max(highest, stamps.highest) };
+    const nextStamp = (): number => {
+      stamps.prepare(seen);
+      return stamps.next(seen);
+    };
+    const actor = actorIdForHintedHandoffWrites(identity.actor);
+    // New ids keep a late confirmation of an old hint from counting for its replacement.
+    const boot = random.uint32();
+    const byKey = groupBy(hints.map(decodedHint), ({ key }) => keyBytesToString(key, 0, key.length));
+    const added = [...byKey.values()].map((ofKey, index): Hint => {
+      const { hint, key } = ofKey[0] as DecodedHint;
+      const firstStamp = ofKey.reduce((lowest, one) => Math.min(lowest, one.hint.stamp), hint.stamp);
+      const records = ofKey.map(({ record }) => record);
+      const changes = new ChangeListWriter();
+      changes.record(key, encodeRecord(restampedRecord(records, { actor, firstStamp, rankOf, nextStamp })));
+      const id = { node: identity.actor, boot, count: index + 1 };
+      const stamp = ofKey.reduce((lowest, one) => Math.min(lowest, rankOf(one.hint.stamp)), highest);
+      return { id, partition: hint.partition, stamp, changes: changes.written.slice() };
+    });
+    probe.reached('hints: restamped');
+    return this.#deps.leaders().replaceHints(hints, added);
+  }
+
+  #saveAsLost(hints: readonly Hint[]): Promise<void> {
+    const lines = hints
+      .toSorted((a, b) => a.stamp - b.stamp)
+      .map((hint) => (maxBytes: number): string => {
+        const { key, record } = decodedHint(hint);
+        const version = record.siblings[0] as Sibling;
+        return keyLineOf({ key: new EngineKey().pointAtEncoded(key, 0, key.length), version }, maxBytes);
+      });
+    return this.#deps.lostWrites.save(lines);
+  }
+}
+
+interface DecodedHint {
+  readonly hint: Hint;
+  /** The engine key, with its prefix. */
+  readonly key: Uint8Array;
+  readonly record: TorcRecord;
+}
+
+function decodedHint(hint: Hint): DecodedHint {
+  const reader = new ChangeListReader(hint.changes);
+  reader.next();
+  const { bytes, keyStart, keyEnd, end } = reader;
+  return { hint, key: bytes.subarray(keyStart, keyEnd), record: decodeRecord(bytes, keyEnd, end) };
+}

@@ -1,0 +1,199 @@
+/**
+ * Directed scenarios in which a member continues on an old copy of its disk. No acknowledged write may vanish unless a
+ * member has saved and reports it, no deleted key may return, and no loss may be reported that has not happened.
+ */
+import { latin1Text } from '@torc/base/bytes';
+import type { Level } from '@torc/base/consistency-level';
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { readSmallFile } from '@torc/node/documents/small-file';
+import { LWW_DB, SIBLING_VALUES_DB } from '../cluster/buckets.ts';
+import { ClusterWorld } from '../cluster/cluster-world.ts';
+import { convergenceProblems, flushAndCompactAllMembers } from '../cluster/convergence.ts';
+import { topologyOfPlan } from '../cluster/plan-topology.ts';
+import type { SimMember } from '../cluster/sim-member.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+
+const KEYS: readonly string[] = ['a', 'b', 'c', 'd'];
+
+/** Long enough for the horizon to pass a write, with a grace period of 0. */
+const HORIZON_MS = 8000;
+
+export class OutdatedDiskRun {
+  readonly #violations: string[] = [];
+  readonly #world: ClusterWorld;
+  readonly #seed: number;
+  /** The member whose disk is set back, a member that has all writes, and a third one. */
+  readonly #reverted: SimMember;
+  readonly #witness: SimMember;
+  readonly #third: SimMember;
+  #db = LWW_DB;
+
+  constructor(seed: number, planted: readonly PlantedBug[] = []) {
+    const random = new SimRandom(seed).fork('outdated disk');
+    const members = [1, 2, 3].map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd' }));
+    this.#seed = seed;
+    this.#world = new ClusterWorld({
+      random,
+      probe: new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, planted }),
+      topology: topologyOfPlan({ format: 1, shape: { members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] } }),
+      hintPolicy: { tombstoneGraceMs: 0 },
+      reportViolation: (what) => this.#violations.push(what),
+    });
+    const memberAt = (offset: number): SimMember => this.#world.members[(seed + offset) % 3] as SimMember;
+    [this.#reverted, this.#witness, this.#third] = [memberAt(0), memberAt(1), memberAt(2)];
+  }
+
+  /**
+   * A machine returns with an old disk and an old clock, and accepts writes before it reaches a peer. The bits of the
+   * seed choose the database, whether the original restarted after the copy, and whether the copy restarts in
+   * isolation.
+   */
+  async revertMachine(): Promise<readonly string[]> {
+    const [world, reverted, witness] = [this.#world, this.#reverted, this.#witness];
+    this.#db = (this.#seed & 4) === 0 ? LWW_DB : SIBLING_VALUES_DB;
+    await this.#start();
+    await this.#write(witness, 'removed', 'before the copy', 'all');
+    let cut = world.network.isolate([reverted.host]);
+    await this.#restart(reverted);
+    await this.#write(reverted, 'deleted', 'on the copy', 'one');
+    const [image, copiedMs] = [reverted.copyDisk(), world.scheduler.nowMs()];
+    if ((this.#seed & 1) === 0) await this.#restart(reverted);
+    cut.heal();
+    await this.#converge();
+    await this.#write(witness, 'deleted', undefined, 'strict');
+    // Leaders forget the ids of merged hints when they restart.
+    for (const member of [witness, this.#third]) await this.#restart(member);
+    await world.pass(HORIZON_MS);
+    for (let round = 0; round < 6; round += 1) {
+      await this.#write(witness, `{deleted}${round}`, 'beside it', 'strict');
+      await flushAndCompactAllMembers(world);
+    }
+    cut = world.network.isolate([reverted.host]);
+    reverted.restoreDisk(image);
+    reverted.clock.jumpWall(copiedMs - world.scheduler.nowMs());
+    await this.#restart(reverted);
+    for (const value of ['first', 'second']) await this.#write(reverted, 'a', value, 'one');
+    await this.#write(reverted, 'removed', undefined, 'one');
+    if ((this.#seed & 2) === 0) await this.#restart(reverted);
+    await this.#write(reverted, 'b', 'last', 'one');
+    cut.heal();
+    await this.#converge();
+    const expected = { a: 'second', b: 'last', removed: '', deleted: '' };
+    for (const [key, value] of Object.entries(expected)) await this.#expect(key, value);
+    this.#expectNoReport();
+    return this.#violations;
+  }
+
+  /** A copy of a running member lacks writes that only it and a running witness have. None may be lost. */
+  async restoreBesideWitness(): Promise<readonly string[]> {
+    const [world, reverted, witness] = [this.#world, this.#reverted, this.#witness];
+    await this.#loseWrites();
+    // Without a majority for these reads, the witness stops leading, and so cannot repair the copy at once.
+    for (const key of KEYS) void witness.ask({ kind: 'read', db: this.#db, key, level: 'strict', isPlain: true });
+    await world.pass(4000);
+    await world.settle(reverted.start());
+    const { recoveryStatus } = reverted.running;
+    await world.until(() => recoveryStatus.isAcceptedBy(witness.actor), { stepMs: 1 });
+    // The witness has had its say. The other two must not continue without it.
+    const cut = world.network.isolate([witness.host]);
+    await world.settle(this.#third.start());
+    await world.pass(3000);
+    cut.heal();
+    await this.#converge();
+    for (const key of KEYS) await this.#expect(key, 'acknowledged');
+    this.#expectNoReport();
+    return this.#violations;
+  }
+
+  /**
+   * The witness is away while the copy and the third member continue, so a replica must save the writes of the history
+   * that loses. The seed chooses how it leaves, and whether the copy also lacks a boot.
+   */
+  async restoreWithoutWitness(): Promise<readonly string[]> {
+    const [world, reverted, witness] = [this.#world, this.#reverted, this.#witness];
+    await this.#loseWrites(this.#seed % 2 === 1);
+    const way = (['stop', 'crash', 'cut', 'power'] as const)[(this.#seed >> 1) % 4];
+    const cut = world.network.isolate([witness.host]);
+    if (way === 'stop') await world.settle(witness.stop());
+    else if (way !== 'cut') witness.crash(way === 'crash' ? 'process' : 'dropped');
+    await world.settle(Promise.all([reverted.start(), this.#third.start()]));
+    await world.pass(3000);
+    await this.#write(reverted, 'a', 'written later', 'strict');
+    cut.heal();
+    await world.settle(witness.start());
+    await world.pass(1000);
+    await this.#converge();
+    const file = world.members.map(savedTextOf).join('');
+    const isSaved = (key: string, value: string): boolean =>
+      file.includes(`"${key}","type":"string","value":"${value}"`);
+    // Either history may prevail, depending on their terms.
+    for (const key of KEYS) {
+      const value = key === 'a' ? 'written later' : 'acknowledged';
+      if (!isSaved(key, value)) await this.#expect(key, value);
+    }
+    if (file.includes('before the copy')) this.#violations.push('a write is reported that was not lost');
+    return this.#violations;
+  }
+
+  /** Leaves the witness running, and the other two down without the last writes. */
+  async #loseWrites(restarts = false): Promise<void> {
+    await this.#start();
+    for (const key of ['kept', ...KEYS.slice(0, 2)]) await this.#write(this.#witness, key, 'before the copy', 'all');
+    this.#third.crash('process');
+    await this.#world.pass(1500);
+    const image = this.#reverted.copyDisk();
+    if (restarts) await this.#restart(this.#reverted);
+    for (const key of KEYS) await this.#write(this.#witness, key, 'acknowledged', 'strict');
+    await this.#world.pass(100);
+    this.#reverted.restoreDisk(image);
+  }
+
+  async #start(): Promise<void> {
+    await this.#world.start();
+    await this.#converge();
+  }
+
+  async #restart(member: SimMember): Promise<void> {
+    member.crash('process');
+    await this.#world.settle(member.start());
+    await this.#world.until(() => member.running.recoveryStatus.state !== 'new');
+    await this.#world.pass(1000);
+  }
+
+  async #converge(): Promise<void> {
+    const problems = (): readonly string[] =>
+      convergenceProblems(
+        this.#world,
+        KEYS.map((key) => ({ db: this.#db, key })),
+      );
+    for (let waitedMs = 0; waitedMs < 30_000; waitedMs += 500) {
+      await this.#world.pass(500);
+      if (problems().length === 0) return;
+    }
+    this.#violations.push(...problems());
+  }
+
+  async #write(at: SimMember, key: string, value: string | undefined, level: Level): Promise<void> {
+    const request = { kind: 'write', db: this.#db, key, value, level, isPlain: true } as const;
+    const { outcome } = await this.#world.settle(at.ask(request));
+    if (outcome !== 'applied') this.#violations.push(`a write of ${key} at ${at.id} ended with outcome ${outcome}`);
+  }
+
+  async #expect(key: string, value: string): Promise<void> {
+    const request = { kind: 'read', db: this.#db, key, level: 'strict', isPlain: true } as const;
+    const { outcome, values } = await this.#world.settle(this.#third.ask(request));
+    if (outcome !== 'applied' || values.join() !== value)
+      this.#violations.push(`a read of ${key} is ${outcome} with "${values.join()}" instead of "${value}"`);
+  }
+
+  #expectNoReport(): void {
+    for (const { id, running } of this.#world.members)
+      if (running.lostWrites.saved !== undefined) this.#violations.push(`${id} reports lost writes`);
+  }
+}
+
+function savedTextOf({ disk, running }: SimMember): string {
+  const { saved } = running.lostWrites;
+  return latin1Text((saved && readSmallFile(disk, saved.file, Infinity)) ?? new Uint8Array(0));
+}

@@ -1,0 +1,134 @@
+/** Tests members that continue on an old copy of their disk, which is not marked as restored. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { latin1Text } from '@torc/base/bytes';
+import { stampFromWallMs } from '@torc/base/record/dot';
+import { readSmallFile } from '@torc/node/documents/small-file';
+import { convergenceProblems } from '@torc/sim/cluster/convergence';
+import { OutdatedDiskRun } from '@torc/sim/workloads/outdated-disks';
+import { SimRing, valuesOf } from '@torc/testkit/sim-ring';
+import { isCaughtUp, start, startRing, writeAll } from './ring.ts';
+
+for (const seed of [0, 3, 6]) {
+  test(`a reverted machine keeps its new writes, and revives no old ones (variant ${seed})`, async () => {
+    assert.deepEqual(await new OutdatedDiskRun(seed).revertMachine(), []);
+  });
+}
+
+for (const seed of [0, 1, 2]) {
+  test(`a running peer exposes a snapshot of a running member before it votes (variant ${seed})`, async () => {
+    assert.deepEqual(await new OutdatedDiskRun(seed).restoreBesideWitness(), []);
+  });
+}
+
+for (const seed of [0, 1, 2, 3, 4, 5, 6, 7]) {
+  test(`a returning replica saves the writes that a snapshot has lost (variant ${seed})`, async () => {
+    assert.deepEqual(await new OutdatedDiskRun(seed).restoreWithoutWitness(), []);
+  });
+}
+
+function savedLines(ring: SimRing, id: string): unknown[] {
+  const bytes = readSmallFile(ring.sim(id).disk, 'cluster/lost-writes.jsonl', Infinity);
+  const lines = bytes === undefined ? [] : latin1Text(bytes).trimEnd().split('\n');
+  return lines.toSorted().map((line) => JSON.parse(line) as unknown);
+}
+
+function suspicions({ world }: SimRing): number[] {
+  return world.members.map(({ running }) => running.recoveryStatus.suspicionCount);
+}
+
+test('lost values of every type are saved, and reported across restarts until the loss is accepted', async () => {
+  const ring = await SimRing.start();
+  const { world } = ring;
+  await ring.pipeline('n1')('SET gone 1', 'RPUSH list old');
+  await ring.stopNode('n3');
+  await world.pass(1500);
+  const image = ring.sim('n2').copyDisk();
+  await ring.pipeline('n1')(
+    'DEL gone',
+    'HSET hash f 1',
+    'RPUSH list new',
+    'SADD set "\\xff"',
+    'XADD stream 1-2 f v',
+    'ZADD zset inf m',
+    'SET text "\\xc3\\xa9%" PXAT 4102444800000',
+  );
+  await ring.stopNode('n1');
+  ring.sim('n2').restoreDisk(image);
+  await start(ring, 'n2', 'n3');
+  await world.pass(3000);
+  await start(ring, 'n1');
+  await world.pass(1000);
+  await world.until(() => isCaughtUp(ring));
+  assert.deepEqual(savedLines(ring, 'n1'), [
+    { db: 0, key: 'gone', type: 'string', expiresAtMs: 1, value: '' },
+    { db: 0, key: 'hash', type: 'hash', value: [{ field: 'f', value: '1' }] },
+    { db: 0, key: 'list', type: 'list', value: ['old', 'new'] },
+    { db: 0, key: 'set', type: 'set', value: [{ hex: 'ff' }] },
+    { db: 0, key: 'stream', type: 'stream', value: [{ id: '1-2', fields: [{ field: 'f', value: 'v' }] }] },
+    { db: 0, key: 'text', type: 'string', expiresAtMs: 4_102_444_800_000, value: 'é%' },
+    { db: 0, key: 'zset', type: 'zset', value: [{ member: 'm', score: 'inf' }] },
+  ]);
+  assert.deepEqual(convergenceProblems(world, [{ db: 0, key: 'text' }]), []);
+  ring.sim('n1').crash('dropped');
+  await start(ring, 'n1');
+  assert.equal(ring.node('n1').lostWrites.saved?.keys, 7);
+  assert.deepEqual(await ring.pipeline('n1')('TORC.RECOVER ACCEPT-LOSS'), ['OK']);
+  assert.equal(ring.node('n1').lostWrites.saved, undefined);
+});
+
+test('an uncommitted tail that is overwritten after a power failure is no loss', async () => {
+  const ring = await startRing('tail');
+  const leader = ring.leader('key-1') as string;
+  const cut = ring.cutOff(leader);
+  assert.notEqual((await ring.write(leader, 'key-1', 'uncommitted', 'strict')).outcome, 'applied');
+  ring.sim(leader).crash('dropped');
+  await ring.world.pass(1500);
+  cut.heal();
+  await start(ring, leader);
+  await ring.world.until(() => isCaughtUp(ring));
+  assert.deepEqual(ring.storedValues(leader, 'key-1'), ['a']);
+  assert.deepEqual([savedLines(ring, leader), suspicions(ring)], [[], [0, 0, 0]]);
+});
+
+test('with periodic syncs, a power failure makes no disk suspect', async () => {
+  const ring = await startRing('periodic', { engine: { syncEveryMs: 10_000 } });
+  await writeAll(ring, 'a1', 'b');
+  ring.sim('a2').crash('dropped');
+  await start(ring, 'a2');
+  await ring.world.until(() => isCaughtUp(ring));
+  assert.deepEqual(suspicions(ring), [0, 0, 0]);
+});
+
+test('a process that was reverted with its memory stops, and delivers its new writes after a restart', async () => {
+  const ahead = { frames: 0 };
+  const ring = await startRing('memory', { hintPolicy: { tombstoneGraceMs: 0 } });
+  const { world } = ring;
+  // A heap cannot be copied. Instead the peers remember a later state of the process, and a horizon in its future.
+  for (const id of ['a1', 'a3']) {
+    const { handlers } = ring.node(id).peers;
+    const serve = handlers.serve.bind(handlers);
+    handlers.serve = async (from, request, deadlineMs) => {
+      const reply = await serve(from, request, deadlineMs);
+      if (reply.kind !== 'history' || reply.progress === undefined || ahead.frames === 0) return reply;
+      const progress = { ...reply.progress, frame: reply.progress.frame + ahead.frames };
+      return { ...reply, progress, horizon: stampFromWallMs(reply.wallMs) };
+    };
+  }
+  await writeAll(ring, 'a1', 'b', ['key-1', 'key-2', 'key-3', 'key-4']);
+  await world.pass(200);
+  const cut = ring.cutOff('a2');
+  await world.until(() => !['a1', 'a3'].some((id) => ring.node('a2').peers.isConnected(ring.sim(id).actor)));
+  assert.equal((await ring.write('a2', 'key-1', 'after the revert', 'one')).outcome, 'applied');
+  await world.pass(1000);
+  ahead.frames = 1000;
+  cut.heal();
+  await world.until(() => ring.sim('a2').member === undefined);
+  ahead.frames = 0;
+  assert.equal(ring.probe.counts.get('hints: restamped'), 1);
+  ring.sim('a2').revive('process');
+  await start(ring, 'a2');
+  await world.until(() => isCaughtUp(ring) && ring.node('a2').leaders.hintCount === 0);
+  assert.deepEqual(valuesOf(await ring.read('a1', 'key-1', 'strict')), ['after the revert']);
+  assert.deepEqual([savedLines(ring, 'a2'), suspicions(ring)], [[], [0, 1, 0]]);
+});
