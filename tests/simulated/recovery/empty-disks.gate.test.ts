@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ringStatus } from '@torc/control/status/ring-status';
+import type { JoiningNode } from '@torc/ring/membership/change-results';
+import { TopologyEpochChecker } from '@torc/sim/checkers/topology-epochs';
+import { callMembershipApi } from '@torc/sim/cluster/operator';
 import { runEmptyDiskScenario } from '@torc/sim/workloads/empty-disks';
 import { nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
-import { assertAllKeysRead, isCaughtUp, replaceDisks, start, startRing } from './ring.ts';
+import { assertAllKeysRead, isCaughtUp, KEYS, replaceDisks, start, startRing, writeAll } from './ring.ts';
 
 for (const [founders, wiped] of [
   [2, 1],
@@ -82,4 +85,41 @@ test('a false ring that has changed its topology stops, and the real ring does n
   await start(cluster, 'a3');
   await cluster.world.until(() => ['a1', 'a2'].every((id) => cluster.sim(id).member === undefined));
   assert.ok(cluster.node('a3').ring.epoch < cluster.world.topology.epoch);
+});
+
+test('a false ring of all founders saves every key when later members return', async (t) => {
+  const members = nodesInDc('a', 5).map((one) => ({ ...one, rack: 'r' }));
+  const cluster = await startRing('grown', { partitionBits: 3, members: members.slice(0, 3), spareAfterMs: Infinity });
+  const { world } = cluster;
+  const [node, other] = members.slice(3).map((one): JoiningNode => ({ ...one, address: `${one.id}:6379` })) as [
+    JoiningNode,
+    JoiningNode,
+  ];
+  const request = { kind: 'add', node, others: [other] } as const;
+  await world.settle(callMembershipApi(cluster.sim('a1'), (api) => api.apply(request)));
+  await world.until(
+    () => world.members.length === 5 && world.topology.members.every(({ state }) => state === 'active'),
+  );
+  await world.until(() => isCaughtUp(cluster));
+  // A complete false ring upgrades its format, and so repeats an epoch.
+  t.mock.method(TopologyEpochChecker.prototype, 'used', () => {});
+  const founders = ['a1', 'a2', 'a3'];
+  const cut = cluster.cutOff(...founders);
+  await replaceDisks(cluster, ...founders);
+  await world.pass(4000);
+  await writeAll(cluster, 'a1', 'false');
+  await world.pass(100);
+  const saved: number[] = [];
+  for (const id of founders) {
+    const { engine } = cluster.node(id).node;
+    const checkpoint = engine.checkpoint.bind(engine);
+    t.mock.method(engine, 'checkpoint', async (name: string) => {
+      const report = await checkpoint(name);
+      saved.push(KEYS.filter((key) => cluster.storedValues(id, key)[0] === 'false').length);
+      return report;
+    });
+  }
+  cut.heal();
+  await world.until(() => saved.length === founders.length);
+  assert.deepEqual(saved, [KEYS.length, KEYS.length, KEYS.length]);
 });
