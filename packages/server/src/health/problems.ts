@@ -48,10 +48,7 @@ export function ringProblems(view: ClusterView): string[] {
       problems.push(
         `${node} responds to clients, but ${ring.node} considers it down: its peer port is unreachable, or it has only just started`,
       );
-    if (answer.ring.standing === 'new')
-      problems.push(`${node} is not voting in elections yet: it is waiting to connect to its peers`);
-    if (answer.ring.standing === 'suspect')
-      problems.push(`${node} may be missing acknowledged writes: it will vote again once its replicas are rebuilt`);
+    problems.push(...standingProblems(node, answer.ring));
     if (fillingSeats > 0)
       problems.push(`${node} is rebuilding ${fillingSeats} replicas: wait until it has copied them from their leaders`);
     if (answer.engine.isDiskFull) problems.push(`${node} has a full disk: ${fullDiskRemedy(answer)}`);
@@ -122,6 +119,12 @@ export function standaloneWarnings(status: NodeStatus): string[] {
 
 function nodeWarnings(node: string, status: NodeStatus): string[] {
   return [...syncWarnings(node, status), ...diskSpaceWarnings(node, status), ...saveWarnings(node, status)];
+}
+
+function standingProblems(node: string, { standing }: ReportedRingStatus): string[] {
+  if (standing === 'new') return [`${node} is not voting in elections yet: it is waiting to connect to its peers`];
+  if (standing !== 'suspect') return [];
+  return [`${node} may be missing acknowledged writes: it will vote again once its replicas are rebuilt`];
 }
 
 function syncProblems(node: string, { engine: { pendingSyncMs = 0, slowSyncs } }: NodeStatus): string[] {
