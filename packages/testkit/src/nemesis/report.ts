@@ -122,17 +122,8 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
   const [strict, quorum] = [load.count('write strict answered'), load.count('write quorum answered')];
   const { calmMs, unprovoked } = outcome.trouble.elections;
   const large = { calls: Object.fromEntries(outcome.large.counts), violations: outcome.large.violations };
-  const wrongs = [
-    violations,
-    load.complaints,
-    disorders,
-    outcome.queueViolations,
-    large.violations,
-    unprovoked,
-    outcome.trouble.missedBounds,
-    crashes,
-    failures,
-  ];
+  const wrongData = [violations, load.complaints, disorders, outcome.queueViolations, large.violations];
+  const wrongs = [...wrongData, unprovoked, outcome.trouble.missedBounds, crashes, failures];
   return {
     seed: outcome.seed,
     layout: outcome.layout,
