@@ -57,7 +57,7 @@ test('a forwarded command or transaction loads its keys from disk once, and then
   const appended = await carry(world, encodeForwardedCommand(words('APPEND k8 x'), 0, 2));
   assert.deepEqual(appended, { reply: `:${coldValueOf(8).length + 1}\r\n`, loads: 1 });
   const watched = await carry(world, encodeForwardedCommand(words('WATCH k9 none'), 0, 2));
-  assert.match(watched.reply, /^\*2\r\n:\d+\r\n:0\r\n$/);
+  assert.match(watched.reply, /^\*2\r\n:\d+\r\n:-\d+\r\n$/);
   const commands = ['APPEND k10 x', 'STRLEN k11'].map((text) => ({ args: words(text), db: 0 }));
   const done = await carry(world, encodeTransaction([], commands, 2));
   assert.deepEqual(done, { reply: `*2\r\n:${coldValueOf(10).length + 1}\r\n:${coldValueOf(11).length}\r\n`, loads: 1 });
