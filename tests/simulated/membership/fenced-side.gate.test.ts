@@ -98,3 +98,12 @@ for (const replicas of [1, 0]) {
     assert.ok(!('refused' in (await ring.world.settle(dcs.apply(request, true)))));
   });
 }
+
+test('the plan of a fence warns if the other side can fence this one too', async () => {
+  for (const replicas of [1, 2]) {
+    const ring = await startRing({ e: [1, 1], w: [2, replicas] });
+    await cutOffAndWait(ring, 'e1');
+    const plan = await ring.world.settle(apiAt(ring, 'w1').dcs.plan({ action: 'fence', dc: 'e' }));
+    assert.equal(JSON.stringify(plan).includes('can fence this side too'), replicas === 1);
+  }
+});

@@ -11,7 +11,7 @@ import {
 import type { ReachedPlacements } from '@torc/cluster/moves/fence';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { mayFenceOthers } from '@torc/cluster/quorum/possible-fence';
-import { votesByReplicas } from '@torc/cluster/quorum/ring-majority';
+import { isMajority, votesByReplicas } from '@torc/cluster/quorum/ring-majority';
 import { type DcOutOfServiceState, outOfServiceDcs } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import {
@@ -173,6 +173,7 @@ export class DcApi {
       ...(reversal === undefined ? [] : [reversal.warning]),
       ...plan.warnings,
       ...secondMajorityWarnings(last, request, sound),
+      ...mutualFenceWarnings(last, request, sound),
     ];
     return { ...plan, warnings, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
   }
@@ -218,6 +219,19 @@ function secondMajorityWarnings(
   if (action !== 'fence' || mayFenceOthers(votesByReplicas(topology), sound)) return [];
   return [
     `the unavailable members hold most replicas, so they keep their own majority if they still run: make sure that ${dc} is stopped, and use --accept-loss`,
+  ];
+}
+
+/** Neither of two exact halves can tell whether the other still runs, and each may fence the other. */
+function mutualFenceWarnings(
+  topology: Topology,
+  { action, dc }: DcEvacuationFenceOrFailbackRequest,
+  sound: ReadonlySet<number>,
+): string[] {
+  const votes = votesByReplicas(topology);
+  if (action !== 'fence' || !mayFenceOthers(votes, sound) || isMajority(votes, (actor) => sound.has(actor))) return [];
+  return [
+    `the unavailable members hold half of the replicas, so they can fence this side too: make sure that nobody does that in ${dc}, or the ring splits in two`,
   ];
 }
 
