@@ -289,7 +289,7 @@ function exchangesOf(
   { ring, peers }: Pick<RingParts, 'ring' | 'peers'>,
   { users, functions }: RingOptions,
 ): Pick<RingParts, 'uses' | 'levels' | 'users' | 'functions'> {
-  const deps = { clock: parts.ports.clock, probe: parts.ports.probe, peers, ring };
+  const deps = { clock: parts.ports.clock, engine: parts.engine, probe: parts.ports.probe, peers, ring };
   return {
     uses: new MultiSlotUsageExchange(deps, parts.uses),
     levels: new RingLevels({ ...deps, node: parts }),
@@ -385,6 +385,7 @@ function gossipOf(
   const horizon = new TombstoneHorizon({
     node: parts,
     graceMs: policy.tombstoneGraceMs,
+    hasOlderMember: () => peers.protocols.anyKnownToLack(6),
     leadership: () => leaders.trusted,
     oldestUnanswered: () => router.oldestSent,
     others: () =>

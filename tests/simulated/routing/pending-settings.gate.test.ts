@@ -37,3 +37,16 @@ test('a rising eviction horizon is no pending setting', async () => {
   await ring.world.pass(2000);
   assert.deepEqual(ringStatus(ring.node('n1')).pendingSettings, []);
 });
+
+test('settings that every member has confirmed are not pending after a restart', async () => {
+  const ring = await startRing({}, '0 WRITE strict');
+  await pendingAfter(ring, 'n1', 'CACHE 2 1mb allkeys-lru');
+  await ring.world.pass(3000);
+  await ring.stopNode('n3');
+  await ring.world.settle(ring.node('n1').node.evictor.settings.raiseHorizon(2, 1000));
+  ring.sim('n1').crash('process');
+  await ring.startNode('n1');
+  await ring.world.pass(3000);
+  assert.deepEqual(ringStatus(ring.node('n1')).pendingSettings, []);
+  assert.deepEqual(await pendingAfter(ring, 'n1', 'LEVELS 1 WRITE strict'), ['1: n3']);
+});

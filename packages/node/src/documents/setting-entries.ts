@@ -30,10 +30,10 @@ export function settingsDocumentOf<Name extends string>(
     empty: [],
     wire: { encode: (entries) => encode(format, entries), decode: (bytes) => merge(decode<Name>(format, bytes)) },
     merge: (own, other) => merge([...own, ...other]),
-    // An entry without a value, such as an eviction horizon, is no setting of an operator.
+    onlySettings,
     changedSettings: (own, older) =>
-      own
-        .filter((entry) => entry.value !== '' && !older.some((other) => isSameEntry(entry, other)))
+      onlySettings(own)
+        .filter((entry) => !older.some((other) => isSameEntry(entry, other)))
         .map(({ name }) => name),
     damageDetail: `${format.title} have a wrong header, entry or checksum`,
     isSilentWhileEmpty: true,
@@ -50,6 +50,11 @@ function merge<Entry extends SettingEntry>(entries: readonly Entry[]): Entry[] {
   return entries
     .toSorted((a, b) => compare(a.name, b.name) || b.atMs - a.atMs || compare(b.value, a.value))
     .filter(({ name }, at, all) => all[at - 1]?.name !== name);
+}
+
+/** An entry without a value, such as an eviction horizon, is no setting of an operator. */
+function onlySettings<Entry extends SettingEntry>(entries: readonly Entry[]): Entry[] {
+  return entries.filter(({ value }) => value !== '');
 }
 
 function isSameEntry(a: SettingEntry, b: SettingEntry): boolean {

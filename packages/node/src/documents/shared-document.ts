@@ -43,6 +43,8 @@ export interface DocumentDefinition<T> {
   readonly merge: (own: T, other: T) => T;
   /** Names the settings of `own` that `older` lacks, or has in another version. Omitted if they have no names. */
   readonly changedSettings?: (own: T, older: T) => readonly string[];
+  /** Drops the parts that are not an operator's settings. Omitted if there are none. */
+  readonly onlySettings?: (value: T) => T;
   /**
    * The effect of a file that is damaged, or that a later release wrote.
    *
@@ -74,7 +76,7 @@ export type ChangeSource = 'here' | 'peer';
 /** The part of a document that the exchange with peers needs. */
 export type SharedDocumentReplica = Pick<
   SharedDocument<unknown>,
-  'name' | 'bytes' | 'isSilent' | 'merge' | 'hasChangedSince'
+  'name' | 'bytes' | 'isSilent' | 'merge' | 'hasChangedSince' | 'settingsDigest'
 >;
 
 interface Version<T> {
@@ -145,9 +147,16 @@ export class SharedDocument<T> {
    */
   hasChangedSince(older: Uint8Array | undefined, names?: readonly string[]): boolean {
     const { changedSettings, empty, wire } = this.#definition;
-    if (isSameEncoding(this.bytes, older ?? this.#emptyBytes)) return false;
+    if (older === this.bytes || isSameEncoding(this.bytes, older ?? this.#emptyBytes)) return false;
     const changed = changedSettings?.(this.value, older === undefined ? empty : wire.decode(older));
     return changed?.some((name) => names?.includes(name) ?? true) ?? true;
+  }
+
+  /** A checksum of the settings that `hasChangedSince` compares. */
+  settingsDigest(): number {
+    const { onlySettings, wire } = this.#definition;
+    const bytes = onlySettings === undefined ? this.bytes : wire.encode(onlySettings(this.value));
+    return crc32c(bytes, 0, bytes.length);
   }
 
   /** Merges `other` into the document. Resolves when the result is durable, or rejects with a `DiskError`. */

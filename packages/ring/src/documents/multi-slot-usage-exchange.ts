@@ -4,7 +4,7 @@ import type { MultiSlotUsageRecord } from '@torc/node/usage/multi-slot-usage-rec
 import { exchangeInRing, type SharedDocumentExchange } from './shared-document-exchange.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
-type Deps = PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'>;
+type Deps = PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'>;
 
 export class MultiSlotUsageExchange {
   readonly #deps: Deps;

@@ -19,7 +19,9 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 const REPLY_MS = 2000;
 const STARTUP_READ_MS = 1000;
 
-type Deps = PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> & { readonly node: Pick<NodeParts, 'levels'> };
+type Deps = PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'> & {
+  readonly node: Pick<NodeParts, 'levels'>;
+};
 
 export class RingLevels {
   readonly #deps: Deps;

@@ -9,19 +9,28 @@
  * 3. If a document has a feature, nothing is sent to a peer that does not announce it.
  * 4. Only members that store the document count towards a majority. A connected member that lacks the feature, such as
  *    an embedded node, is excluded. An unreachable member is assumed to store it.
- * 5. A change is *pending* on a member until that member has confirmed it. Confirmations are kept only in memory, so
- *    after a start the whole document is pending on the members that this node has not reached yet.
+ * 5. A change is *pending* on a member until that member has confirmed it. This node stores a digest of the last
+ *    version that all members have confirmed. If it starts with another version, the whole document is pending on the
+ *    members that it has not reached yet.
  */
-import { CodecError, DiskError } from '@torc/base/errors';
+import { CodecError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS } from '@torc/base/ports/transport';
 import { isRingMajority, oneVoteEach, type RingVotes } from '@torc/cluster/quorum/ring-majority';
 import { runInBackground } from '@torc/storage/background-errors';
+import type { Engine } from '@torc/storage/engine';
+import {
+  STATE_CONFIRMED_EVICTION,
+  STATE_CONFIRMED_FUNCTIONS,
+  STATE_CONFIRMED_LEVELS,
+  STATE_CONFIRMED_USERS,
+} from '@torc/storage/state-variable-ids';
 import {
   isSameEncoding,
   type SharedDocumentName,
   type SharedDocumentReplica,
 } from '@torc/node/documents/shared-document';
+import { sleep } from '@torc/node/time/sleep';
 import { ringVoteCounter } from '../membership/ring-votes.ts';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -30,6 +39,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 const REPLY_MS = 2000;
 const RETRY_MS = 1000;
 const CATCH_UP_MS = 1000;
+const BACKOFF_MS = 20;
 
 /** The handshake feature and the message kinds of a document. */
 interface Protocol {
@@ -47,7 +57,17 @@ const PROTOCOLS: Readonly<Record<SharedDocumentName, Protocol>> = {
   levels: { request: 'merge-levels', reply: 'levels-merged' },
 };
 
+/** The state variables with the digest of the version that all members have confirmed. */
+const CONFIRMED_STATES: Readonly<Partial<Record<SharedDocumentName, number>>> = {
+  levels: STATE_CONFIRMED_LEVELS,
+  eviction: STATE_CONFIRMED_EVICTION,
+  users: STATE_CONFIRMED_USERS,
+  functions: STATE_CONFIRMED_FUNCTIONS,
+};
+
 export interface SharedDocumentExchangeDeps {
+  /** Without it, a restart forgets all confirmations. */
+  readonly engine?: Pick<Engine, 'isFull' | 'setStatesLater' | 'state'>;
   readonly clock: Clock;
   readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
   readonly actor: number;
@@ -60,13 +80,13 @@ export interface SharedDocumentExchangeDeps {
 
 /** Synchronizes a member's copy of a document with the rest of its ring. */
 export function exchangeInRing(
-  deps: PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'>,
+  deps: PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'>,
   replica: SharedDocumentReplica,
 ): SharedDocumentExchange {
-  const { clock, peers, probe, ring } = deps;
+  const { clock, engine, peers, probe, ring } = deps;
   const members = { actor: ring.actor, others: () => ring.others, votes: ringVoteCounter(deps) };
   const hidesPending = probe.planted('settings-never-pending');
-  return new SharedDocumentExchange({ clock, peers, replica, hidesPending, ...members });
+  return new SharedDocumentExchange({ clock, engine, peers, replica, hidesPending, ...members });
 }
 
 export class SharedDocumentExchange {
@@ -93,7 +113,16 @@ export class SharedDocumentExchange {
     handlers.on('lost', (peer) => {
       this.#failed.add(peer);
       this.#noteTried(peer);
+      this.#saveIfAllConfirmed();
     });
+    const { engine, others, replica } = deps;
+    const state = CONFIRMED_STATES[replica.name];
+    if (state !== undefined && engine?.state(state) === replica.settingsDigest())
+      for (const actor of others()) this.#confirmed.set(actor, replica.bytes);
+  }
+
+  get actor(): number {
+    return this.#deps.actor;
   }
 
   /** Whether the first exchange with a peer that has just connected is still running. */
@@ -163,6 +192,13 @@ export class SharedDocumentExchange {
     const outcomes = await Promise.all(peers.map((actor) => this.#exchange(actor)));
     const storing = [this.#deps.actor, ...peers.filter((_, at) => outcomes[at])];
     return isRingMajority(votes, (actor) => storing.includes(actor));
+  }
+
+  /** Waits after a conflict with another member's change. Each member waits differently long, so that one finishes. */
+  backOff(attempt: number): Promise<void> {
+    const { actor, clock, others } = this.#deps;
+    const rank = others().filter((other) => other < actor).length;
+    return sleep(clock, Math.min(BACKOFF_MS * 2 ** attempt, REPLY_MS) * (1 + (rank % 8)));
   }
 
   close(): void {
@@ -248,12 +284,28 @@ export class SharedDocumentExchange {
       await replica.merge(document);
       // A peer with a full disk also sends changes that it has not stored, so only its reply ends a failure.
       if (isSameEncoding(replica.bytes, document) && !this.#failed.has(from)) this.#confirmed.set(from, replica.bytes);
+      this.#saveIfAllConfirmed();
       return undefined;
     } catch (error) {
       if (!(error instanceof CodecError || error instanceof DiskError)) throw error;
       return error;
     } finally {
       this.#retryLater();
+    }
+  }
+
+  /** A digest that cannot be saved only makes the next start report the document as pending. */
+  #saveIfAllConfirmed(): void {
+    const { engine, others, replica } = this.#deps;
+    const state = CONFIRMED_STATES[replica.name];
+    if (this.#isClosed || state === undefined || engine === undefined || engine.isFull) return;
+    if (!replica.hasChangedSince(undefined)) return;
+    if (others().some((actor) => replica.hasChangedSince(this.#confirmed.get(actor)))) return;
+    const digest = replica.settingsDigest();
+    try {
+      if (engine.state(state) !== digest) engine.setStatesLater([[state, digest]], () => {});
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
     }
   }
 

@@ -7,7 +7,7 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 import { ClockLags } from './clock-lags.ts';
 
 interface Deps extends PickNodeDependencies<'ring' | 'peers'> {
-  readonly node: Pick<NodeParts, 'evictor' | 'ports' | 'stamps'>;
+  readonly node: Pick<NodeParts, 'engine' | 'evictor' | 'ports' | 'stamps'>;
   readonly leaders: ReplicationHost;
 }
 
@@ -18,10 +18,10 @@ export class EvictionPeers implements EvictionRing {
 
   constructor(deps: Deps) {
     const { node, peers, ring } = deps;
-    const { evictor, ports } = node;
+    const { engine, evictor, ports } = node;
     this.#deps = deps;
     this.#clockLags = new ClockLags({ clock: ports.clock, peers, ring });
-    this.#exchange = exchangeInRing({ ...ports, peers, ring }, evictor.settings.document);
+    this.#exchange = exchangeInRing({ ...ports, engine, peers, ring }, evictor.settings.document);
     peers.handlers.onMessage('sizes', (from, report) => {
       evictor.receive(from, report);
       return true;

@@ -27,6 +27,11 @@ export class PeerProtocols {
     return this.#lowest >= protocol;
   }
 
+  /** Whether a member has announced a lower protocol. One that has not been seen does not count. */
+  anyKnownToLack(protocol: number): boolean {
+    return !this.allHave(protocol) && this.lacking(protocol).some((actor) => this.of(actor) !== undefined);
+  }
+
   /** The members that keep `allHave` from being true. `of` tells an older member from one that has not been seen. */
   lacking(protocol: number): number[] {
     return [...this.#numbers.keys()].filter((actor) => !this.has(actor, protocol));

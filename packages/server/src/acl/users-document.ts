@@ -9,6 +9,8 @@
  * 4. A change gets a timestamp above the entry that it replaces, regardless of clock skew.
  * 5. Of concurrent changes to one user, a deletion wins, and then an edit that a majority has stored. The size of the
  *    timestamp's step expresses that rank, so that members of release 0.5 merge to the same result.
+ * 6. An edit with a majority first *claims* its timestamp, in a tombstone whose name no user can have. Claims are the
+ *    ballots of Paxos: of two simultaneous edits, one finds the other's higher claim, and starts again.
  */
 import { CodecError } from '@torc/base/errors';
 
@@ -36,11 +38,16 @@ const DELETION_STEP = 100_000 * MAJORITY_STEP;
 /** Timestamps have at most 15 digits. Above this one, every step is 1. */
 const LAST_RANKED_STAMP = 9e14;
 
+/** The timestamps that an edit has claimed, by user name. */
+export type UserClaims = ReadonlyMap<string, number>;
+
 /**
- * The source of a change: a command that has first merged the users of a `majority`, one on a `minority`, or the
- * `settings` of a starting node. Those must win without a majority, because they are the way out of a lockout.
+ * The source of a change: a command whose claims a majority has stored, one on a `minority`, or the `settings` of a
+ * starting or standalone node. Those must win without a majority, because they are the way out of a lockout.
  */
-export type UserChangeSource = 'majority' | 'minority' | 'settings';
+export type UserChangeSource = UserClaims | 'minority' | 'settings';
+
+const CLAIM_PREFIX = '\0';
 
 const HEAD = 'torc users 1\n';
 const LINE = /^(?:user ([1-9]\d{0,14}) ([^ ]+) (.+)|deleted ([1-9]\d{0,14}) ([^ ]+))$/s;
@@ -72,10 +79,32 @@ export function withUserChanges(
     // The edits of release 0.5 and of settings carry the time, so a deletion must exceed that too.
     if (rules === undefined) return Math.max(replaced, Math.floor(wallMs)) + DELETION_STEP;
     if (source === 'settings') return Math.max(replaced + MAJORITY_STEP, Math.floor(wallMs));
-    return replaced + (source === 'majority' ? MAJORITY_STEP : 1);
+    return Math.max(replaced + 1, source === 'minority' ? 0 : (source.get(name) ?? 0));
   };
   const entries = [...changes].map(([name, rules]) => [name, { stamp: stampOf(name, rules), rules }] as const);
   return new Map([...document, ...entries]);
+}
+
+/** Returns timestamps above the entries and earlier claims of these users. Their last digits tell actors apart. */
+export function nextUserClaims(document: UsersDocument, names: readonly string[], actor: number): UserClaims {
+  const claimOf = (name: string): number => {
+    const highest = Math.max(document.get(name)?.stamp ?? 0, document.get(CLAIM_PREFIX + name)?.stamp ?? 0);
+    if (highest > LAST_RANKED_STAMP) return highest + 1;
+    return (Math.floor(highest / MAJORITY_STEP) + 2) * MAJORITY_STEP + (actor % MAJORITY_STEP);
+  };
+  return new Map(names.map((name) => [name, claimOf(name)]));
+}
+
+export function withUserClaims(document: UsersDocument, claims: UserClaims): UsersDocument {
+  const entries = [...claims].map(([name, stamp]) => [CLAIM_PREFIX + name, { stamp, rules: undefined }] as const);
+  return new Map([...document, ...entries]);
+}
+
+/** Whether no other change has made a higher claim, or has raised an entry above its claim. */
+export function holdsUserClaims(document: UsersDocument, claims: UserClaims): boolean {
+  return [...claims].every(
+    ([name, stamp]) => document.get(CLAIM_PREFIX + name)?.stamp === stamp && (document.get(name)?.stamp ?? 0) <= stamp,
+  );
 }
 
 /** Serializes the document as a byte string. Equal documents have equal texts. */

@@ -7,8 +7,9 @@
  * 4. An `AclUserWithRights` remains the same object while its user exists, so connections see every change.
  * 5. An ACL file that would lock out all users is rejected, so an accidentally empty file cannot disable the ring.
  * 6. A change takes effect even without a majority, so that a password can be revoked during an outage. It is reported
- *    as done only if a majority has stored it.
+ *    as done only if a majority has stored it, and no simultaneous edit can replace it unseen.
  */
+import { DiskError } from '@torc/base/errors';
 import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
 import { type AclUserWithRights, CompiledAclRights } from '@torc/commands/acl/rights';
 import {
@@ -38,10 +39,14 @@ import {
 } from './settings-import.ts';
 import {
   serializeUsersDocument,
+  holdsUserClaims,
   mergeUsers,
+  nextUserClaims,
   type UserChangeSource,
+  type UserClaims,
   type UsersDocument,
   withUserChanges,
+  withUserClaims,
 } from './users-document.ts';
 import { type AclSettingsDigests, type StoredUsers, usersDefinitionOf } from './users-file.ts';
 
@@ -50,6 +55,9 @@ import { type AclSettingsDigests, type StoredUsers, usersDefinitionOf } from './
  */
 const MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
 const MAX_USER_BYTES = 64 * 1024;
+
+/** How often a change starts again because other members are editing the same user. */
+const MAX_ATTEMPTS = 8;
 
 /** The commands with which a user can repair the ACL configuration without restarting the node. */
 const ADMINISTRATOR_COMMANDS: readonly string[] = ['acl|setuser', 'acl|load'];
@@ -69,13 +77,16 @@ export interface UsersDeps extends DocumentStorage<StoredUsers> {
 /** Changes to ACL users: maps a user name to its new definition, or to `undefined` to delete the user. */
 type Edits = ReadonlyMap<string, User | undefined>;
 
+/** Computes a change from the current users. It may be called several times. */
+type Plan = () => { readonly edits: Edits; readonly imported?: AclSettingsDigests };
+
 /**
  * A callback for changes to ACL users. It receives the names of the users whose rules have changed, and whether the
  * change was made on this node or on a peer.
  */
 type Watcher = (names: readonly string[], cause: ChangeSource) => void;
 
-type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajority'>;
+type Exchange = Pick<SharedDocumentExchange, 'actor' | 'backOff' | 'caughtUp' | 'readMajority' | 'writeMajority'>;
 
 export class Users implements UserStore {
   readonly document: SharedDocument<StoredUsers>;
@@ -87,6 +98,8 @@ export class Users implements UserStore {
   /** The entries from which the accounts were built: the stored ones, and those that apply only on this node. */
   #effective: UsersDocument = new Map();
   #exchange: Exchange | undefined;
+  /** In a ring, changes wait for each other, so that they do not compete for claims. */
+  #lastChange: Promise<unknown> = Promise.resolve();
 
   /**
    * Combines the stored users with those configured in the node's settings, without writing to disk. Throws a
@@ -255,33 +268,85 @@ export class Users implements UserStore {
     return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
   }
 
-  async #change(
-    plan: () => { readonly edits: Edits; readonly imported?: AclSettingsDigests },
-  ): Promise<readonly string[]> {
-    let names: readonly string[] = [];
-    const hasMajority = this.#exchange === undefined || (await this.#exchange.readMajority());
+  #change(plan: Plan): Promise<readonly string[]> {
+    const exchange = this.#exchange;
+    if (exchange === undefined) return this.#apply(plan, 'settings').then((edits) => [...(edits?.keys() ?? [])]);
+    const done = this.#lastChange.then(() => this.#changeInRing(plan, exchange));
+    this.#lastChange = Promise.allSettled([done]);
+    return done;
+  }
+
+  async #changeInRing(plan: Plan, exchange: Exchange): Promise<readonly string[]> {
+    let applied: Edits | undefined;
+    // Rules such as `<password` cannot be applied twice, so a repeated change keeps a result that is still in effect.
+    const planOnce: Plan = () => (applied !== undefined && this.#isInEffect(applied) ? { edits: applied } : plan());
+    try {
+      for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
+        const claims = await this.#claim(planOnce, exchange);
+        if (claims === undefined) break;
+        const edits = await this.#apply(planOnce, claims);
+        if (edits !== undefined) {
+          applied = edits;
+          if (!(await exchange.writeMajority())) break;
+          if (holdsUserClaims(this.#stored.document, claims)) return [...edits.keys()];
+        }
+        await exchange.backOff(attempt);
+      }
+      if (applied === undefined) {
+        applied = await this.#apply(plan, 'minority');
+        await exchange.writeMajority();
+      }
+    } catch (error) {
+      const isRefusal = error instanceof RuleError || error instanceof UsersError || error instanceof DiskError;
+      if (applied === undefined || !isRefusal) throw error;
+    }
+    throw new UnconfirmedUsersChange([...(applied?.keys() ?? [])]);
+  }
+
+  /** Claims timestamps for the edits. A deletion wins without one. Resolves with `undefined` without a majority. */
+  async #claim(plan: Plan, exchange: Exchange): Promise<UserClaims | undefined> {
+    if (!(await exchange.readMajority())) return undefined;
+    let claims: UserClaims = new Map();
     await this.document.commit((stored) => {
+      const { edits } = plan();
+      const names = [...edits].flatMap(([name, user]) => (user === undefined ? [] : [name]));
+      if (names.length === 0) return undefined;
+      claims = nextUserClaims(stored.document, names, exchange.actor);
+      const document = withUserClaims(stored.document, claims);
+      // An edit that is too large must leave no claim.
+      this.#withEdits(document, edits, claims);
+      return { ...stored, document };
+    });
+    return claims.size === 0 || (await exchange.readMajority()) ? claims : undefined;
+  }
+
+  /** Stores the planned edits on this node. Resolves with `undefined` instead if `source` has lost a claim. */
+  async #apply(plan: Plan, source: UserChangeSource): Promise<Edits | undefined> {
+    let applied: Edits | undefined;
+    await this.document.commit((stored) => {
+      if (typeof source !== 'string' && !holdsUserClaims(stored.document, source)) return undefined;
       const { edits, imported = stored.imported } = plan();
+      applied = edits;
       if (edits.size === 0) return undefined;
-      names = [...edits.keys()];
-      const document = this.#withEdits(edits, hasMajority ? 'majority' : 'minority');
+      const document = this.#withEdits(stored.document, edits, source);
       // An edit of `default` must take effect here too, so it ends the withholding. The other local users are then
       // shared, because they may be the only ones who can log in.
       return edits.has(DEFAULT_USER)
         ? { document: mergeUsers(document, localUsersOf(stored, this.#configured)), imported }
         : { ...withUsersDocument(stored, document, this.#configured), imported };
     });
-    const isStored = (await this.#exchange?.writeMajority()) ?? true;
-    if (!hasMajority || !isStored) throw new UnconfirmedUsersChange(names);
-    return names;
+    return applied;
+  }
+
+  #isInEffect(edits: Edits): boolean {
+    return [...edits].every(([name, user]) => this.#stored.document.get(name)?.rules === (user && userRules(user)));
   }
 
   /**
-   * Returns the stored ACL users with the edits applied. An edit gets a new timestamp even if it changes nothing on
+   * Returns the document with the edits applied. An edit gets a new timestamp even if it changes nothing on
    * this node, so that repeating it with a majority overrides the edits of a minority.
    */
-  #withEdits(edits: Edits, source: UserChangeSource): UsersDocument {
-    const { document } = this.#stored;
+  #withEdits(document: UsersDocument, edits: Edits, source: UserChangeSource): UsersDocument {
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
     for (const [name, rules = ''] of changes) if (name.length + rules.length > MAX_USER_BYTES) throw tooLong();
     const edited = withUserChanges(document, changes, source, this.#deps.wallMs());

@@ -12,12 +12,25 @@ const TITLES: Readonly<Record<string, string>> = {
   functions: 'function libraries',
 } satisfies Record<PendingSettings['settings'], string>;
 
-/** Returns one problem for each member whose confirmation another member lacks. Older releases report none. */
+/**
+ * Returns one problem for each member whose confirmation another member lacks. Older releases report none. A member
+ * that has joined during the absence lacks every confirmation, so that of a third member with the same settings
+ * suffices.
+ */
 export function pendingSettingsProblems({ answers }: ClusterView): string[] {
-  const reports = [...answers].flatMap(([reporter, answer]) =>
-    (answer instanceof AskError ? [] : (answer.ring?.pendingSettings ?? [])).flatMap(({ settings, members }) =>
-      members.map((member) => ({ member, reporter, title: TITLES[settings] ?? settings })),
-    ),
+  const byReporter = new Map<string, readonly PendingSettings[]>();
+  for (const [name, answer] of answers)
+    if (!(answer instanceof AskError) && answer.ring?.pendingSettings)
+      byReporter.set(name, answer.ring.pendingSettings);
+  const reports = [...byReporter].flatMap(([reporter, pending]) =>
+    pending.flatMap(({ settings, members }) => {
+      const witnesses = [...byReporter]
+        .filter(([name]) => !members.includes(name))
+        .map(([, other]) => other.find((one) => one.settings === settings)?.members ?? []);
+      return members
+        .filter((member) => witnesses.every((unconfirmed) => unconfirmed.includes(member)))
+        .map((member) => ({ member, reporter, title: TITLES[settings] ?? settings }));
+    }),
   );
   return [...groupBy(reports, ({ member }) => member)].map(([member, own]) => {
     const listOf = (field: 'reporter' | 'title'): string => listText([...new Set(own.map((one) => one[field]))]);

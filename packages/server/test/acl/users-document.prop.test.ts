@@ -8,6 +8,7 @@ import {
   mergeUsers,
   parseUsersDocument,
   withUserChanges,
+  type UserChangeSource,
   type UsersDocument,
 } from '../../src/acl/users-document.ts';
 
@@ -16,7 +17,7 @@ const rules = fc.constantFrom(undefined, 'on -@all', 'off ~\x85 -@all');
 const document = fc
   .array(fc.tuple(name, fc.record({ stamp: fc.integer({ min: 1, max: 3 }), rules })))
   .map((entries): UsersDocument => new Map(entries));
-const source = fc.constantFrom('majority', 'minority', 'settings');
+const source = fc.constantFrom<UserChangeSource>(new Map(), 'minority', 'settings');
 const RUNS = { numRuns: 500, seed: 1 };
 
 test('merging the user lists of nodes is commutative, associative and idempotent', () => {

@@ -249,3 +249,21 @@ test('a change stays pending on a member that applies it, but cannot store it', 
   await world.scheduler.runFor(5000);
   assert.deepEqual(world.node(0).exchange.pendingMembers(), []);
 });
+
+test('simultaneous edits of one user at several nodes are all acknowledged, and all take effect', async () => {
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const world = new World(seed);
+    world.troublePercent = 0;
+    linkAll(world);
+    await world.scheduler.settle(world.node(0).users.setUser('u', ['on', '>old']));
+    const edits = [['off'], ['+get'], ['~key']].map(async (rules, actor) => {
+      await sleep(world.clock, world.random.int(600));
+      await world.node(actor).users.setUser('u', rules);
+    });
+    await world.scheduler.settle(Promise.all(edits));
+    await world.scheduler.runFor(5000);
+    const { users } = world.node(4);
+    assert.match(users.lines[1] ?? '', /^user u off .* ~key .* \+get$/, `seed ${seed}`);
+    assert.equal(users.lines.length, 2);
+  }
+});
