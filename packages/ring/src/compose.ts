@@ -22,6 +22,7 @@ import { GossipedNodeStatusSource } from './gossiped-node-status-source.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
 import { DiskHistoryCheck } from './lost-writes/disk-history-check.ts';
+import { FencedReplicaCheck } from './lost-writes/fenced-replica-check.ts';
 import { LeaderHistoryCheck } from './lost-writes/leader-history-check.ts';
 import { LostWritesFile } from './lost-writes/lost-writes-file.ts';
 import type { OpenedMember } from './member-startup.ts';
@@ -92,8 +93,6 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const leaders: ReplicationHost = replicationOf(opened, membership);
   const slowMembers = slowMembersOf(local, membership, () => gossip);
   const affinity = new LeaderToClientAffinity({ clock, ring, leaderPlacement, slowMembers });
-  leaders.store.merger.transactionMergerOf = (partition) =>
-    new TransactionRecordMerger(local, partition, () => leaders.partitions.rangesOf(partition));
   const router = routerOf(opened, membership, { leaders, affinity }, hintPolicy, options.withoutMajority);
   const gossiped = { ring, peers, leaders, router, slowMembers };
   const { gossip, horizon } = gossipOf(opened, gossiped, hintPolicy, options.release);
@@ -260,6 +259,9 @@ function replicationOf(
     },
   });
   const check: LeaderHistoryCheck = new LeaderHistoryCheck({ clock, probe, peers, node, leaders, file: lostWrites });
+  leaders.store.merger.transactionMergerOf = (partition) =>
+    new TransactionRecordMerger(parts, partition, () => leaders.partitions.rangesOf(partition));
+  leaders.store.dropped.check = new FencedReplicaCheck({ clock, probe, peers, ring, leaders, history: check });
   return leaders;
 }
 
@@ -388,6 +390,7 @@ function gossipOf(
     hasOlderMember: () => peers.protocols.anyKnownToLack(6),
     leadership: () => leaders.trusted,
     oldestUnanswered: () => router.oldestSent,
+    hasUncheckedReplicas: () => leaders.store.dropped.check?.isPending() === true,
     others: () =>
       ring.others
         .map((actor) => gossip.statusOf(actor).facts)

@@ -16,6 +16,8 @@ import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
 import { sleep } from '@torc/node/time/sleep';
+import { LOST_WRITES_FILE } from '@torc/ring/membership/cluster-files';
+import { saveUndeliveredHints } from '@torc/ring/lost-writes/undelivered-hints';
 import type { Users } from './acl/users.ts';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnlocked } from './directory/directory-lock.ts';
@@ -138,6 +140,8 @@ export class TorcServer {
   readonly shutdownRequested: Promise<void>;
   /** Resolves with the node's name when it is removed from the ring. The caller must then call `close`. */
   readonly removed: Promise<string>;
+  /** Set before `removed` resolves, if the directory has acknowledged writes that the ring may lack. */
+  keepsWrites = false;
   /** Resolves if the node's peers run another ring. To join it, start again with this as `foundClusterId`. */
   readonly needsRestart: Promise<string>;
   readonly #options: ServeOptions;
@@ -294,8 +298,23 @@ export class TorcServer {
     });
     services?.onRemoved((name) => {
       log.emit('removed', {});
-      this.#onRemoved(name);
+      void this.#saveHintsOfRemoved(node, name);
     });
+  }
+
+  async #saveHintsOfRemoved(node: TorcNode, name: string): Promise<void> {
+    const member = memberOf(node) as RingMember;
+    const hints = member.leaders.hintCount;
+    const file = await saveUndeliveredHints(member).then(
+      () => LOST_WRITES_FILE,
+      (error: unknown) => {
+        if (!(error instanceof DiskError)) throw error;
+        return undefined;
+      },
+    );
+    if (hints > 0) this.#runtime.log.emit('hints-undelivered', { hints, file });
+    this.keepsWrites = hints > 0 || member.lostWrites.saved !== undefined;
+    this.#onRemoved(name);
   }
 
   #standaloneChanges(): StandaloneMembershipHandler {

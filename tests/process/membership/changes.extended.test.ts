@@ -1,5 +1,7 @@
 /** Adds, removes and replaces members of a ring of processes under load, using the CLI. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Cluster } from 'ioredis';
 import type { MembershipChangeStatus, ChangePlanWithDuration } from '@torc/server/status';
@@ -98,4 +100,19 @@ test('with --redirect moved, a Redis Cluster client follows a join, a leave and 
   await ring.waitForFailover();
   assert.deepEqual(await readAfterRecovery(), new Set(['before the crash']));
   await writeAll('after the crash');
+});
+
+test('a member that was removed as dead saves its hints when it returns, and revives no key', async () => {
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16'] });
+  const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
+  await Promise.all([n1.kill(), n2.kill()]);
+  await ring.run('torc put session hinted', 0, n3);
+  await n3.kill();
+  await Promise.all([n1.restart(), n2.restart()]);
+  const removal = await ring.run('torc remove n3 --fewer-copies --yes', 0, n1);
+  assert.match(removal.text, /n3 is unreachable: writes stored only as hints on it will be lost/);
+  await n3.beginRestart();
+  await n3.waitForOutput(/keep its directory until you have reviewed cluster\/lost-writes.jsonl/);
+  assert.match(readFileSync(join(n3.folder, 'cluster/lost-writes.jsonl'), 'utf8'), /"key":"session".*"value":"hinted"/);
+  assert.equal((await ring.run('redis-cli -p $TORC_PORT exists session', 0, n1)).text, '0\n');
 });

@@ -88,6 +88,7 @@ export const PLANTED_BUGS = [
   'move-drops-all-surplus',
   'move-drops-third-at-once',
   'fence-trusts-last-step',
+  'fenced-replicas-deleted-unchecked',
   'merge-ignores-flush',
   'restore-drops-intents',
   'spare-replaces-unmerged-copy',

@@ -13,7 +13,7 @@ import { DirectoryLockLostError } from '@torc/server/directory/directory-lock-gu
 import {
   FalseRingError,
   resolveOwnAddress,
-  REJOIN_ADVICE,
+  rejoinAdvice,
   ProcessRevertedError,
   ProcessSupersededError,
 } from '@torc/server/join/peer-network';
@@ -149,7 +149,7 @@ async function runUntilClosed(
   if (typeof end !== 'string') return end;
   process.stdout.write(`torc removed node=${end}\n`);
   process.stderr.write(
-    `torc: ${end} was removed from its ring, and has stopped. You can delete ${directory}: ${REJOIN_ADVICE}\n`,
+    `torc: ${end} was removed from its ring, and has stopped using ${directory}: ${rejoinAdvice(server.keepsWrites)}\n`,
   );
   return undefined;
 }

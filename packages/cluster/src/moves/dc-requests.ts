@@ -4,7 +4,12 @@
  * which moves replicas in the usual way.
  */
 import type { MemberChange } from '../topology/member-change.ts';
-import { outOfServiceDcs, membersInService, withDcOutOfServiceState } from '../topology/out-of-service.ts';
+import {
+  outOfServiceDcs,
+  membersInService,
+  withDcOutOfServiceState,
+  withUncheckedReplicas,
+} from '../topology/out-of-service.ts';
 import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
 import { type DataCentreFenceResult, fenceDataCentre, type ReachedPlacements } from './fence.ts';
 import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
@@ -73,7 +78,9 @@ export function planDcEvacuationFenceOrFailback(
   const untouched: DataCentreFenceResult = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
   const { classes, ...counts } = action === 'fence' ? fenceDataCentre(marked, dc, sound, reached) : untouched;
   const reversal = action === 'failback' ? undefined : neededReversalOf(marked);
-  const applied = { ...marked, classes, voters: chooseVoters(marked, sound) };
+  const unchecked = marked.members.flatMap(({ actor }) => (counts.atRisk > 0 && !sound.has(actor) ? [actor] : []));
+  const noted = withUncheckedReplicas(marked, dc, action === 'failback' ? undefined : unchecked);
+  const applied = { ...noted, classes, voters: chooseVoters(marked, sound) };
   const topology =
     reversal === undefined
       ? { ...applied, classes: planTargetReplicas(applied, 'few-moves') }

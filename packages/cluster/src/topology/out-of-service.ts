@@ -4,6 +4,7 @@ import { type Member, memberOf, type Topology } from './topology.ts';
 
 const QUIESCED = 'quiesced';
 const DCS_OUT = 'dcs-out';
+const UNCHECKED = 'fenced-with-loss';
 
 /**
  * How a data centre was taken out of service. `evacuated`: its replicas move away gradually. `fenced`: they were all
@@ -49,6 +50,18 @@ export function withDcOutOfServiceState(
   if (state === undefined) dcs.delete(dc);
   else dcs.set(dc, state);
   return { ...withLabel(topology, DCS_OUT, textOf(dcs)), epoch: topology.epoch };
+}
+
+/** Whether a fence has dropped replicas of this member that may have had the only copies of acknowledged writes. */
+export function hasUncheckedReplicas(topology: Topology, actor: number): boolean {
+  return pairsOf(topology, UNCHECKED).some(([name]) => Number(name) === actor);
+}
+
+/** Notes such members for the fence of `dc`, without changing the epoch. `undefined` removes that fence's notes. */
+export function withUncheckedReplicas(topology: Topology, dc: string, actors: readonly number[] | undefined): Topology {
+  const pairs = new Map(pairsOf(topology, UNCHECKED).filter(([, of]) => actors !== undefined || of !== dc));
+  for (const actor of actors ?? []) pairs.set(String(actor), dc);
+  return { ...withLabel(topology, UNCHECKED, textOf(pairs)), epoch: topology.epoch };
 }
 
 /** Returns the members whose data centre is in service. Only they may hold replicas and vote. */

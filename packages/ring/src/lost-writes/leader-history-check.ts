@@ -108,6 +108,21 @@ export class LeaderHistoryCheck {
     return !check.hasProof && nowMs - check.beganMs >= GIVE_UP_MS;
   }
 
+  /**
+   * Saves the writes of a dropped replica that `leader` lacks. Resolves to false unless it has answered as the leader.
+   */
+  async checkDropped(partition: number, leader: number): Promise<boolean> {
+    const { leaders, peers } = this.#deps;
+    const { bits } = leaders.partitions;
+    const isCurrent = (): boolean => !peers.isClosed && leaders.partitions.bits === bits;
+    try {
+      return await this.#saveAllMissing(partition, leader, 0, isCurrent);
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      return true;
+    }
+  }
+
   #checkOf(replica: Replica, nowMs: number): Check {
     const { leaderChanges } = replica;
     const known = this.#checks.get(replica);
@@ -150,7 +165,7 @@ export class LeaderHistoryCheck {
       await Promise.resolve();
       await node.load(keys.map(engineKeyOf));
       const writes = keys.flatMap((key) => checkedWriteOf(key, this.#recordOf(key)));
-      const missing = await this.#missingAt(term.node, check.replica, writes);
+      const missing = await this.#missingAt(term.node, tombstonePurgeHorizonOf(check.replica.copy), writes);
       if (missing === undefined || !this.#isCurrent(check)) return;
       check.hasProof ||= missing.some((key) => witnesses.includes(key));
       if (!check.hasProof) await this.#rememberTail(missing);
@@ -190,20 +205,30 @@ export class LeaderHistoryCheck {
 
   /** Returns false if it must be repeated, because the leader did not answer. */
   async #saveMissing(check: Check, leader: number): Promise<boolean> {
-    const { clock, file, leaders } = this.#deps;
-    const { partition } = check.replica;
+    const { clock, file } = this.#deps;
+    const { partition, copy } = check.replica;
     this.#provedMs = clock.monotonicMs();
     const tailLines = this.#provedMs < this.#tailsUntilMs ? this.#tailLines : [];
     this.#tailLines = [];
     await file.save(tailLines.map((line) => () => line));
-    for (let from: Uint8Array | undefined; this.#isCurrent(check); await sleep(clock, 0)) {
+    return this.#saveAllMissing(partition, leader, tombstonePurgeHorizonOf(copy), () => this.#isCurrent(check));
+  }
+
+  async #saveAllMissing(
+    partition: number,
+    leader: number,
+    horizon: number,
+    isCurrent: () => boolean,
+  ): Promise<boolean> {
+    const { clock, file, leaders } = this.#deps;
+    for (let from: Uint8Array | undefined; isCurrent(); await sleep(clock, 0)) {
       const page = leaders.store.page(partition, from);
       if (page === undefined) await sleep(clock, 1);
       else {
-        const missing = await this.#missingAt(leader, check.replica, this.#writesIn(partition, page.changes));
-        if (missing === undefined || !this.#isCurrent(check)) return false;
+        const missing = await this.#missingAt(leader, horizon, this.#writesIn(partition, page.changes));
+        if (missing === undefined || !isCurrent()) return false;
         await file.save(missing.map((key) => (maxBytes) => this.#lineOf(key, maxBytes)));
-        if (page.next === undefined) return this.#isCurrent(check);
+        if (page.next === undefined) return isCurrent();
         from = page.next;
       }
     }
@@ -223,12 +248,12 @@ export class LeaderHistoryCheck {
   /** Returns the keys of the writes that the leader lacks, or `undefined` if it did not answer. */
   async #missingAt(
     leader: number,
-    { copy }: Replica,
+    horizon: number,
     stored: readonly CheckedWrite[],
   ): Promise<Uint8Array[] | undefined> {
     const { clock, peers } = this.#deps;
     // A write below this replica's horizon has reached all others, which may have purged it.
-    const all = stored.filter(({ dotStamp }) => dotStamp >= tombstonePurgeHorizonOf(copy));
+    const all = stored.filter(({ dotStamp }) => dotStamp >= horizon);
     const keys: Uint8Array[] = [];
     for (let at = 0; at < all.length; at += WRITES_PER_REQUEST) {
       const writes = all.slice(at, at + WRITES_PER_REQUEST);

@@ -7,8 +7,8 @@ import type { Disk } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { readSmallFile, replaceSmallFile } from '@torc/node/documents/small-file';
+import { LOST_WRITES_FILE } from '../membership/cluster-files.ts';
 
-const LOST_WRITES_FILE = 'cluster/lost-writes.jsonl';
 const ACCEPTED_FILE = 'cluster/lost-writes.accepted.jsonl';
 
 /** Values are saved until the file has this size. After that, keys are only named, up to `MAX_FILE_BYTES`. */

@@ -37,6 +37,7 @@ export const RESTORED_FILE = 'cluster/restored';
 export const MARKER_FILE_PLACEHOLDER_CONTENT: Uint8Array = Uint8Array.of(1);
 
 export const VOTE_FILE = 'cluster/vote';
+export const LOST_WRITES_FILE = 'cluster/lost-writes.jsonl';
 
 export interface ClusterFiles {
   /** The newer of the stored topology and the given one. */

@@ -17,7 +17,8 @@ import { allowsMembershipChanges, memberOf, TopologyError, type Topology } from 
 import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '@torc/node/bucket';
 import { readSmallFile, replaceSmallFile } from '@torc/node/documents/small-file';
-import { OWN_BOOT_HISTORY_FILE } from './cluster-files.ts';
+import { parentOf } from '@torc/base/ports/disk-path';
+import { LOST_WRITES_FILE, OWN_BOOT_HISTORY_FILE } from './cluster-files.ts';
 import { type ReplicationFactor, unknownDcProblem } from './initial-replicas.ts';
 import type { InitialShardingLayouts } from './initial-sharding-layouts.ts';
 import { firstTopology, NEW_RING_NOTE } from './first-topology.ts';
@@ -33,8 +34,12 @@ export class MembershipError extends Error {
  * Advice on how a removed node can rejoin. Restarting it with its original flags does not work: it would bootstrap
  * again, and the ring would reject it again.
  */
-export const REJOIN_ADVICE =
-  'its data is no longer needed. To add it again, start it on an empty directory with --join HOST:PORT of a member, instead of --bootstrap, --expect and --peers';
+export function rejoinAdvice(keepsWrites: boolean): string {
+  const data = keepsWrites
+    ? `keep its directory until you have reviewed ${LOST_WRITES_FILE}, which has acknowledged writes that the ring may lack`
+    : 'its data is no longer needed, so you can delete its directory';
+  return `${data}. To add it again, start it on an empty directory with --join HOST:PORT of a member, instead of --bootstrap, --expect and --peers`;
+}
 
 /** The layouts apply only if a new cluster is formed. Without them, all databases are sharded. */
 export interface EnrolOptions extends Partial<InitialShardingLayouts> {
@@ -97,7 +102,10 @@ export function requireNotRemovedFromRing(disk: Disk): void {
   const topology = found && readTopology(disk);
   if (found === undefined || topology?.clusterId !== found.clusterId || !allowsMembershipChanges(topology)) return;
   if (memberOf(topology, found.actor) !== undefined) return;
-  throw new MembershipError(`${found.node} was removed from cluster ${found.clusterId}: ${REJOIN_ADVICE}`);
+  const advice = rejoinAdvice(
+    disk.list(parentOf(LOST_WRITES_FILE)).some((name) => LOST_WRITES_FILE.endsWith(`/${name}`)),
+  );
+  throw new MembershipError(`${found.node} was removed from cluster ${found.clusterId}: ${advice}`);
 }
 
 /**

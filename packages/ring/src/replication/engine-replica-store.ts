@@ -98,6 +98,7 @@ export class EngineReplicaStore implements ReplicaStore {
   isStateLost = false;
   readonly merger: ReplicaMerger;
   readonly witnesses: WitnessKeys;
+  readonly dropped: DroppedPartitions;
   readonly #parts: LocalParts;
   readonly #partitions: () => Partitions;
   readonly #putter: LocalRecordOverwriter;
@@ -105,7 +106,6 @@ export class EngineReplicaStore implements ReplicaStore {
   readonly #records: PartitionRecordAccess;
   readonly #unchangedRanges: ReplicationStateRecords;
   readonly #bookmarks: LogPositionBookmarks;
-  readonly #dropped: DroppedPartitions;
   #state: ReplicationState;
   #hints: HintRecords;
   #archive: UncommittedKeyArchive;
@@ -135,7 +135,7 @@ export class EngineReplicaStore implements ReplicaStore {
     this.witnesses = new WitnessKeys(this.#unchangedRanges, partitions);
     this.#bookmarks = new LogPositionBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#state.beforeLocalWrite();
-    this.#dropped = new DroppedPartitions(parts, {
+    this.dropped = new DroppedPartitions(parts, {
       isDropped: (partition) => this.#state.isDropped(partition),
       expectsMore: () => partitions().hasDepartingReplicas(parts.identity.actor),
       onDeleted: (partition) => this.#state.forget(partition),
@@ -243,7 +243,7 @@ export class EngineReplicaStore implements ReplicaStore {
    * ranges. The old ranges may include keys of a partition that this node keeps.
    */
   onRangesChanged(): void {
-    this.#dropped.clear();
+    this.dropped.clear();
     this.#dropAll();
   }
 
@@ -349,22 +349,22 @@ export class EngineReplicaStore implements ReplicaStore {
 
   /** Whether the partition was dropped and its records are still being deleted. */
   isDropping(partition: number): boolean {
-    return this.#dropped.has(partition);
+    return this.dropped.has(partition);
   }
 
   /** Starts any postponed deletions. Call it when waiting for `isDropping` to become false. */
   expediteDrops(): void {
-    this.#dropped.expedite();
+    this.dropped.expedite();
   }
 
   close(): void {
-    this.#dropped.close();
+    this.dropped.close();
   }
 
   drop(partition: number): void {
     if (this.#state.found(partition)?.copy.state === 'old') noteLossInRestore(this.#parts.engine, 'replicas');
     this.#state.drop(partition);
-    this.#dropped.add(partition, this.#partitions().rangesOf(partition));
+    this.dropped.add(partition, this.#partitions().rangesOf(partition));
   }
 
   markPartition(partition: number, mark: PersistedPartitionState): void {
@@ -474,7 +474,7 @@ export class EngineReplicaStore implements ReplicaStore {
     const partitions = this.#partitions();
     for (const name of this.#state.dropped) {
       const partition = partitions.numberOf(name);
-      if (partition !== undefined) this.#dropped.add(partition, partitions.rangesOf(partition));
+      if (partition !== undefined) this.dropped.add(partition, partitions.rangesOf(partition));
     }
   }
 

@@ -50,6 +50,11 @@ export interface TombstoneHorizonDeps {
    * client.
    */
   oldestUnanswered(): number;
+  /**
+   * Whether this node has dropped replicas that must still be compared with their leaders. After a purge, a lost write
+   * would look like a deleted one.
+   */
+  hasUncheckedReplicas?(): boolean;
   /** The timestamps for tombstone purging that each other member last gossiped. */
   others(): readonly (TombstoneHorizonGossip | undefined)[];
 }
@@ -146,7 +151,8 @@ export class TombstoneHorizon implements RingPurges {
     const max = Math.min(stamps.last, this.#stampBeforeGrace(), this.#deps.oldestUnanswered());
     const oldestStamp = this.#secureStamps() ? leadership.hints.smallestStamp(max) : this.#facts.oldestStamp;
     leadership.observeSmallest(this.#lowest('oldestStamp'));
-    this.#facts = { oldestStamp, horizon: Math.min(leadership.lowestHorizon, Number.MAX_SAFE_INTEGER) };
+    const limit = this.#deps.hasUncheckedReplicas?.() === true ? this.#facts.horizon : Number.MAX_SAFE_INTEGER;
+    this.#facts = { oldestStamp, horizon: Math.min(leadership.lowestHorizon, limit) };
     if (this.purgesBelow > this.#durable) void runInBackground(ports.clock, engine.compact());
   }
 

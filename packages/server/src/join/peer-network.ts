@@ -8,7 +8,7 @@ import {
   enrolDataDirectory,
   type EnrolOptions,
   MembershipError,
-  REJOIN_ADVICE,
+  rejoinAdvice,
   requireNotRemovedFromRing,
   storeFirstTopology,
 } from '@torc/ring/membership/enrol';
@@ -39,7 +39,7 @@ import { RingMembershipHandler, type RingMembershipHandlerDeps } from './ring-me
 import { ShardingLayoutSelector, unconfirmedIdentity } from './sharding-layout-selector.ts';
 import { MemberAddressExchange } from './address-exchange.ts';
 
-export { MembershipError, REJOIN_ADVICE, requireNotRemovedFromRing };
+export { MembershipError, rejoinAdvice, requireNotRemovedFromRing };
 export { FalseRingError } from '@torc/ring/membership/false-ring';
 export { ProcessRevertedError, ProcessSupersededError } from '@torc/ring/membership/stale-disk-check';
 

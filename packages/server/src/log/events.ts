@@ -251,6 +251,11 @@ export const EVENTS = {
   },
   'member-added': { level: 'info', text: 'member added to the ring', fields: { member: 'member name' } },
   'member-removed': { level: 'info', text: 'member removed from the ring', fields: { member: 'member name' } },
+  'hints-undelivered': {
+    level: 'error',
+    text: 'this node was removed while it held acknowledged writes that the ring may lack: review the file, and load what you need with torc import',
+    fields: { hints: 'undelivered hints', file: 'path in the data directory; absent if the disk failed' },
+  },
   removed: { level: 'warn', text: 'this node was removed from the ring and is shutting down', fields: {} },
   joined: {
     level: 'info',

@@ -46,7 +46,11 @@ import { runListPageGarbageCollectionWorkload } from '../workloads/page-collecto
 import { type ContendedCollectionsOptions, runContendedCollections } from '../workloads/contended-collections.ts';
 import { runCrashCatchUpWorkload } from '../workloads/crash-catch-up.ts';
 import { runPartitionSplitWorkload } from '../workloads/partition-split.ts';
-import { runDiskLossAfterDrop, runFenceAfterDrop } from '../workloads/replica-drop-scenarios.ts';
+import {
+  runDiskLossAfterDrop,
+  runFenceAfterDrop,
+  runReturnAfterLossyFence,
+} from '../workloads/replica-drop-scenarios.ts';
 import { type RestoreScenarioName, runRestoreScenario } from '../workloads/restore-scenarios.ts';
 import { runReplicaRebuildWorkload } from '../workloads/replica-rebuild.ts';
 import { runStalledReplicaMovesWorkload } from '../workloads/stalled-replica-moves.ts';
@@ -524,6 +528,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'move-drops-all-surplus': changingReplicas,
   'move-drops-third-at-once': { name: 'a disk is lost after a drop', cost: 20, run: runDiskLossAfterDrop },
   'fence-trusts-last-step': { name: 'a fence follows a drop', cost: 20, run: runFenceAfterDrop },
+  'fenced-replicas-deleted-unchecked': { name: 'a fenced member returns', cost: 20, run: runReturnAfterLossyFence },
   'merge-ignores-flush': restoring('only one copy has a flush, whose keys are freed'),
   'restore-drops-intents': restoring('the copies have a committed command that is not applied everywhere'),
   'spare-replaces-unmerged-copy': restoring('the member with the newest copy starts after the delay for spares'),

@@ -3,11 +3,13 @@
  * replica, and has not reached the other ones.
  */
 import { assert } from '@torc/base/assert';
-import { asciiBytes } from '@torc/base/bytes';
+import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { partitionOf, ringPositionOf } from '@torc/base/position';
 import type { ReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import { DcApi } from '@torc/control/moves/dc-api';
+import { readSmallFile } from '@torc/node/documents/small-file';
+import { LOST_WRITES_FILE } from '@torc/ring/membership/cluster-files';
 import { buildInitialTopology, ClusterWorld } from '../cluster/cluster-world.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -15,6 +17,8 @@ import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
 const KEYS = Array.from({ length: 32 }, (_, n) => ({ db: 0, key: `key-${n}`, isPlain: true }) as const);
+/** A key that all replicas have. */
+const KEPT_KEY = 'kept';
 const SETTLE_MS = 8000;
 
 interface DroppedReplica {
@@ -43,15 +47,40 @@ export async function runFenceAfterDrop(seed: number, planted: readonly PlantedB
   const { world, mover, violations } = dropped;
   for (const member of world.members) if (member.dc === 'east') member.crash('process');
   await world.pass(SETTLE_MS);
-  const fence = await world.settle(
-    callMembershipApi(mover, (api) =>
-      new DcApi(mover.running, api, mover.clock).apply({ action: 'fence', dc: 'east' }),
-    ),
-  );
+  const fence = await world.settle(fenceEast(mover, false));
   if (fence !== undefined && 'refused' in fence)
     return fence.message.includes('--accept-loss') ? violations : [...violations, fence.message];
   await world.pass(SETTLE_MS);
   return requireWrite(dropped);
+}
+
+/** As above, with `--accept-loss`. The returning members must save the lost write, and no other, and then drop it. */
+export async function runReturnAfterLossyFence(
+  seed: number,
+  planted: readonly PlantedBug[],
+): Promise<readonly string[]> {
+  const { world, mover, violations, key } = await writeAndDrop(seed, planted, { east: 2, west: 3 });
+  const east = world.members.filter(({ dc }) => dc === 'east');
+  for (const member of east) member.crash('process');
+  await world.pass(SETTLE_MS);
+  await world.settle(fenceEast(mover, true));
+  await world.pass(SETTLE_MS);
+  await world.settle(mover.ask({ ...key, key: KEPT_KEY, kind: 'write', value: 'new', level: 'strict' }));
+  world.network.heal();
+  await world.start();
+  await world.pass(2 * SETTLE_MS);
+  for (const { id, disk, running } of east) {
+    const saved = latin1Text(readSmallFile(disk, LOST_WRITES_FILE, Infinity) ?? new Uint8Array(0));
+    if (saved !== `{"db":0,"key":"${key.key}","type":"string","value":"latest"}\n`)
+      violations.push(`${id} has not saved exactly the lost write: ${saved}`);
+    if (running.node.engine.valueCount(0) > 0) violations.push(`${id} has kept its dropped replicas`);
+  }
+  return violations;
+}
+
+function fenceEast(at: SimMember, acceptsLoss: boolean): Promise<Awaited<ReturnType<DcApi['apply']>> | undefined> {
+  const request = { action: 'fence', dc: 'east' } as const;
+  return callMembershipApi(at, (api) => new DcApi(at.running, api, at.clock).apply(request, acceptsLoss));
 }
 
 /** Lowers the count in `west` by one, while the replicas that stay there hear nothing from `east`. */
@@ -81,6 +110,8 @@ async function writeAndDrop(
   const mover = world.members[0] as SimMember;
   await world.start();
   await world.pass(3100);
+  void mover.ask({ db: 0, key: KEPT_KEY, isPlain: true, kind: 'write', value: 'old', level: 'all' });
+  await world.pass(500);
   const key = KEYS.find((one) => world.replicasOf(one)[0]?.dc === 'east');
   assert(key !== undefined, 'a leader must be in the data centre that keeps its replicas');
   const leader = world.replicasOf(key)[0] as SimMember;

@@ -50,7 +50,15 @@ export interface DroppedPartitionCleanupHooks {
   onDeleted(partition: number): void;
 }
 
+export interface DeletionCheck {
+  /** Whether the queued partitions must pass the check. */
+  isPending(): boolean;
+  /** Resolves to false if the partitions may not be deleted yet. */
+  run(partitions: readonly number[]): Promise<boolean>;
+}
+
 export class DroppedPartitions {
+  check: DeletionCheck | undefined;
   readonly #engine: Engine;
   readonly #clock: Clock;
   readonly #pacer: BackgroundWorkPacer;
@@ -72,6 +80,10 @@ export class DroppedPartitions {
     this.#pacer = pacer;
     this.#hooks = hooks;
     this.#startDelayEndMs = ports.clock.monotonicMs() + START_DELAY_MS;
+  }
+
+  get isEmpty(): boolean {
+    return this.#dropped.length === 0;
   }
 
   add(partition: number, ranges: readonly KeyRange[]): void {
@@ -121,7 +133,12 @@ export class DroppedPartitions {
       while (this.#dropped.length > 0 && !this.#isClosed) {
         const delayMs = this.#delayMs();
         if (delayMs > 0) return this.#resumeAfter(Math.min(delayMs, RECHECK_MS));
-        await this.#dropSome();
+        const next = this.#dropped.slice(0, MAX_AT_ONCE);
+        if (this.check?.isPending() === true) {
+          const due = next.flatMap((one) => (this.#isDue(one) ? [one.partition as number] : []));
+          if (!(await this.check.run(due))) return this.#resumeAfter(RECHECK_MS);
+        }
+        if (!this.#isClosed) await this.#dropSome(next);
       }
     } catch (error) {
       const mayGoLater =
@@ -142,10 +159,11 @@ export class DroppedPartitions {
     return (this.#hooks.expectsMore() ? dueMs : Math.min(dueMs, this.#startDelayEndMs)) - this.#clock.monotonicMs();
   }
 
-  async #dropSome(): Promise<void> {
+  async #dropSome(checked: readonly Dropped[]): Promise<void> {
     // Wait until any SSTables received from a leader have been added to the manifest.
     await this.#engine.parts.dropping.ended;
-    this.#begun = Math.min(this.#dropped.length, MAX_AT_ONCE);
+    // The queue may have grown or been replaced meanwhile.
+    this.#begun = checked.filter((one, at) => one === this.#dropped[at]).length;
     const pacing = this.#pacing();
     const drops: (KeyRangeDropRequest & { readonly at: number })[] = [];
     for (const [at, dropped] of this.#dropped.slice(0, this.#begun).entries()) {

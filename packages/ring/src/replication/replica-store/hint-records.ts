@@ -65,6 +65,12 @@ export class HintRecords {
     });
   }
 
+  /** Returns each key that has hints, with their merged record. */
+  records(): { readonly key: EngineKey; readonly record: TorcRecord }[] {
+    const keys = new Map(Array.from(this.#byId.values(), ({ key }) => [engineKeyToString(key), key]));
+    return Array.from(keys.values(), (key) => ({ key, record: this.recordOf(key) as TorcRecord }));
+  }
+
   recordOf(key: EngineKey): TorcRecord | undefined {
     return this.#byKey.get(engineKeyToString(key))?.record;
   }
