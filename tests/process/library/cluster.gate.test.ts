@@ -4,10 +4,14 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { UNSHARDED_PARTITION_COUNT } from '@torc/ring/membership/first-topology';
 import { ReplicationHost } from '@torc/ring/replication/replication-host';
 import { queryObjects } from 'node:v8';
 import { cluster, TorcError, UnknownOutcome, type Cluster, type ClusterOptions } from 'torc';
+import type { NodeStatus } from '@torc/server/status';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { until } from '@torc/testkit/until';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
@@ -132,6 +136,16 @@ describe('cluster', () => {
       await rm(directory, { recursive: true });
     }
   });
+
+  it('other nodes do not relay a cut between two nodes', () =>
+    withCluster({ nodes: 3 }, async (ring) => {
+      using client = await RawRespClient.connect((await ring.listen()).port);
+      ring.cut([ring.node(1)], [ring.node(2)]);
+      // Servers would have a relay within 1.5 s.
+      await sleep(2500);
+      const status = JSON.parse(replyToText(await client.command('TORC.STATUS'))) as NodeStatus;
+      assert.deepEqual([status.ring?.node, status.ring?.relayedLinks], ['n1', undefined]);
+    }));
 
   it('in a network partition, strict writes succeed on the majority side and fail on the minority side', () =>
     withCluster({ nodes: 3, timeoutMs: 4000 }, async (ring) => {

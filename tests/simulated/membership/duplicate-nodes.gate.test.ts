@@ -69,6 +69,18 @@ test('if two clones of a node join through different peers, at least one stops o
   await cluster.world.until(() => twins.some(({ errors }) => errors.length > 0), { withinMs: 30_000 });
 });
 
+test('if two clones of a node each reach only one peer, relays make at least one of them stop', async () => {
+  const cluster = await startRing('two twins');
+  const { network } = cluster.world;
+  const image = cluster.sim('a3').copyDisk();
+  cluster.sim('a3').crash('process');
+  for (const name of ['left', 'right']) network.addHost({ name });
+  network.cut(['left'], ['h-a2']);
+  network.cut(['right'], ['h-a1']);
+  const twins = [await startTwin(cluster, 'left', image), await startTwin(cluster, 'right', image)];
+  await cluster.world.until(() => twins.some(({ errors }) => errors.length > 0), { withinMs: 30_000 });
+});
+
 test('reconnects, restarts and an outdated disk are not mistaken for a duplicate node', async () => {
   const cluster = await startRing('no twin');
   const old = cluster.sim('a2').copyDisk();

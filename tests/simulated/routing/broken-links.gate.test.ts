@@ -1,7 +1,13 @@
 /** Other members relay a connection whose link fails (`docs/internals/broken-links.md`). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RingApi } from '@torc/control/ring-api';
 import { relayedLinks, unreachableLeaders } from '@torc/control/status/link-status';
+import { ringStatus } from '@torc/control/status/ring-status';
+import type { MemberChangeRequest } from '@torc/ring/membership/change-results';
+import { convergenceProblems } from '@torc/sim/cluster/convergence';
+import { callMembershipApi } from '@torc/sim/cluster/operator';
+import { RELIABLE_NETWORK } from '@torc/sim/network/settings';
 import { runBrokenLinkScenario } from '@torc/sim/workloads/broken-link';
 import { type PlainReply, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
@@ -239,17 +245,63 @@ test('a member that is cut off, paused, starved or restarted is not relayed', as
   await assertDirectFor(2000);
 });
 
+test('a large request or reply on a slow link does not end its connection', async () => {
+  const [ring, leader, near, far] = await start();
+  ring.world.network.slow([leader, near], [far], { bandwidthFactor: 150 / RELIABLE_NETWORK.bytesPerMs });
+  let lostCount = 0;
+  for (const id of [leader, far]) ring.node(id).peers.handlers.on('lost', () => (lostCount += 1));
+  const value = 'x'.repeat(300_000);
+  assert.equal((await ring.write(leader, 'k', value, 'all')).outcome, 'applied');
+  assert.ok((await ring.read(far, 'k', 'strict')).values[0] === value);
+  assert.deepEqual([lostCount, relays(ring)], [0, []]);
+});
+
+test('a leader that returns is not reported as unreachable while the connections to it reopen', async () => {
+  const ring = await SimRing.start({ partitionBits: 4, partitionsPerMember: 1, nodes: 5 });
+  const [isolation, link] = [ring.cutOff('n1'), ring.world.network.cut(['n1'], ['n2'])];
+  await ring.world.pass(6000);
+  isolation.heal();
+  for (let passedMs = 0; passedMs < 2000; passedMs += 10) {
+    await ring.world.pass(10);
+    if (passedMs === 1000) link.heal();
+    for (const id of ['n1', 'n2']) assert.deepEqual(unreachableLeaders(ring.node(id)), [], id);
+  }
+});
+
+test('during a relay, the tombstone horizon advances, a member joins, and the relay is removed', async () => {
+  const [ring] = await start({ unsharded: [], partitionBits: 2, hintPolicy: { tombstoneGraceMs: 0 } });
+  const { world } = ring;
+  const change = async (request: MemberChangeRequest): Promise<void> => {
+    await world.settle(callMembershipApi(ring.sim('n1'), (growth) => growth.apply(request)));
+    await world.until(() => convergenceProblems(world, []).length === 0, { stepMs: 200, withinMs: 30_000 });
+  };
+  world.network.cut(['n1'], ['n2']);
+  await world.pass(SERVES_WITHIN_MS);
+  await ring.pipeline('n1')('SET gone 1', 'DEL gone');
+  const deletedMs = ring.node('n1').node.wallMs();
+  await world.until(() => world.members.every(({ running }) => running.horizon.purgesBeforeMs > deletedMs));
+  await change({ kind: 'add', node: { id: 'n4', host: 'n4', rack: 'r', dc: 'a', weight: 100, address: 'n4:6379' } });
+  assert.deepEqual(relays(ring), ['n1>n3>n2', 'n2>n3>n1']);
+  await change({ kind: 'remove', node: 'n3' });
+  await world.pass(SERVES_WITHIN_MS);
+  assert.deepEqual(relays(ring), ['n1>n4>n2', 'n2>n4>n1']);
+  await assertServes(ring);
+  assert.deepEqual(await ring.pipeline('n2')('GET gone'), [null]);
+});
+
 test('a member of release 0.5 relays nothing, and the member without a route reports its leader', async () => {
   const [ring, leader, cut, third] = await start();
   await ring.stopNode(third);
   await ring.startNode(third, 5);
   await ring.world.pass(1000);
+  const api = new RingApi(ring.node(cut), ring.sim(cut).clock);
+  assert.ok(api.isReady);
   const fault = ring.world.network.cut([leader], [cut]);
   await ring.world.pass(5000);
   assert.deepEqual(relays(ring), []);
-  assert.deepEqual(unreachableLeaders(ring.node(cut)), [leader]);
+  assert.deepEqual([api.isReady, ringStatus(ring.node(cut)).unreachableLeaders], [false, [leader]]);
   assert.deepEqual(unreachableLeaders(ring.node(third)), []);
   fault.heal();
   await ring.world.pass(1000);
-  assert.deepEqual(unreachableLeaders(ring.node(cut)), []);
+  assert.deepEqual([api.isReady, unreachableLeaders(ring.node(cut))], [true, []]);
 });

@@ -60,6 +60,8 @@ export interface Connection {
   readonly peer: PeerIdentity | undefined;
   /** The size of the messages that are queued but not yet transmitted. 0 once the connection has ended. */
   readonly queuedBytes: number;
+  /** How much of the next message has arrived, while the rest has not. */
+  readonly partialBytes?: number;
   /** True if, after a write, further messages cannot be transmitted until a later event-loop turn, as with TLS. */
   readonly writesOncePerTurn?: boolean;
   /**

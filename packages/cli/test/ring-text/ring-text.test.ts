@@ -68,6 +68,14 @@ function viewOf(
   return { ring, places: {}, answers: all };
 }
 
+test('a member without a route to a running leader is a problem', () => {
+  const view = viewOf(ringOf(), [['n2', statusOf(ringOf({ node: 'n2', actor: 2, unreachableLeaders: ['n1'] }))]]);
+  assert.deepEqual(ringProblems(view), [
+    'n2 is not ready, because it cannot reach the leader n1 by any route: ' +
+      'check the network and the firewalls between them',
+  ]);
+});
+
 describe('the drawing of the ring', () => {
   test("shows each partition's first replica clockwise from the top, with the caption in the centre", () => {
     const ring = ringOf();

@@ -27,10 +27,9 @@ export function relayedLinks({ peers, ring }: RingMember): RelayedLink[] {
 export function unreachableLeaders(member: RingMember): string[] {
   const { gossip, leaders, peers, ring, router } = member;
   const unreachable = ring.others.filter((actor) => {
-    const marginMs = peers.unansweredMs(actor) - UNREACHABLE_MS;
-    if (marginMs <= 0) return false;
-    const { health, silentMs } = gossip.statusOf(actor);
-    return health === 'alive' && silentMs < marginMs;
+    // News of a member that has just returned can arrive before the connection to it has reopened.
+    const marginMs = Math.min(peers.unansweredMs(actor), gossip.aliveMs(actor)) - UNREACHABLE_MS;
+    return marginMs > 0 && gossip.statusOf(actor).silentMs < marginMs;
   });
   if (unreachable.length === 0) return [];
   const found = new Set<number>();

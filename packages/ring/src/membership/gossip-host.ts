@@ -51,6 +51,8 @@ export class GossipHost {
   readonly #beganMs: number;
   /** The time at which each member's heartbeat counter was last seen to increase. */
   readonly #heartbeatMs = new Map<number, number>();
+  /** When each member was first heard of, or last became alive again. */
+  readonly #aliveSinceMs = new Map<number, number>();
   /** The start of each recent round, by heartbeat counter. */
   readonly #roundMs = new Map<number, number>();
   #sentBytes = 0;
@@ -88,6 +90,12 @@ export class GossipHost {
       silentMs: isSelf ? 0 : Math.round(clock.monotonicMs() - (this.#heartbeatMs.get(actor) ?? this.#beganMs)),
       ...(entry.counter > 0 ? { facts: entry.facts } : {}),
     };
+  }
+
+  /** How long the member has been known to be alive without interruption. 0 if it is not. */
+  aliveMs(actor: number): number {
+    const nowMs = this.#deps.clock.monotonicMs();
+    return nowMs - (this.#aliveSinceMs.get(actor) ?? nowMs);
   }
 
   factsIfAlive(actor: number): GossipedMemberStatus | undefined {
@@ -141,6 +149,8 @@ export class GossipHost {
     const { clock, peers } = this.#deps;
     if (hasLaterHeartbeat(entry, before) && entry.health === 'alive')
       this.#heartbeatMs.set(entry.actor, clock.monotonicMs());
+    if (entry.health !== 'alive') this.#aliveSinceMs.delete(entry.actor);
+    else if (!this.#aliveSinceMs.has(entry.actor)) this.#aliveSinceMs.set(entry.actor, clock.monotonicMs());
     // Probe a member directly when gossip reports a change in its health. Command routing relies on such direct checks:
     // a gossip report alone never excludes a member.
     if (entry.health !== before.health) peers.check(entry.actor);

@@ -13,6 +13,9 @@ import type { RingView } from '../membership/ring-view.ts';
 import type { MessageIo } from './message-io.ts';
 import type { Link } from './outgoing-links.ts';
 
+/** A message that grows by this much in a round is arriving over a link that works, however slowly. */
+const MIN_PROGRESS_BYTES = 4096;
+
 export interface HeartbeatsDeps {
   readonly clock: Clock;
   readonly ring: RingView;
@@ -22,10 +25,14 @@ export interface HeartbeatsDeps {
   readonly handlers: PeerHandlers;
   readonly io: MessageIo;
   readonly links: ReadonlyMap<number, Link>;
+  /** The connections on which the peers send their heartbeats. */
+  incoming(): Iterable<Connection>;
 }
 
 export class Heartbeats {
   readonly #deps: HeartbeatsDeps;
+  /** Each connection's `partialBytes` in the previous round. */
+  readonly #partialBytes = new WeakMap<Connection, number>();
   #round: Timer | undefined;
 
   constructor(deps: HeartbeatsDeps) {
@@ -39,6 +46,7 @@ export class Heartbeats {
     this.#round = clock.setTimer(ROUND_MS, () => {
       this.schedule();
       const nowMs = clock.monotonicMs();
+      this.#noteProgress();
       for (const link of links.values()) {
         // A busy peer's own heartbeats may be queued behind a large message, so it cannot ask for signs of life.
         if (detector.busy.isBusy(link.actor, nowMs)) link.isWanted = true;
@@ -68,6 +76,21 @@ export class Heartbeats {
 
   close(): void {
     this.#round?.cancel();
+  }
+
+  /** A heartbeat or its answer may wait behind a large message, so the progress of that message stands in for it. */
+  #noteProgress(): void {
+    for (const connection of this.#deps.incoming()) if (this.#hasProgressed(connection)) this.answer(connection);
+    for (const link of this.#deps.links.values()) {
+      if (link.connection !== undefined && this.#hasProgressed(link.connection))
+        link.askedMs = Number.POSITIVE_INFINITY;
+    }
+  }
+
+  #hasProgressed(connection: Connection): boolean {
+    const [before, now] = [this.#partialBytes.get(connection) ?? 0, connection.partialBytes ?? 0];
+    if (now !== before) this.#partialBytes.set(connection, now);
+    return now - (now < before ? 0 : before) >= MIN_PROGRESS_BYTES;
   }
 
   #ownBeat(): PeerMessage {

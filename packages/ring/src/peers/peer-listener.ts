@@ -89,6 +89,11 @@ export class PeerListener {
     };
   }
 
+  /** The connection on which each peer last greeted this node. It may have closed since. */
+  get greeted(): Iterable<Connection> {
+    return this.#greeted.values();
+  }
+
   /** Closes the connections of a member that has been removed. */
   forget(actor: number): void {
     this.#greeted.delete(actor);

@@ -101,7 +101,8 @@ export class Peers {
     this.#links = this.#outgoing.links;
     this.protocols = this.#outgoing.protocols;
     this.incompatible = this.#outgoing.incompatible;
-    this.#heartbeats = new Heartbeats({ clock, ring, stamps, detector, boot, handlers, io, links: this.#links });
+    const [links, incoming] = [this.#links, () => this.#listener.greeted];
+    this.#heartbeats = new Heartbeats({ clock, ring, stamps, detector, boot, handlers, io, links, incoming });
     this.#listener = new PeerListener({
       clock,
       ring,

@@ -84,6 +84,10 @@ export class Tunnel implements Connection {
     return this.#waitingBytes + this.#outgoing.queuedBytes;
   }
 
+  get partialBytes(): number {
+    return this.#outgoing.partialBytes ?? 0;
+  }
+
   get writesOncePerTurn(): boolean {
     return this.#outgoing.writesOncePerTurn === true;
   }

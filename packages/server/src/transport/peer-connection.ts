@@ -122,6 +122,10 @@ export class PeerConnection implements Connection, LinkEvents {
     return this.#queue.countedBytes;
   }
 
+  get partialBytes(): number {
+    return this.#reader.partialBytes;
+  }
+
   get writesOncePerTurn(): boolean {
     return this.#link.writesOncePerTurn === true;
   }

@@ -111,6 +111,10 @@ export class SimConnection implements Connection {
     return this.#pipe.queuedBytes;
   }
 
+  get partialBytes(): number {
+    return this.other === undefined ? 0 : this.other.#pipe.partialBytes;
+  }
+
   get nearHost(): Host {
     return this.#parts.out.from;
   }

@@ -41,7 +41,17 @@ export interface PipeOptions {
 
 type Item = 'greeting' | 'farewell' | Uint8Array;
 
+interface PacketContent {
+  /** The items that end in this packet. */
+  readonly done: readonly Item[];
+  readonly sizeBytes: number;
+  /** The bytes of an unfinished message that this packet and its predecessors carry. */
+  readonly partialBytes: number;
+}
+
 export class Pipe implements PacketSource {
+  /** The bytes of an unfinished message that have reached the other end. */
+  partialBytes = 0;
   readonly #parts: PipeOptions;
   readonly #queue: Item[] = ['greeting'];
   /** Bytes of the first queued message that have already been sent. */
@@ -51,7 +61,7 @@ export class Pipe implements PacketSource {
   #sent = 0;
   #delivered = 0;
   /** Packets that arrived out of order, by sequence number. */
-  readonly #early: Map<number, readonly Item[]> = new Map();
+  readonly #early: Map<number, PacketContent> = new Map();
   #isSevered = false;
 
   constructor(parts: PipeOptions) {
@@ -90,7 +100,7 @@ export class Pipe implements PacketSource {
     if (this.#inFlightBytes >= settings.windowBytes) return undefined;
     const items = this.#takeItems();
     if (items === undefined) return undefined;
-    const { done, sizeBytes } = items;
+    const { sizeBytes } = items;
     const number = this.#sent++;
     this.#inFlightBytes += sizeBytes;
     const { cruelty } = settings;
@@ -101,7 +111,7 @@ export class Pipe implements PacketSource {
       delayMs: isDelayed ? cruelty.bulkDelayMs * random.fraction() : 0,
       isWanted: () => true,
       isRetransmitted: () => !this.#isSevered,
-      land: () => this.#land(number, sizeBytes, done),
+      land: () => this.#land(number, items),
       refused: () => ends.refused(),
     };
   }
@@ -110,7 +120,7 @@ export class Pipe implements PacketSource {
    * Dequeues the data for one packet: whole messages, plus as much of the next message as fits. Returns `undefined` if
    * nothing can be sent now.
    */
-  #takeItems(): { readonly done: Item[]; readonly sizeBytes: number } | undefined {
+  #takeItems(): PacketContent | undefined {
     const { settings, ends } = this.#parts;
     const { packetBytes, cruelty } = settings;
     const done: Item[] = [];
@@ -132,17 +142,18 @@ export class Pipe implements PacketSource {
       this.#queue.shift();
       done.push(item);
     }
-    return sizeBytes === 0 ? undefined : { done, sizeBytes };
+    return sizeBytes === 0 ? undefined : { done, sizeBytes, partialBytes: this.#leftBytes };
   }
 
-  #land(number: number, sizeBytes: number, items: readonly Item[]): void {
-    this.#early.set(number, items);
+  #land(number: number, content: PacketContent): void {
+    this.#early.set(number, content);
     let hasFarewell = false;
     for (;;) {
       const next = this.#early.get(this.#delivered);
       if (next === undefined) break;
       this.#early.delete(this.#delivered++);
-      for (const item of next) {
+      this.partialBytes = next.partialBytes;
+      for (const item of next.done) {
         if (!this.#deliver(item)) return;
         hasFarewell ||= item === 'farewell';
       }
@@ -150,7 +161,7 @@ export class Pipe implements PacketSource {
     this.#parts.back.transmit({
       isWanted: () => !this.#isSevered,
       isRetransmitted: () => !this.#isSevered,
-      land: () => this.#acknowledged(sizeBytes, hasFarewell),
+      land: () => this.#acknowledged(content.sizeBytes, hasFarewell),
     });
   }
 

@@ -137,7 +137,13 @@ export class ClusterNode {
         runtime.ports,
         batchListenerFor(() => embedded),
         runtime.options,
-        joinRing({ ...identity, topology, transport: (own) => network.open({ clock, address: name, identity: own }) }),
+        joinRing({
+          ...identity,
+          topology,
+          // Links fail only through `Cluster.cut`, whose caller wants the two sides to be apart.
+          usesRelays: () => false,
+          transport: (own) => network.open({ clock, address: name, identity: own }),
+        }),
       );
       const member = memberOf(node);
       embedded = new EmbeddedNode(node, runtime.ports, member && new RingApi(member, clock));

@@ -69,6 +69,11 @@ export class FrameReader {
     this.#messageBytes = maxBytes;
   }
 
+  /** The bytes received so far of an incomplete frame. */
+  get partialBytes(): number {
+    return this.#partialBytes;
+  }
+
   get heldBytes(): number {
     return this.#partial.length;
   }
