@@ -128,6 +128,8 @@ export class Backlog {
   #sizeBytes = 0;
   /** The value of `#sizeBytes` after the last call to `trim`. */
   #trimmedBytes = 0;
+  /** The keys of the last entry that a trim has dropped from an otherwise empty list. */
+  #lastDropped: EncodedKeys | undefined;
 
   constructor(copier: ChangedKeyCopier, since: LogPosition, entries: readonly BacklogEntry[] = []) {
     this.#copier = copier;
@@ -178,6 +180,7 @@ export class Backlog {
     );
     copy.#sizeBytes = this.#sizeBytes;
     copy.#term = this.#term;
+    copy.#lastDropped = this.#lastDropped;
     return copy;
   }
 
@@ -259,13 +262,14 @@ export class Backlog {
     return this.#chunks.flatMap((chunk) => chunk.startsAfter(position).map((at) => chunk.keysAt(at)));
   }
 
-  /** Like `after`, for the last `count` entries, newest first. */
+  /** Like `after`, for the last `count` entries, newest first. A write that exceeded the size limit is still listed. */
   newest(count: number): EncodedKeys[] {
     const lists: EncodedKeys[] = [];
     for (const chunk of this.#chunks.slice(-count).reverse()) {
       const starts = lists.length < count ? chunk.startsAfter(ZERO_POSITION).reverse() : [];
       for (const at of starts.slice(0, count - lists.length)) lists.push(chunk.keysAt(at));
     }
+    if (lists.length < count && this.#lastDropped !== undefined) lists.push(this.#lastDropped);
     return lists;
   }
 
@@ -340,6 +344,7 @@ export class Backlog {
       this.#since = at;
       if (first.start < first.end) continue;
       this.#chunks.shift();
+      if (this.#chunks.length === 0 && start < first.end) this.#lastDropped = first.keysAt(start).slice();
       if (first === this.#open) this.#open = undefined;
       if (bytes.length === CHUNK_BYTES.max) this.#spare.push(first);
     }

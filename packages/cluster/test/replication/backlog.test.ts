@@ -45,6 +45,14 @@ test('trimming drops the oldest changes first, and never an uncommitted one', ()
   assert.equal(backlog.after(at(1, 2)).length, 2, 'what may have to be undone stays, however large');
 });
 
+test('the newest change is still listed after a trim has dropped it', () => {
+  const backlog = new Backlog(copierOf(4), at(1, 0));
+  backlog.add(at(1, 1), change(1000).fill(7));
+  backlog.trim(at(1, 1), 100);
+  assert.equal(backlog.sizeBytes, 0);
+  assert.deepEqual(backlog.newest(4), [change(4).fill(7)]);
+});
+
 test('the backlog copies the changes added to it, and returns them intact whatever their size and term', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   const all = Array.from({ length: 600 }, (_, n) => change((n * 7919) % (n % 50 === 0 ? 40_000 : 300)).fill(n));
