@@ -87,10 +87,10 @@ test('a write that was both forwarded to the leader and stored for hinted handof
     assert.equal((await cluster.world.settle(call)).answer.isLeaderless, true);
     cut.heal();
   };
-  assert.deepEqual(checkMixedConsistencyLevels(await play(script), -1), []);
+  assert.deepEqual(checkMixedConsistencyLevels(await play(script)), []);
   forgetNames(t);
   assert.deepEqual(
-    checkMixedConsistencyLevels(await play(script), -1),
+    checkMixedConsistencyLevels(await play(script)),
     [],
     'its stamp is enough where its name is forgotten',
   );
@@ -102,7 +102,7 @@ test('a write that was both forwarded to the leader and stored for hinted handof
       return make.call(this, { ...write, sentStamp: 0 });
     },
   );
-  assert.match(checkMixedConsistencyLevels(await play(script), -1).join(), /returns first again/);
+  assert.match(checkMixedConsistencyLevels(await play(script)).join(), /returns first again/);
 });
 
 test('a write at consistency level STRICT never uses hinted handoff, and so stays linearizable', async (t) => {

@@ -355,7 +355,8 @@ const changingReplicas: BugDetector = {
   cost: 10,
   async run(seed, planted) {
     const options = { seed, operations: 160, pace: 'trickle', dcs: 1, changes: 0, hasCollections: false } as const;
-    return (await new ClusterRun({ ...options, takesDisks: false, changesReplicas: true, planted }).run()).violations;
+    const ring = { takesDisks: false, changesReplicas: true, hasEpisodes: false };
+    return (await new ClusterRun({ ...options, ...ring, planted }).run()).violations;
   },
 };
 

@@ -9,7 +9,7 @@ import type { FaultInjector } from './fault-injector.ts';
 import type { WriteDurabilityCheckInput } from './write-durability.ts';
 import { scanDatabase, type ScanResult } from './scans.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
-import type { RequestResult } from './requests.ts';
+import { EXEC_ABORTED, type RequestResult, WRITE_CONDITION_FAILED_CODE } from './requests.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { SimMember } from './sim-member.ts';
 
@@ -36,12 +36,23 @@ const PIPELINES = 0.12;
 const MAX_PIPELINED = 6;
 /** The longest pause between WATCH and EXEC. */
 const MAX_THINK_MS = 40;
+const EPISODE_PAUSE_MS = 200;
 
 /**
  * The strong consistency levels. At these levels, half of the requests go to keys that are checked as linearizable
  * registers or exact counters.
  */
 const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
+
+/** The rejections that follow from the request, the data or a limit, and so say nothing about availability. */
+const REFUSALS: ReadonlySet<string | undefined> = new Set([
+  WRITE_CONDITION_FAILED_CODE,
+  EXEC_ABORTED,
+  'LEVEL',
+  'SIBLINGS',
+  'OOM',
+  'ERR',
+]);
 
 type Drawn = Omit<ClientRequest, 'client' | 'level'>;
 
@@ -104,6 +115,17 @@ export class ClusterClient {
     }
   }
 
+  /** Sends single requests to the given members until `isOver`. */
+  async runUntil(isOver: () => boolean, targets: readonly SimMember[]): Promise<void> {
+    const { world } = this.#run;
+    for (let done = 0; !isOver(); done += 1) {
+      const at = this.#random.pick(this.#random.chance(0.7) ? targets : world.members);
+      if (at.member !== undefined) await this.#send(at, done, 1);
+      await world.sleep(this.#random.fraction() * 2 * EPISODE_PAUSE_MS);
+    }
+    for (const connection of this.#connections.values()) connection.close();
+  }
+
   /** Sends `count` requests together, and waits for their answers. */
   async #send(at: SimMember, first: number, count: number): Promise<void> {
     const random = this.#random;
@@ -138,13 +160,26 @@ export class ClusterClient {
   async #ask(at: SimMember, intent: ClientRequest, timeoutMs: number | undefined): Promise<RequestResult> {
     const call = await this.#run.log.ask(at, intent, timeoutMs, this.#connections.get(at));
     const { answer } = call;
+    if (this.#run.faults.isJudgingBrokenLink(at, call.invoked.atMs))
+      this.#run.probe.reached('judged: calls beside a broken link');
     if (answer.context !== undefined) this.#read.set(formatDbAndKey(call), answer);
     if (answer.outcome !== 'applied' && timeoutMs === undefined && this.#hadToSucceed(at, call)) {
       this.#run.violations.push(
         `key ${formatDbAndKey(call)}: ${describeCall(call)} failed, although enough nodes were reachable`,
       );
     }
+    if (answer.isLeaderless === true && timeoutMs === undefined && this.#hadToReachLeader(at, call))
+      this.#run.violations.push(
+        `key ${formatDbAndKey(call)}: ${describeCall(call)}, although all replicas were reachable`,
+      );
     return answer;
+  }
+
+  /** Whether the call was promised to be linearizable, although its level allows serving it without the leader. */
+  #hadToReachLeader(at: SimMember, call: CompletedCall): boolean {
+    if (call.level !== 'quorum' || call.placedMs === undefined) return false;
+    const reached = this.#run.faults.reachable(at, call.invoked.atMs);
+    return reached !== undefined && this.#run.world.replicasOf(call).every((replica) => reached.includes(replica));
   }
 
   /**
@@ -154,9 +189,9 @@ export class ClusterClient {
    */
   #hadToSucceed(at: SimMember, call: CompletedCall): boolean {
     const { level, kind, db, isPlain, answer } = call;
-    if (this.#run.plan.shape.isCruel === true) return false;
     const reached = this.#run.faults.reachable(at, call.invoked.atMs);
-    if (reached === undefined || ![undefined, 'UNKNOWN', 'UNAVAILABLE', 'TIMEOUT'].includes(answer.code)) return false;
+    if (reached === undefined || REFUSALS.has(answer.code)) return false;
+    if (answer.code === 'DAMAGED' && this.#run.world.hasCorruptedMember) return false;
     const replicas = this.#run.world.replicasOf(call);
     const { length } = replicas.filter((replica) => reached.includes(replica));
     // If all replicas are reachable, a request at any consistency level must succeed, unless replicas are moving

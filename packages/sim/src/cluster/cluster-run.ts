@@ -5,6 +5,7 @@
  * The result lists the violations found. The same options always produce the same run, trace and hash.
  */
 import { InvariantError } from '@torc/base/assert';
+import type { Level } from '@torc/base/consistency-level';
 import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/ring/hints/hint-policy';
@@ -16,10 +17,12 @@ import { formatDbAndKey } from './buckets.ts';
 import { CallLog, FINAL_READ_CLIENT_NAME, type CompletedCall, type OperationCounts } from './call-log.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { ClusterWorld } from './cluster-world.ts';
+import { FinalFaults, unexplainedLossReports } from './episodes/final-faults.ts';
+import { SettingChanges } from './episodes/setting-changes.ts';
 import { EvictionWorkload } from './eviction/eviction-workload.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FLUSH_WORLD_OPTIONS, FlushWorkload } from './flush-workload.ts';
-import { FaultInjector } from './fault-injector.ts';
+import { FaultInjector, type FaultInjectorHost } from './fault-injector.ts';
 import { flushAndCompactAllMembers, stopNodesWhosePeersAllLeft, convergenceProblems } from './convergence.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
 import { checkMixedConsistencyLevels } from './mixed-keys.ts';
@@ -28,8 +31,9 @@ import { TransactionWorkload } from './transactions/workload.ts';
 import { checkWriteDurability, type WriteDurabilityCheckInput } from './write-durability.ts';
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
-import type { ClusterPlan } from './plan.ts';
+import type { ClientPlan, ClusterPlan } from './plan.ts';
 import { checkScan, type ScanResult } from './scans.ts';
+import type { SimMember } from './sim-member.ts';
 import {
   checkCounterIncrementHistory,
   checkKeyCallsAreLinearizable,
@@ -70,6 +74,11 @@ export interface ClusterRunResult {
 const HEALED_WITHIN_MS = 120_000;
 const LOOK_EVERY_MS = 2000;
 const LAST_READ_MS = 10_000;
+/** The levels of the two clients that run during an episode. */
+const EPISODE_CLIENT_LEVELS: readonly (readonly Level[])[] = [
+  ['quorum', 'strict'],
+  ['quorum', 'strict', 'one', 'all'],
+];
 
 export class ClusterRun {
   readonly log: CallLog;
@@ -81,6 +90,8 @@ export class ClusterRun {
   readonly #world: ClusterWorld;
   readonly #eviction: EvictionWorkload | undefined;
   readonly #faults: FaultInjector;
+  readonly #settings: SettingChanges;
+  readonly #finalFaults: FinalFaults;
   readonly #collections: CollectionWorkload | undefined;
   readonly #tracking: TrackingWorkload | undefined;
   readonly #transactions: TransactionWorkload | undefined;
@@ -91,12 +102,14 @@ export class ClusterRun {
   readonly #scans: ScanResult[] = [];
   readonly #samples: WriteDurabilityCheckInput[] = [];
   readonly #registers: RegisterVerdictCounts = { legal: 0, illegal: 0, undecided: 0 };
+  #episodeClientCount = 0;
 
   constructor(options: ClusterRunOptions) {
     const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
     const { collections, flushes, tracking, transactions, watches } = plan.workload;
     const hasOverload = plan.faults.some(({ kind }) => kind === 'overload');
+    const hasUsers = plan.faults.some(({ kind }) => kind === 'user-change');
     const cpu = { ...EPISODE_CPU, isActive: () => this.#overloads?.isActive === true };
     this.#plan = plan;
     this.#random = random;
@@ -116,7 +129,7 @@ export class ClusterRun {
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
       ...(flushes && FLUSH_WORLD_OPTIONS),
-      ...(hasOverload && { overrides: { ...(flushes && FLUSH_WORLD_OPTIONS.overrides), cpu } }),
+      overrides: { ...(flushes && FLUSH_WORLD_OPTIONS.overrides), ...(hasOverload && { cpu }), hasUsers },
       settings: plan.shape.isCruel === true ? UNRELIABLE_NETWORK : RELIABLE_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
       spareAfterMs: plan.shape.spareAfterMs,
@@ -127,8 +140,10 @@ export class ClusterRun {
     const { eviction } = plan.workload;
     this.#eviction = eviction && new EvictionWorkload(plan, eviction, this.#world, random.fork('eviction'));
     this.#overloads = hasOverload ? this.#createOverloads() : undefined;
-    this.#faults = new FaultInjector(this.#world, random.fork('fault runner'), this.#overloads);
+    this.#settings = new SettingChanges(this.#world, random.fork('settings'), this.#eviction);
+    this.#faults = this.#createFaultInjector();
     this.log = new CallLog(this.#world);
+    this.#finalFaults = new FinalFaults(this.#world, (targets, isOver) => this.#runEpisodeClients(targets, isOver));
     this.#collections =
       collections && new CollectionWorkload(plan, collections, this.#world, this.log, random.fork('collections'));
     this.#transactions =
@@ -173,11 +188,37 @@ export class ClusterRun {
     };
   }
 
+  #createFaultInjector(): FaultInjector {
+    const host: FaultInjectorHost = {
+      world: this.#world,
+      overloads: this.#overloads,
+      settings: this.#settings,
+      isUnreliable: this.#plan.shape.isCruel === true,
+      runClients: (targets, isOver) => this.#runEpisodeClients(targets, isOver),
+      reportViolation: (what) => this.#violations.push(what),
+    };
+    return new FaultInjector(host, this.#random.fork('fault runner'));
+  }
+
+  #runEpisodeClients(targets: readonly SimMember[], isOver: () => boolean): Promise<unknown> {
+    const clients = EPISODE_CLIENT_LEVELS.map((levels) => {
+      const name = `e${(this.#episodeClientCount += 1)}`;
+      return this.#createClient({ name, operations: 0, dc: null, reads: levels, writes: levels, hurry: 0 });
+    });
+    return this.#world.slack.during(Promise.all(clients.map((client) => client.runUntil(isOver, targets))));
+  }
+
+  #createClient(client: ClientPlan): ClusterClient {
+    const found = { scans: this.#scans, samples: this.#samples, violations: this.#violations };
+    const shared = { plan: this.#plan, world: this.#world, log: this.log, faults: this.#faults, probe: this.#probe };
+    return new ClusterClient(client, { ...shared, ...found }, this.#random.fork(`client ${client.name}`));
+  }
+
   #createOverloads(): OverloadEpisodes {
     return new OverloadEpisodes({
       world: this.#world,
       random: this.#random.fork('overloads'),
-      isCalmSince: (sinceMs) => this.#plan.shape.isCruel !== true && this.#faults.isCalmSince(sinceMs),
+      isCalmSince: (sinceMs) => this.#faults.isCalmSince(sinceMs),
       reportViolation: (what) => this.#violations.push(what),
     });
   }
@@ -188,11 +229,7 @@ export class ClusterRun {
     if (this.#eviction !== undefined) this.#violations.push(...(await world.settle(this.#eviction.configure())));
     this.#faults.begin(plan.faults);
     this.beganMs = world.scheduler.nowMs();
-    const found = { scans: this.#scans, samples: this.#samples, violations: this.#violations };
-    const shared = { plan, world, log: this.log, faults: this.#faults, probe: this.#probe, ...found };
-    const clients = plan.workload.clients.map(
-      (client) => new ClusterClient(client, shared, this.#random.fork(`client ${client.name}`)),
-    );
+    const clients = plan.workload.clients.map((client) => this.#createClient(client));
     const layouts = new SimShardingOperator(world, this.#random.fork('layouts'));
     if (plan.layoutEveryMs !== undefined) layouts.begin(plan.layoutEveryMs);
     const running = [...clients, this.#collections, this.#eviction, this.#transactions, this.#flushes].flatMap(
@@ -211,7 +248,7 @@ export class ClusterRun {
     world.trace.note(() => 'everything heals');
     await world.settle(this.#faults.heal());
     if (this.#overloads !== undefined) await world.settle(this.#overloads.rest());
-    const keys = [...this.log.byKey().values()].map(([first]) => first as CompletedCall);
+    const keys = this.#loggedKeys();
     let left = await this.#untilHealed(keys);
     if (left.length === 0 && (this.#plan.shape.tombstoneGraceMs ?? Infinity) <= 0) {
       // Wait for the cluster to settle, then compact. The final reads then run against replicas that have purged all
@@ -231,6 +268,30 @@ export class ClusterRun {
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#overloads?.checkFinalState()) ?? []));
+    this.#violations.push(...(await this.#settings.checkFinalState()));
+    this.#violations.push(...unexplainedLossReports(world));
+    if (this.#violations.length === 0) await this.#runFinalFaults();
+  }
+
+  /** Only the calls in the log are judged after these faults. */
+  async #runFinalFaults(): Promise<void> {
+    for (const fault of this.#plan.faults.filter(({ kind }) => kind === 'snapshot-in-majority')) {
+      if (!(await this.#finalFaults.restoreIntoMajority(fault, ...this.#faults.aimFinalFault(fault)))) continue;
+      this.#faults.injected.push(fault);
+      const keys = this.#loggedKeys();
+      const left = await this.#untilHealed(keys);
+      if (left.length > 0) return void this.#violations.push(...left.map((what) => `after ${fault.kind}: ${what}`));
+      await this.#world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
+      this.#finalFaults.collectReports();
+    }
+    for (const fault of this.#plan.faults.filter(({ kind }) => kind === 'most-disks-lost')) {
+      const [member] = this.#faults.aimFinalFault(fault);
+      if (await this.#finalFaults.loseMostDisks(fault, member)) this.#faults.injected.push(fault);
+    }
+  }
+
+  #loggedKeys(): CompletedCall[] {
+    return [...this.log.byKey().values()].map(([first]) => first as CompletedCall);
   }
 
   /**
@@ -276,16 +337,14 @@ export class ClusterRun {
     const diverged = this.#probe.counts.get('trees: differs') ?? 0;
     if (diverged > 0)
       this.#violations.push(`${diverged} comparisons found that a caught-up follower differs from its leader`);
-    const hasRot = this.#faults.injected.some(({ kind }) => kind === 'bit-rot');
-    if (!hasRot && this.#probe.counts.has('follower: a patch does not apply'))
+    if (!this.#world.hasCorruptedMember && this.#probe.counts.has('follower: a patch does not apply'))
       this.#violations.push('a follower got a patch for a record that it does not have');
-    const { departed, members } = this.#world;
-    const lostAtMs = Math.max(...[...members, ...departed].map((member) => member.lostAtMs));
-    for (const [name, calls] of this.log.byKey()) {
-      const { use } = calls[0] as CompletedCall;
+    for (const [name, all] of this.log.byKey()) {
+      const { use } = all[0] as CompletedCall;
+      const calls = this.#finalFaults.callsToCheck(all);
       const [first] =
         use === 'mixed'
-          ? checkMixedConsistencyLevels(calls, lostAtMs)
+          ? checkMixedConsistencyLevels(calls, (write) => this.#mayHaveLostHint(write))
           : use === 'counter'
             ? checkCounterIncrementHistory(calls)
             : this.#checkRegister(calls);
@@ -293,9 +352,19 @@ export class ClusterRun {
     }
   }
 
+  /** Whether a disk that held the only copies of this hint has lost data since. */
+  #mayHaveLostHint({ dc, invoked, level, node }: CompletedCall): boolean {
+    const { departed, members } = this.#world;
+    const isLocal = level === 'local_one' || level === 'local_quorum';
+    return [...members, ...departed].some(
+      (one) => one.lostAtMs >= invoked.atMs && (isLocal ? one.dc === dc : one.id === node),
+    );
+  }
+
   #checkRegister(calls: readonly CompletedCall[]): readonly string[] {
     const judged = checkKeyCallsAreLinearizable(calls);
     this.#registers[judged.verdict] += 1;
+    if (judged.verdict === 'undecided') return ['the search for a linearization is undecided'];
     return judged.verdict === 'illegal' ? [`not linearizable\n${judged.explanation.text}`] : [];
   }
 }

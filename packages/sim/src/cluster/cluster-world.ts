@@ -147,6 +147,10 @@ export class ClusterWorld {
     return this.#newest;
   }
 
+  get hasCorruptedMember(): boolean {
+    return [...this.members, ...this.departed].some(({ isCorrupted }) => isCorrupted);
+  }
+
   /** Starts every member except those in `absent`, and gives them time to connect. */
   async start(absent: readonly string[] = []): Promise<void> {
     await this.settle(Promise.all(this.members.filter(({ id }) => !absent.includes(id)).map((one) => one.start())));

@@ -1,7 +1,7 @@
 /**
  * Checks that a simulated cluster has recovered. It must do so without an operator's help once all faults have ended.
  */
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError } from '@torc/base/errors';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { hasShardingLayoutStagingClass, shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import { memberOf } from '@torc/cluster/topology/topology';
@@ -19,7 +19,22 @@ export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey
   if (change !== undefined) return [`change ${change.id}, ${change.kind} ${change.node}, is still ${change.state}`];
   const stray = world.members.find(({ actor }) => memberOf(topology, actor)?.state !== 'active');
   if (stray !== undefined) return [`${stray.id} has not left`];
-  const ofNodes = world.members.flatMap(({ id, member }) => {
+  const ofNodes = memberProblems(world);
+  if (ofNodes.length > 0) return ofNodes;
+  const [request] = shardingLayoutChangeRequestsOf(topology);
+  if (request !== undefined) return [`database ${request.db} is not ${request.layout} yet`];
+  if (hasShardingLayoutStagingClass(topology)) return ['the staging class remains'];
+  const leftOver = world.placements.checkFinalPlacement();
+  if (leftOver.length > 0) return leftOver;
+  return keys.flatMap((key) => {
+    const replicas = world.replicasOf(key).map((replica) => copyAt(replica, key));
+    return new Set(replicas).size > 1 ? [`key ${formatDbAndKey(key)}: replicas differ [${replicas.join('; ')}]`] : [];
+  });
+}
+
+/** Describes the members that are down, out of touch with a peer, or not caught up. */
+export function memberProblems(world: ClusterWorld): readonly string[] {
+  return world.members.flatMap(({ id, member }) => {
     if (member === undefined) return [`${id} does not start`];
     // Check reachability first. An idle leader does not notice an unreachable follower, so the checks below could pass
     // while a link is still down.
@@ -32,16 +47,6 @@ export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey
     if (!isMemberFullyRecovered(member)) return [`${id} is not rebuilt`];
     if (member.leaders.hintCount > 0) return [`${id} still holds hints`];
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
-  });
-  if (ofNodes.length > 0) return ofNodes;
-  const [request] = shardingLayoutChangeRequestsOf(topology);
-  if (request !== undefined) return [`database ${request.db} is not ${request.layout} yet`];
-  if (hasShardingLayoutStagingClass(topology)) return ['the staging class remains'];
-  const leftOver = world.placements.checkFinalPlacement();
-  if (leftOver.length > 0) return leftOver;
-  return keys.flatMap((key) => {
-    const replicas = world.replicasOf(key).map((replica) => copyAt(replica, key));
-    return new Set(replicas).size > 1 ? [`key ${formatDbAndKey(key)}: replicas differ [${replicas.join('; ')}]`] : [];
   });
 }
 
@@ -57,14 +62,14 @@ export function stopNodesWhosePeersAllLeft(world: ClusterWorld): void {
 
 /** Flushes and compacts all running members, so that they purge all eligible tombstones. */
 export async function flushAndCompactAllMembers(world: ClusterWorld): Promise<void> {
-  for (const { member, disk } of world.members) {
+  for (const { member, disk, isCorrupted } of world.members) {
     if (member === undefined) continue;
     const compacted = disk.alive(member.node.flush().then(() => member.node.engine.compact()));
     await world.settle(
       compacted.catch((error: unknown) => {
-        // Ignore a compaction that fails on corrupt data or a disk error. The member records the corruption itself, and
-        // the affected replicas are then rebuilt.
-        if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+        // Ignore a compaction that fails on a flipped bit. The member records the corruption itself, and the affected
+        // replicas are then rebuilt.
+        if (!(error instanceof DamageError && isCorrupted)) throw error;
       }),
     );
   }
@@ -93,7 +98,7 @@ function copyAt(replica: SimMember, key: DbAndKey): string {
       .map(({ value, dot }) => `${bytesToText(value)} ${dot.actor}@${dot.stamp}`)
       .join();
   } catch (error) {
-    if (!(error instanceof DamageError)) throw error;
+    if (!(error instanceof DamageError && replica.isCorrupted)) throw error;
     return `damaged at ${replica.id}`;
   }
 }

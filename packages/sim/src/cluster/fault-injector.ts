@@ -1,14 +1,19 @@
 /** Injects the faults of a plan into a running cluster, and ends each one after its duration. */
-import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import { assert } from '@torc/base/assert';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { UnsyncedDataLossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
+import { DataLossInjector } from './episodes/data-loss.ts';
+import type { EpisodeHost } from './episodes/episode-host.ts';
+import { impairLink, starve } from './episodes/partial-failures.ts';
+import type { SettingChanges } from './episodes/setting-changes.ts';
 import {
   type MembershipChangeKind,
-  DATA_LOSS_FAULTS,
   type Fault,
   type FaultKind,
+  FINAL_FAULT_KINDS,
+  isDataLoss,
   isMembershipChange,
 } from './fault-plan.ts';
 import { isMemberFullyRecovered } from './convergence.ts';
@@ -25,6 +30,9 @@ const REVIVE_MS = 800;
  */
 const CLEAN: ReadonlySet<FaultKind> = new Set(['kill', 'power', 'rack-lost', 'dc-lost', 'stop', 'cut']);
 const FAILOVER_MS = 1000;
+/** If one of these is the only fault, every member must serve every command again within `REROUTE_MS`. */
+const BROKEN_LINKS: ReadonlySet<FaultKind> = new Set(['link-refused', 'link-silent', 'link-one-way']);
+const REROUTE_MS = 3000;
 /**
  * Time allowed for the nodes to reconnect after any fault ends, or after a fault begins whose kind is not in `CLEAN`.
  */
@@ -35,9 +43,23 @@ const RECONNECT_MS = 5000;
  */
 const FIRST_DIALS_MS = 2000;
 
+export interface FaultInjectorHost {
+  readonly world: ClusterWorld;
+  readonly overloads: OverloadEpisodes | undefined;
+  readonly settings: SettingChanges;
+  /** Whether connections also break at random, so that no time limit holds. */
+  readonly isUnreliable: boolean;
+  runClients(targets: readonly SimMember[], isOver: () => boolean): Promise<unknown>;
+  reportViolation(what: string): void;
+}
+
 export class FaultInjector {
   readonly injected: Fault[] = [];
   readonly operator: SimClusterOperator;
+  readonly #losses: DataLossInjector;
+  readonly #host: FaultInjectorHost;
+  readonly #episodes: EpisodeHost;
+  readonly #clients = new Set<Promise<unknown>>();
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
   readonly #overloads: OverloadEpisodes | undefined;
@@ -50,20 +72,32 @@ export class FaultInjector {
   /** The last time at which a fault ended, or one other than an overload began. */
   #disturbedAtMs = 0;
   #isHealed = false;
-  /** The member whose disk has a flipped bit. */
-  #corruptedMember: SimMember | undefined;
 
-  constructor(world: ClusterWorld, random: SimRandom, overloads?: OverloadEpisodes) {
-    this.#overloads = overloads;
+  constructor(host: FaultInjectorHost, random: SimRandom) {
+    const { world } = host;
+    this.#host = host;
+    this.#overloads = host.overloads;
     this.#random = random;
     this.#world = world;
     this.operator = new SimClusterOperator(world, random.fork('operator'));
+    this.#episodes = {
+      world,
+      count: (fault) => void this.injected.push(fault),
+      hold: (fault, end) => this.#scheduleEnd(fault, end),
+      isHealed: () => this.#isHealed,
+      isQuiet: () => this.#ends.size === 0 && this.#overloads?.isActive !== true,
+      isAloneSince: (fault, sinceMs) => this.#isAloneSince(fault, sinceMs),
+      unsettle: () => this.#unsettle(RECONNECT_MS),
+      runClients: (targets, isOver) => this.#runClients(targets, isOver),
+      reportViolation: (what) => host.reportViolation(what),
+    };
+    this.#losses = new DataLossInjector(this.#episodes, random);
   }
 
   begin(faults: readonly Fault[]): void {
     const { members, scheduler } = this.#world;
     this.#initialMemberCount = members.length;
-    for (const fault of faults) {
+    for (const fault of faults.filter(({ kind }) => !FINAL_FAULT_KINDS.some((final) => final === kind))) {
       scheduler.at(scheduler.nowMs() + fault.atMs, () => {
         if (!this.#isHealed) this.#inject(fault);
       });
@@ -85,14 +119,45 @@ export class FaultInjector {
       member.revive('process');
     }
     await Promise.all(members.map((member) => member.start()));
-    await this.operator.rest();
+    await Promise.all([this.operator.rest(), this.#host.settings.rest(), ...this.#clients]);
   }
 
   /** Whether the ring has been complete, and without any fault except overloads, since this time. */
   isCalmSince(sinceMs: number): boolean {
-    const { changedAtMs, members, network } = this.#world;
-    if (this.#ends.size > 0 || sinceMs < Math.max(this.#disturbedAtMs, network.slowedUntilMs, changedAtMs))
-      return false;
+    return this.#ends.size === 0 && sinceMs >= this.#world.network.slowedUntilMs && this.#isUnchangedSince(sinceMs);
+  }
+
+  /** Whether `reachable` holds the member to the promise about a single broken link. */
+  isJudgingBrokenLink(from: SimMember, sinceMs: number): boolean {
+    return this.#hasOnlyBrokenLink && this.reachable(from, sinceMs) !== undefined;
+  }
+
+  /** Ends the checks of availability, and returns a final fault's member and its peer. The ring must have healed. */
+  aimFinalFault(fault: Fault): readonly [SimMember, SimMember] {
+    this.#steadyFromMs = Number.POSITIVE_INFINITY;
+    return [this.#memberAt(fault.node), this.#peerOf(fault)];
+  }
+
+  /** The ring must have a third member, through which the ends of the link can reach each other. */
+  get #hasOnlyBrokenLink(): boolean {
+    const [only, ...others] = this.#ends.values();
+    return (
+      only !== undefined &&
+      BROKEN_LINKS.has(only.kind) &&
+      others.length === 0 &&
+      this.#world.topology.members.length > 2
+    );
+  }
+
+  #isAloneSince(fault: Fault, sinceMs: number): boolean {
+    const isAlone = this.#ends.size === 1 && [...this.#ends.values()].includes(fault);
+    if (fault.kind !== 'link-lossy' && sinceMs < this.#world.network.slowedUntilMs) return false;
+    return isAlone && this.#overloads?.isActive !== true && this.#isUnchangedSince(sinceMs);
+  }
+
+  #isUnchangedSince(sinceMs: number): boolean {
+    const { changedAtMs, members } = this.#world;
+    if (this.#host.isUnreliable || sinceMs < Math.max(this.#disturbedAtMs, changedAtMs)) return false;
     const isListed = ({ actor }: SimMember): boolean => memberOf(this.#world.topology, actor) !== undefined;
     return members.every((sim) => isListed(sim) && isMemberFullyRecovered(sim.member));
   }
@@ -104,8 +169,8 @@ export class FaultInjector {
   reachable(from: SimMember, sinceMs: number): readonly SimMember[] | undefined {
     const { members } = this.#world;
     // A failover on slow CPUs has no time limit.
-    if (this.#overloads?.isActive === true) return undefined;
-    const holding = [...this.#ends.values()];
+    if (this.#host.isUnreliable || this.#overloads?.isActive === true) return undefined;
+    const holding = this.#hasOnlyBrokenLink ? [] : [...this.#ends.values()];
     if (sinceMs < this.#steadyFromMs || holding.some(({ kind }) => !CLEAN.has(kind))) return undefined;
     if (sinceMs < Math.max(this.#world.network.slowedUntilMs, this.#world.changedAtMs + RECONNECT_MS)) return undefined;
     // Report reachability as unknown if `from` is leaving the ring or has been removed. A leaving node accepts no
@@ -138,6 +203,10 @@ export class FaultInjector {
     return members[(place + turns) % members.length] as SimMember;
   }
 
+  #peerOf({ node, side }: Fault): SimMember {
+    return this.#memberAt(side[0] ?? node + 1);
+  }
+
   #change(fault: Fault, kind: MembershipChangeKind, member: SimMember): void {
     if (kind === 'replace-node') {
       member.crash('process');
@@ -159,6 +228,7 @@ export class FaultInjector {
   #restartCrashed(): void {
     const { scheduler, members } = this.#world;
     if (this.#isHealed && this.#overloads?.isActive !== true) return;
+    this.#losses.observe();
     for (const member of members) {
       // The loss of a disk lasts until its replicas are rebuilt.
       if (this.#overloads?.isActive === true && !isMemberFullyRecovered(member.member))
@@ -185,8 +255,10 @@ export class FaultInjector {
     const names = [...new Set(fault.side.map((at) => this.#memberAt(at).host))];
     const others = members.map(({ host }) => host).filter((host) => !names.includes(host));
     this.#world.trace.note(() => `fault: ${fault.kind} ${member.id} [${names.join(' ')}] for ${fault.lastsMs} ms`);
-    if (!DATA_LOSS_FAULTS.has(fault.kind)) this.injected.push(fault);
-    this.#unsettle(CLEAN.has(fault.kind) ? FAILOVER_MS : RECONNECT_MS);
+    this.#unsettle(CLEAN.has(fault.kind) ? FAILOVER_MS : BROKEN_LINKS.has(fault.kind) ? REROUTE_MS : RECONNECT_MS);
+    if (isDataLoss(fault.kind)) return this.#losses.inject(fault, fault.kind, member);
+    if (this.#injectEpisode(fault, member)) return;
+    this.injected.push(fault);
     this.#sides.set(fault, [names, others]);
     if (isMembershipChange(fault.kind)) return this.#change(fault, fault.kind, member);
     switch (fault.kind) {
@@ -231,63 +303,27 @@ export class FaultInjector {
         return member.clock.jumpWall(fault.ms);
       case 'stall':
         return member.clock.block(Math.min(fault.lastsMs, 1500));
-      case 'disk-lost':
-      case 'disk-copy':
-      case 'bit-rot':
-        return this.#injectDataLoss(fault, member);
+      default:
+        return assert(false, `fault ${fault.kind} has an injector`);
     }
   }
 
-  /** Injects a fault that destroys stored data. */
-  #injectDataLoss(fault: Fault, member: SimMember): void {
-    if (fault.kind === 'disk-lost') {
-      this.#replaceDisk(fault, member, 0, () => member.loseDisk());
-    } else if (fault.kind === 'disk-copy') {
-      const copy = member.copyDisk();
-      const boot = member.member?.node.identity.boot ?? Number.POSITIVE_INFINITY;
-      member.crash('process');
-      void member.start();
-      this.#scheduleEnd(fault, () => this.#replaceDisk(fault, member, boot, () => member.restoreDisk(copy)));
-    } else if (this.#mayLose(member, 0) && member.corruptTable(this.#random)) {
-      this.#corruptedMember = member;
-      this.injected.push(fault);
-    }
+  /** Returns false if the fault is of another kind. */
+  #injectEpisode(fault: Fault, member: SimMember): boolean {
+    const { kind } = fault;
+    if (kind === 'starved') starve(this.#episodes, fault, member);
+    else if (kind.startsWith('link-')) impairLink(this.#episodes, fault, member, this.#peerOf(fault));
+    else if (kind === 'level-change' || kind === 'policy-change' || kind === 'user-change')
+      this.#host.settings.changeWhileAway(this.#episodes, fault, kind, member);
+    else return false;
+    return true;
   }
 
-  #replaceDisk(fault: Fault, member: SimMember, knownBoot: number, replace: () => void): void {
-    if (!this.#mayLose(member, knownBoot)) {
-      this.#world.trace.note(() => `${member.id} keeps its disk: not now`);
-      return;
-    }
-    this.injected.push(fault);
-    replace();
-    void member.start();
-  }
-
-  /**
-   * Whether the loss of this member's disk may be injected now. The conditions are:
-   * - Only one disk is lost at a time.
-   * - Every partition has at least two replicas, or at least three during a membership change.
-   * - The member's peers will detect the loss (`recovery-status.ts`). They do so when the member restarts with a lower
-   *   boot counter than they last saw. So every other node must be running, and must have seen a counter above
-   *   `knownBoot`, the boot counter on the replacement disk.
-   */
-  #mayLose(member: SimMember, knownBoot: number): boolean {
-    const { members, topology } = this.#world;
-    const least = unfinishedMemberChanges(topology).length > 0 ? 3 : 2;
-    const hasFew = topology.classes.some(({ placements }) =>
-      placements.some(({ replicas }) => replicas.filter(({ counted }) => counted).length < least),
-    );
-    if (this.#isHealed || hasFew || !members.includes(member)) return false;
-    // Once a bit flip has been injected on one member's disk, do not inject data loss on any other member. The
-    // simulator cannot tell when the corruption has been repaired, and a second loss before then could destroy a
-    // majority of the replicas.
-    if (this.#corruptedMember !== undefined && this.#corruptedMember !== member) return false;
-    const others = members.filter((one) => one !== member);
-    return others.every(({ member: other }) => {
-      const heard = other?.peerBoots.of(member.actor)?.boot ?? 0;
-      return isMemberFullyRecovered(other) && heard > knownBoot;
-    });
+  /** Runs a fault's own clients until `isOver`. Most of their requests go to `targets`. */
+  #runClients(targets: readonly SimMember[], isOver: () => boolean): void {
+    const running = this.#host.runClients(targets, () => this.#isHealed || isOver());
+    this.#clients.add(running);
+    void running.then(() => this.#clients.delete(running));
   }
 
   #scheduleEnd(fault: Fault, end: () => void): void {

@@ -32,7 +32,44 @@ const CHANGE_WEIGHTS = {
 
 export type MembershipChangeKind = keyof typeof CHANGE_WEIGHTS;
 
-export type FaultKind = MembershipChangeKind | FailureKind | 'overload';
+/**
+ * Relative frequencies of *episodes*: faults that bring their own clients, because their promises concern a ring in
+ * use, and the plan's other clients may be idle.
+ */
+const EPISODE_WEIGHTS = {
+  /** The link between the node and the first member of `side` rejects packets, drops them, or drops one direction. */
+  'link-refused': 2,
+  'link-silent': 2,
+  'link-one-way': 2,
+  /** That link loses some of its packets. */
+  'link-lossy': 3,
+  /** The node's process is stopped most of the time, as under a CPU quota. */
+  starved: 4,
+  /** The disk of a running node is copied. Later the node restarts from the copy, in some kinds cut off at first. */
+  snapshot: 1,
+  'snapshot-cut-off': 1,
+  /** The same, but the node's wall clock goes back too. */
+  'vm-reverted': 1,
+  'vm-reverted-cut-off': 1,
+  /**
+   * As many disks as the ring tolerates are lost at once. Half of the time, their nodes first reach only each other.
+   */
+  'disks-lost': 3,
+  /** A setting changes while the node is down or cut off. If it was down, it restarts cut off. */
+  'level-change': 2,
+  'policy-change': 2,
+  'user-change': 2,
+  /**
+   * These two exceed what the ring can survive, so they follow the final reads (`episodes/final-faults.ts`). A restored
+   * snapshot first reaches only a member that has missed the same writes. A partition loses most of its disks.
+   */
+  'snapshot-in-majority': 0,
+  'most-disks-lost': 0,
+} as const;
+
+export type EpisodeKind = keyof typeof EPISODE_WEIGHTS;
+
+export type FaultKind = MembershipChangeKind | FailureKind | EpisodeKind | 'overload';
 
 type FailureKind =
   /** The process dies; its unsynced writes survive in the operating system's cache. */
@@ -105,15 +142,33 @@ const WEIGHTS: Readonly<Record<FailureKind, number>> = {
 
 const FAILURE_KINDS = Object.keys(WEIGHTS) as readonly FailureKind[];
 const CHANGE_KINDS = Object.keys(CHANGE_WEIGHTS) as readonly MembershipChangeKind[];
+const EPISODE_KINDS = Object.keys(EPISODE_WEIGHTS) as readonly EpisodeKind[];
 
-export const FAULT_KINDS: readonly FaultKind[] = [...FAILURE_KINDS, ...CHANGE_KINDS, 'overload'];
+export const FAULT_KINDS: readonly FaultKind[] = [...FAILURE_KINDS, ...CHANGE_KINDS, ...EPISODE_KINDS, 'overload'];
 
 export function isMembershipChange(kind: FaultKind): kind is MembershipChangeKind {
   return kind in CHANGE_WEIGHTS;
 }
 
 /** Faults that destroy stored data. Runs without them are checked more strictly. */
-export const DATA_LOSS_FAULTS: ReadonlySet<FaultKind> = new Set(['disk-lost', 'disk-copy', 'bit-rot']);
+const DATA_LOSS_FAULTS = [
+  'disk-lost',
+  'disk-copy',
+  'bit-rot',
+  'snapshot',
+  'snapshot-cut-off',
+  'vm-reverted',
+  'vm-reverted-cut-off',
+  'disks-lost',
+] as const;
+
+export const FINAL_FAULT_KINDS: readonly EpisodeKind[] = ['snapshot-in-majority', 'most-disks-lost'];
+
+export type DataLossKind = (typeof DATA_LOSS_FAULTS)[number];
+
+export function isDataLoss(kind: FaultKind): kind is DataLossKind {
+  return DATA_LOSS_FAULTS.some((one) => one === kind);
+}
 
 /** Generates `count` faults that start within `withinMs`, sorted by time. They may overlap. */
 export function generateFaults(
@@ -122,7 +177,7 @@ export function generateFaults(
   count: number,
   { withinMs, takesDisks }: { readonly withinMs: number; readonly takesDisks: boolean },
 ): readonly Fault[] {
-  const drawn = FAILURE_KINDS.filter((kind) => takesDisks || !DATA_LOSS_FAULTS.has(kind));
+  const drawn = FAILURE_KINDS.filter((kind) => takesDisks || !isDataLoss(kind));
   // Each seed makes a random subset of the fault kinds more frequent, so that some runs combine several normally rare
   // kinds.
   const kinds = drawn.flatMap((kind) => new Array<FaultKind>(WEIGHTS[kind] * random.pick([1, 1, 3, 12])).fill(kind));
@@ -181,6 +236,51 @@ export function generateOverloads(random: SimRandom, faults: readonly Fault[], c
       side: [],
     };
   });
+}
+
+interface EpisodeOptions {
+  readonly nodes: number;
+  readonly withinMs: number;
+  readonly takesDisks: boolean;
+  readonly hasEviction: boolean;
+  readonly hasOutdatedMajority: boolean;
+}
+
+/**
+ * Generates `count` episodes. A third of them begin shortly before one of `faults`, which then strikes the weakened
+ * ring. The others are more often undisturbed, so that their time limits can be checked.
+ */
+export function generateEpisodes(
+  random: SimRandom,
+  faults: readonly Fault[],
+  count: number,
+  { hasEviction, hasOutdatedMajority, nodes, takesDisks, withinMs }: EpisodeOptions,
+): Fault[] {
+  if (faults.length === 0) return [];
+  const fits = (kind: EpisodeKind): boolean =>
+    isDataLoss(kind) ? takesDisks : hasEviction || kind !== 'policy-change';
+  const kinds = EPISODE_KINDS.filter(fits).flatMap((kind) =>
+    new Array<EpisodeKind>(EPISODE_WEIGHTS[kind] * random.pick([1, 1, 3])).fill(kind),
+  );
+  const draw = (kind: EpisodeKind): Fault => {
+    const [other, node] = [random.pick(faults), random.below(nodes)];
+    const lastsMs = episodeDurationMs(kind, random);
+    const atMs = random.chance(1 / 3)
+      ? Math.max(other.atMs - random.below(lastsMs), 0)
+      : random.below(Math.ceil(withinMs));
+    return { ...other, kind, atMs, lastsMs, node, side: [(node + 1 + random.below(nodes - 1)) % nodes] };
+  };
+  const episodes = Array.from({ length: count }, () => draw(random.pick(kinds)));
+  const last = FINAL_FAULT_KINDS.map((kind) => ({ ...draw(kind), atMs: Math.ceil(withinMs) })).filter(({ kind }) =>
+    kind === 'most-disks-lost' ? takesDisks : hasOutdatedMajority,
+  );
+  return [...episodes, ...last];
+}
+
+/** A link or a node is impaired for longer than the ring may take to react, and sometimes long enough to flap. */
+function episodeDurationMs(kind: EpisodeKind, random: SimRandom): number {
+  const leastMs = kind === 'starved' ? 11_000 : kind.startsWith('link') ? 4000 : 1500;
+  return leastMs + random.below(random.chance(0.15) ? 25_000 : 3000);
 }
 
 function scheduleChanges(

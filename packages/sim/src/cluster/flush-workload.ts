@@ -134,7 +134,7 @@ export class FlushWorkload {
   /** The engine's count of records is not exact once a damaged record has been overwritten. */
   async #count(): Promise<void> {
     const [size, keys] = (await this.#send([['DBSIZE'], ['KEYS', '*']])).results;
-    if (!Array.isArray(keys) || this.#cluster.faults.some(({ kind }) => kind === 'bit-rot')) return;
+    if (!Array.isArray(keys) || this.#world.hasCorruptedMember) return;
     if (size !== keys.length) this.#violations.push(`DBSIZE is ${String(size)}, but KEYS lists ${keys.length} keys`);
   }
 

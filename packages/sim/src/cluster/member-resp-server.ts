@@ -5,9 +5,11 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Clock } from '@torc/base/ports/clock';
+import { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import { SlotsScannedByThisNode } from '@torc/commands/routing/slots-scanned-by-this-node';
 import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/control/ring-api';
 import type { RingMember } from '@torc/control/member';
+import type { Users } from '@torc/server/acl/users';
 import type { ServerRingAccess } from '@torc/server/admin/server-ring-access';
 import { RespServer } from '@torc/server/resp/resp-server';
 import type { RespServerOptions } from '@torc/server/resp/resp-server-options';
@@ -30,7 +32,7 @@ export class SimMemberRespServer {
   readonly #timeoutMs: number;
   readonly #ringOptions = { ...DEFAULT_RING_API_OPTIONS };
 
-  constructor(member: RingMember, clock: Clock, random: SimRandom, settings: SimServerSettings = {}) {
+  constructor(member: RingMember, clock: Clock, random: SimRandom, settings: SimServerSettings = {}, users?: Users) {
     const { timeoutMs = COMMAND_TIMEOUT_MS, keyScope = 'ring', placeOf = () => undefined, sentinelMinority } = settings;
     this.#timeoutMs = timeoutMs;
     this.#ringOptions.deadlineMs = timeoutMs;
@@ -40,6 +42,7 @@ export class SimMemberRespServer {
     const scanScope = keyScope === 'node' ? new SlotsScannedByThisNode({ leaders, ring }, clock) : undefined;
     this.resp = new RespServer(member.node, clock, {
       ...simulatedServerOptions(clock, random),
+      ...(users && { access: new ClientAuthenticator(users, clock) }),
       sentinelMinority,
       latencyBudgetMs: settings.latencyBudgetMs,
       clientScope: settings.clientScope,
@@ -55,6 +58,7 @@ export class SimMemberRespServer {
     });
     member.begin(this.resp.runner);
     scanScope?.begin();
+    void users?.join(member.users);
   }
 
   accept(socket: SimSocket): void {

@@ -27,23 +27,23 @@ import {
 } from './call-log.ts';
 
 /**
- * Checks the calls on one key against the rules in the file header, and returns the violations. `lostAtMs` is the last
- * time that a disk lost data. Writes stored for hinted handoff before then are allowed to be missing.
+ * Checks the calls on one key against the rules in the file header, and returns the violations. `mayBeLost` says
+ * whether a write, if it became a hint, was on a disk that has since lost data.
  */
-export function checkMixedConsistencyLevels(calls: readonly CompletedCall[], lostAtMs: number): readonly string[] {
+export function checkMixedConsistencyLevels(
+  calls: readonly CompletedCall[],
+  mayBeLost: (write: CompletedCall) => boolean = () => false,
+): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
   const refused = calls.filter(({ kind, answer }) => kind !== 'read' && answer.code === 'DISKFULL');
-  const kept = writes.filter((write) => wasServedByLeader(write) || write.invoked.atMs > lostAtMs);
+  const kept = writes.filter((write) => wasServedByLeader(write) || !mayBeLost(write));
   const strongReads = reads.filter(wasServedByLeader);
   return reads.flatMap((read) => {
     const { values } = read.answer;
-    const begun = writes.filter((write) => !happensBefore(read, write));
+    const visible = wasServedByLeader(read) ? writes : [...writes, ...refused];
+    const begun = visible.filter((write) => !happensBefore(read, write));
     const shown = begun.filter((write) => shows(read, write.value));
-    const undone = wasServedByLeader(read)
-      ? []
-      : refused.filter((write) => !happensBefore(read, write) && shows(read, write.value));
-    if (undone.length > 0) return [];
     if (shown.length < (wasServedByLeader(read) ? values.length : new Set(values).size))
       return [`${describeCall(read)} returns a value twice, or one that was never written`];
     const missed = kept.find((write) => mustSee(read, write) && !reflects(read, shown, write, begun));

@@ -8,9 +8,11 @@ import type { ReplicationFactor } from '@torc/cluster/topology/replication-facto
 import { memberOf } from '@torc/cluster/topology/topology';
 import { MembershipApi } from '@torc/control/moves/membership-api';
 import type { MembershipChangeStatus, JoiningNode, RefusedTopologyChange } from '@torc/ring/membership/change-results';
+import { ErrorReply } from '@torc/wire/resp/reply';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { MembershipChangeKind } from './fault-plan.ts';
+import type { RespCommand } from './requests.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** Timeout for a request. It is longer than the node's own timeout. */
@@ -28,6 +30,19 @@ export function callMembershipApi<T>(
   ask: (growth: MembershipApi) => Promise<T>,
 ): Promise<T | undefined> {
   return at.serve(() => ask(new MembershipApi(at.running, at.clock)), ANSWER_MS);
+}
+
+/** Sends an administrative command. Resolves to whether it has succeeded. Any error is allowed. */
+export async function administer(member: SimMember | undefined, args: readonly string[]): Promise<boolean> {
+  if (member?.member === undefined) return false;
+  const parse: RespCommand['parse'] = (reply) => ({
+    outcome: reply instanceof ErrorReply ? 'unknown' : 'applied',
+    values: [],
+  });
+  const connection = member.connect();
+  const [answer] = await connection.send({ db: 0, level: 'quorum' }, [{ args, parse, takesErrors: true }]);
+  connection.close();
+  return answer?.outcome === 'applied';
 }
 
 export class SimClusterOperator {

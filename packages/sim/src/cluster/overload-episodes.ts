@@ -4,15 +4,10 @@
  * load. The recovery is judged if the other faults leave the ring alone for long enough.
  *
  * All rates derive from the capacity at the start. Another fault can lower it severalfold, by moving a leader to
- * another data centre. The light load is then no longer light, so the recovery is judged by a second measurement.
+ * another data centre. The light load is then no longer light, so the episode is repeated with the current capacity.
+ * That decision does not depend on how the ring has fared, and a verdict is never withdrawn.
  */
-import {
-  livenessViolations,
-  type LoadCounts,
-  RECOVERY_MS,
-  requestErrors,
-  servedPerSecond,
-} from '../checkers/liveness.ts';
+import { livenessViolations, RECOVERY_MS, servedPerSecond } from '../checkers/liveness.ts';
 import { OpenLoopLoad } from '../load/open-loop-load.ts';
 import { leaderDcsOf, leftoversOf, loadTargetOf } from './load-target.ts';
 import { storedDataViolations, type Workload } from '../load/workload.ts';
@@ -35,8 +30,8 @@ const FACTOR = 5;
 const CLIENT_TIMEOUTS_MS = [undefined, undefined, 300, 1000];
 /** Less than half, because other faults can move the leaders, and so lower the capacity. */
 const LIGHT_SHARE = 0.25;
-/** Below this share of the measured capacity, even an ideal ring cannot work off the backlog in time. */
-const MIN_CAPACITY_SHARE = 0.5;
+/** An episode runs at most this often. */
+const MAX_ROUNDS = 2;
 const POLL_MS = 10;
 
 export interface OverloadEpisodeHost {
@@ -84,13 +79,13 @@ export class OverloadEpisodes {
     return [...wrongData, ...livenessViolations({ leftovers })].map((what) => `overload: after healing, ${what}`);
   }
 
-  async #overload(workload: Workload, overloadMs: number): Promise<void> {
+  async #overload(workload: Workload, overloadMs: number, round = 1): Promise<void> {
     const { random, world } = this.#host;
     const beganMs = world.scheduler.nowMs();
     const trial = await this.#connect(workload, CAPACITY_CONCURRENCY);
+    const leaderDcs = leaderDcsOf(world);
     const measured = servedPerSecond(await trial.saturate(CAPACITY_CONCURRENCY, STEP_MS));
     trial.close();
-    const leaderDcs = leaderDcsOf(world);
     const capacity = Math.max(measured, MIN_CAPACITY_PER_SECOND);
     const load = await this.#connect(workload, Math.ceil(BACKLOG_SECONDS * capacity));
     load.setTimeout(random.pick(CLIENT_TIMEOUTS_MS));
@@ -106,16 +101,13 @@ export class OverloadEpisodes {
     const isDue = (): boolean => this.#host.isCalmSince(world.scheduler.nowMs() - RECOVERY_MS);
     for (let waitedMs = 0; !isDue() && waitedMs < RECOVERY_MS; waitedMs += 2 * STEP_MS)
       await load.offer(lightPerSecond, 2 * STEP_MS);
-    let violations = isDue() ? await this.#judge(load, lightPerSecond) : [];
-    if (violations.length > 0 && load.pendingCount > 0 && this.#hasFaultMovedLeaders(beganMs, leaderDcs)) {
-      const current = await this.#capacityAfterBacklog(load);
-      if (current !== undefined && current < MIN_CAPACITY_SHARE * measured) {
-        world.probe.reached('overload: capacity fell after leaders changed data centre');
-        violations = await this.#judge(load, LIGHT_SHARE * current);
-      }
-    }
+    const isOutdated = this.#hasFaultMovedLeaders(beganMs, leaderDcs);
+    if (isOutdated) await this.#awaitBacklog(load);
+    else if (isDue()) await this.#judge(load, lightPerSecond);
     load.close();
-    for (const what of violations) this.#host.reportViolation(what);
+    if (!isOutdated || round === MAX_ROUNDS) return;
+    world.probe.reached('overload: repeated after leaders changed data centre');
+    await this.#overload(workload, overloadMs, round + 1);
   }
 
   /** Whether a leader changed data centre, and another fault occurred during the episode or shortly before it. */
@@ -124,13 +116,14 @@ export class OverloadEpisodes {
     return leaderDcsOf(this.#host.world).some((dc, at) => dc !== undefined && dc !== (dcsBefore[at] ?? dc));
   }
 
-  /** Drains the backlog, then measures the capacity. Returns undefined after a stall, an error or a new fault. */
-  async #capacityAfterBacklog(load: OpenLoopLoad): Promise<number | undefined> {
-    const isServed = (counts: LoadCounts): boolean => counts.succeeded > 0 && requestErrors(counts).length === 0;
-    while (load.pendingCount > 0) if (!isServed(await load.drain(COMMAND_TIMEOUT_MS))) return undefined;
-    const beganMs = this.#host.world.scheduler.nowMs();
-    const counts = await load.saturate(CAPACITY_CONCURRENCY, STEP_MS);
-    return isServed(counts) && this.#host.isCalmSince(beganMs) ? servedPerSecond(counts) : undefined;
+  /** The backlog may drain slowly, but it must not stall. */
+  async #awaitBacklog(load: OpenLoopLoad): Promise<void> {
+    for (let before = Infinity; load.pendingCount > 0 && load.pendingCount < before; ) {
+      before = load.pendingCount;
+      await load.drain(RECOVERY_MS);
+    }
+    if (load.pendingCount > 0 && this.#host.isCalmSince(this.#host.world.scheduler.nowMs() - RECOVERY_MS))
+      this.#host.reportViolation(`overload: ${load.pendingCount} requests stay unanswered`);
   }
 
   async #connect(workload: Workload, connections: number): Promise<OpenLoopLoad> {
@@ -139,20 +132,19 @@ export class OverloadEpisodes {
     return load;
   }
 
-  /** Reports failed requests at once, and returns the other violations, which a lower capacity could explain. */
-  async #judge(load: OpenLoopLoad, offeredPerSecond: number): Promise<string[]> {
+  async #judge(load: OpenLoopLoad, offeredPerSecond: number): Promise<void> {
     const { world } = this.#host;
     const beganMs = world.scheduler.nowMs();
     const counts = await load.offer(offeredPerSecond, 2 * STEP_MS);
     const late = await load.drain(COMMAND_TIMEOUT_MS);
     // With so few requests, those in progress at the end must count too.
-    const recovered = { ...counts, succeeded: counts.succeeded + late.succeeded, errors: {}, offeredPerSecond };
+    const errors = { ...late.errors, ...counts.errors };
+    const recovered = { ...counts, succeeded: counts.succeeded + late.succeeded, errors, offeredPerSecond };
     const leftovers = { 'unanswered requests': load.pendingCount, ...(await this.#leftovers(false)) };
-    if (!this.#host.isCalmSince(beganMs - RECOVERY_MS)) return [];
+    if (!this.#host.isCalmSince(beganMs - RECOVERY_MS)) return;
     world.probe.reached('overload: recovery judged');
-    const describe = (what: string): string => `overload, at ${beganMs.toFixed(0)} ms: ${what}`;
-    for (const what of [counts, late].flatMap(requestErrors)) this.#host.reportViolation(describe(what));
-    return livenessViolations({ recovered, leftovers }).map(describe);
+    for (const what of livenessViolations({ recovered, leftovers }))
+      this.#host.reportViolation(`overload, at ${beganMs.toFixed(0)} ms: ${what}`);
   }
 
   /** Counts the work that stays in the ring. That is possible only while the run's other clients pause. */

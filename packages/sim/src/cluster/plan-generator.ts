@@ -14,6 +14,7 @@ import { COLLECTION_TYPES } from './collections/command-generator.ts';
 import { SimRandom } from '../random.ts';
 import {
   generateMembershipChanges,
+  generateEpisodes,
   generateFaults,
   generateOverloads,
   generateReplicationChanges,
@@ -68,6 +69,10 @@ export interface GeneratePlanOptions {
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
   readonly changesReplicas?: boolean;
+  /** Whether the faults include episodes, such as broken links and snapshots. Default: true, except in format 1. */
+  readonly hasEpisodes?: boolean;
+  /** Whether the episodes include `snapshot-in-majority`. Default: false. */
+  readonly hasOutdatedMajority?: boolean;
   /** Whether the faults include overloads. Default: false. */
   readonly hasOverload?: boolean;
   /** Whether the ring has enough partitions for replica groups, which slows the run. Default: false. */
@@ -82,6 +87,9 @@ const OPERATIONS = 2200;
 const KEYS = 12;
 const FLUSHES = 8;
 const FAULTS_PER_OVERLOAD = 20;
+const FAULTS_PER_EPISODE = 6;
+/** Episodes are long, and would otherwise leave a short run no time in which availability is checked. */
+const MS_PER_EPISODE = 30_000;
 /** The planner forms replica groups only with eight partitions per member, and a run has up to eight members. */
 const GROUPED_SHAPE = { partitionBits: 6, partitionsPerMember: 8 };
 const DENSE_PAUSE_MS = 12;
@@ -163,8 +171,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   };
   const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
   const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
-  const within = { withinMs: lastsMs, takesDisks };
-  const drawn = generateFaults(random.fork('faults'), shape.members.length, count, within);
+  const drawn = generateFaults(random.fork('faults'), shape.members.length, count, { withinMs: lastsMs, takesDisks });
   const burstMs = pace.burst * (DENSE_PAUSE_MS + tookMs);
   const faults = drawn.map((fault) =>
     fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
@@ -176,6 +183,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     faults.push(...generateReplicationChanges(random.fork('replicas'), faults, Math.ceil(count / 5), takesDisks));
   if (options.hasOverload === true)
     faults.push(...generateOverloads(random.fork('overloads'), faults, Math.ceil(count / FAULTS_PER_OVERLOAD)));
+  faults.push(...episodesOf(random, faults, { count, shape, takesDisks, withinMs: lastsMs }, options));
   const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
   // The downtime after which a member's replicas move to other members. It is usually short enough for ordinary faults
   // to trigger moves.
@@ -189,6 +197,23 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   const partitions = options.hasGroups === true ? GROUPED_SHAPE : few;
   const whole = { ...shape, ...partitions, ...layout, tombstoneGraceMs, spareAfterMs };
   return { format, seed, shape: whole, workload, faults, ...generateLayoutChanges(random, lastsMs, options) };
+}
+
+function episodesOf(
+  random: SimRandom,
+  faults: readonly Fault[],
+  {
+    count,
+    shape,
+    takesDisks,
+    withinMs,
+  }: { count: number; shape: ClusterShapePlan; takesDisks: boolean; withinMs: number },
+  { format, hasEpisodes = format !== 1, hasEviction = false, hasOutdatedMajority = false }: GeneratePlanOptions,
+): Fault[] {
+  if (!hasEpisodes) return [];
+  const episodes = Math.ceil(Math.min(count / FAULTS_PER_EPISODE, 1 + withinMs / MS_PER_EPISODE));
+  const options = { nodes: shape.members.length, withinMs, takesDisks, hasEviction, hasOutdatedMajority };
+  return generateEpisodes(random.fork('episodes'), faults, episodes, options);
 }
 
 function generateTransactions(random: SimRandom, each: number): TransactionWorkloadPlan {

@@ -48,7 +48,7 @@ export interface RequestResult {
   /** The live values that were returned. A last-write-wins (`latest`) database returns at most one. */
   readonly values: readonly string[];
   readonly context?: VersionVector | undefined;
-  /** The code of the error reply, or `WRITE_CONDITION_FAILED_CODE`, `EXEC_ABORTED` or `ABANDONED`. */
+  /** The code of the error reply or of its cause, or `WRITE_CONDITION_FAILED_CODE`, `EXEC_ABORTED` or `ABANDONED`. */
   readonly code?: string;
   /** Whether the request was served without a leader, from replicas and hints. Undefined if the reply does not say. */
   readonly isLeaderless?: boolean | undefined;
@@ -130,7 +130,7 @@ export function interpretReply(
 ): RequestResult | undefined {
   if (!(reply instanceof ErrorReply) || takesErrors === true) return parse(reply);
   if (!EXPECTED_ERROR.test(causeOfError(reply).text)) return undefined;
-  const code = reply.text.includes('stopped leading') ? ABANDONED : reply.code;
+  const code = reply.text.includes('stopped leading') ? ABANDONED : causeOfError(reply).code;
   return { outcome: reply.code === 'UNKNOWN' ? 'unknown' : 'rejected', values: [], code };
 }
 

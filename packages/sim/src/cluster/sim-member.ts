@@ -14,6 +14,8 @@ import { composeNode } from '@torc/node/compose';
 import { joinRing } from '@torc/control/compose';
 import { memberOf, type JoinRingOptions, type RingMember } from '@torc/control/member';
 import type { Topology } from '@torc/cluster/topology/topology';
+import { Users } from '@torc/server/acl/users';
+import { ACL_COMMAND_CATALOG } from '@torc/server/admin/server-commands';
 import type { Reply } from '@torc/wire/resp/reply';
 import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';
@@ -49,6 +51,8 @@ export interface MemberOverrides {
     'drainMs' | 'hasReports' | 'leaderPlacement' | 'partitionsPerMember' | 'repairsVoters' | 'withoutMajority'
   >;
   readonly server?: SimServerSettings;
+  /** Whether the member stores ACL users, and shares them with its peers. Default: false. */
+  readonly hasUsers?: boolean;
   readonly diskFaults?: Partial<FaultRates>;
   /** Without costs, code takes no time. */
   readonly cpu?: CpuCosts;
@@ -143,6 +147,16 @@ export class SimMember {
     return this.#member && this.#server;
   }
 
+  /** Whether a bit of this member's disk was ever flipped. Only then may a checker meet a damaged block. */
+  get isCorrupted(): boolean {
+    return this.#isCorrupted;
+  }
+
+  /** The topology with which the member starts on an empty disk. */
+  get firstTopology(): Topology {
+    return this.#options.topology;
+  }
+
   get disk(): SimDisk {
     return this.#disk;
   }
@@ -229,12 +243,17 @@ export class SimMember {
         },
       };
       const engine = { ...options.engine, ...this.engineOptions };
-      const composed = composeNode(ports, events, { ...options, engine }, joinRing(this.#membership(clock)));
+      const users =
+        overrides.hasUsers === true
+          ? new Users({ catalog: ACL_COMMAND_CATALOG, wallMs: () => clock.wallMs(), disk })
+          : undefined;
+      const membership = { ...this.#membership(clock), ...(users && { users: users.document }) };
+      const composed = composeNode(ports, events, { ...options, engine }, joinRing(membership));
       const member = memberOf(await disk.alive(composed));
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
-      server = new SimMemberRespServer(member, clock, random.fork(`server ${incarnation}`), overrides.server);
+      server = new SimMemberRespServer(member, clock, random.fork(`server ${incarnation}`), overrides.server, users);
       if (overrides.cpu !== undefined) chargeCommands(member, server.resp.runner, clock, overrides.cpu);
       if (incarnation === this.#incarnation && disk.crashed === undefined)
         [this.#member, this.#server] = [member, server];

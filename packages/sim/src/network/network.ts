@@ -143,7 +143,7 @@ export class SimNetwork {
 
   /** Slows traffic between two sets of hosts, in both directions. */
   slow(one: readonly string[], other: readonly string[], slowness: Partial<LinkSlowdown>): HealableFault {
-    const slowed = { latencyFactor: 1, bandwidthFactor: 1, ...slowness };
+    const slowed = { latencyFactor: 1, bandwidthFactor: 1, lossShare: 0, ...slowness };
     return this.#impair('slow', [one, '<>', other], (path) => path.slowed, slowed);
   }
 

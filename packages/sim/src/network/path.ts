@@ -12,6 +12,9 @@ import type { Scheduler } from '../scheduler.ts';
 import type { SimRandom } from '../random.ts';
 import { sampleLatencyMs, type Latency, type NetworkSettings } from './settings.ts';
 
+const FIRST_RETRANSMISSION_MS = 200;
+const MAX_RETRANSMISSIONS = 5;
+
 export interface Host {
   readonly name: string;
   readonly rack: string;
@@ -32,6 +35,8 @@ export interface LinkSlowdown {
   /** Multiplier for latencies. */
   readonly latencyFactor: number;
   readonly bandwidthFactor: number;
+  /** The fraction of transmissions that are lost. As in TCP, each retransmission waits twice as long as the last. */
+  readonly lossShare: number;
 }
 
 export interface Packet {
@@ -105,6 +110,10 @@ export class NetworkPath {
   latencyMs(): number {
     let ms = sampleLatencyMs(this.#latency, this.#world.random);
     for (const { latencyFactor } of this.slowed) ms *= latencyFactor;
+    for (const { lossShare } of this.slowed) {
+      for (let lost = 0; lossShare > 0 && lost < MAX_RETRANSMISSIONS && this.#world.random.chance(lossShare); lost += 1)
+        ms += FIRST_RETRANSMISSION_MS * 2 ** lost;
+    }
     return ms;
   }
 

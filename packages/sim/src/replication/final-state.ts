@@ -2,7 +2,6 @@
 import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { History } from '../checkers/history.ts';
 import { checkRegister } from '../checkers/linearizability.ts';
-import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { ReplicationNode } from './replication-node.ts';
 import { formatRecords } from './replica-store.ts';
 
@@ -15,7 +14,6 @@ export interface ReplicationRunFinalState {
    */
   readonly asked: ReadonlyMap<number, string>;
   readonly history: History;
-  readonly probe: SimCoverageAndFaultProbe;
 }
 
 /** Runs all checks on the final state of the simulation, and returns the violations found. */
@@ -51,11 +49,11 @@ function hintsLeft({ nodes, placements }: ReplicationRunFinalState): string[] {
   return wrong;
 }
 
-function linearizabilityViolations({ history, probe }: ReplicationRunFinalState): string[] {
+function linearizabilityViolations({ history }: ReplicationRunFinalState): string[] {
   const wrong: string[] = [];
   for (const [name, ofKey] of history.byKey()) {
     const verdict = checkRegister(ofKey);
-    if (verdict.verdict === 'undecided') probe.reached('undecided');
+    if (verdict.verdict === 'undecided') wrong.push(`the search for a linearization of ${name} is undecided`);
     if (verdict.verdict === 'illegal')
       wrong.push(`${name} is not linearizable: ${verdict.explanation.text.split('\n', 1)[0]}`);
   }

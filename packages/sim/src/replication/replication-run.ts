@@ -398,9 +398,7 @@ export class ReplicationRun {
     }
     yield* this.#quietRounds(40);
     const [nodes, placements] = [this.#nodes, this.#placements];
-    this.#violations.push(
-      ...checkReplicationRunFinalState({ nodes, placements, asked, history: this.#history, probe: this.#probe }),
-    );
+    this.#violations.push(...checkReplicationRunFinalState({ nodes, placements, asked, history: this.#history }));
     this.#violations.push(...this.#clients.checkHintsSurvived());
   }
 

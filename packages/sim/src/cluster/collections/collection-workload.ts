@@ -161,6 +161,7 @@ export class CollectionWorkload {
     return this.#pairs.flatMap(({ db, keys, history }) => {
       const judged = findLinearization(history);
       this.#count(`histories ${judged.verdict}`);
+      if (judged.verdict === 'undecided') return [`key ${db}/${keys[0]}: the search for a linearization is undecided`];
       return judged.verdict === 'illegal' ? [`key ${db}/${keys[0]}: not linearizable\n${judged.explanation}`] : [];
     });
   }

@@ -20,7 +20,10 @@ export async function checkStoredCollections(world: ClusterWorld): Promise<strin
   }
 }
 
-function faultsAt({ id, member }: SimMember): { readonly broken: string[]; readonly unreachable: string[] } {
+function faultsAt({ id, isCorrupted, member }: SimMember): {
+  readonly broken: string[];
+  readonly unreachable: string[];
+} {
   try {
     const { broken = [], unreachable = [] } = member === undefined ? {} : checkCollections(member.node.engine);
     return {
@@ -29,7 +32,7 @@ function faultsAt({ id, member }: SimMember): { readonly broken: string[]; reado
     };
   } catch (error) {
     // An injected bit flip can lie in a block that the member has not read yet.
-    if (!(error instanceof DamageError)) throw error;
+    if (!(error instanceof DamageError && isCorrupted)) throw error;
     return { broken: [], unreachable: [] };
   }
 }

@@ -22,7 +22,7 @@ export type LinearizationVerdict =
   | { readonly verdict: 'legal' | 'undecided' }
   | { readonly verdict: 'illegal'; readonly explanation: string };
 
-const MAX_STATES = 20_000;
+const MAX_STATES = 500_000;
 
 const MODEL: SequentialModel<ModelKeyspace, Transaction> = {
   initial: new ModelKeyspace(),

@@ -3,15 +3,14 @@
  * occasionally change that budget. `cache-history.ts` checks the replies, and `stored-sizes.ts` checks the sizes.
  */
 import type { Level } from '@torc/base/consistency-level';
-import { ErrorReply } from '@torc/wire/resp/reply';
 import type { SimCoverageAndFaultProbe } from '../../probe.ts';
 import type { SimRandom } from '../../random.ts';
 import { cacheDatabaseOf } from '../buckets.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
 import type { CommandArgs } from '../collections/model/keyspace.ts';
 import { type CommandBatchResult, sendCommands } from '../collections/send.ts';
+import { administer } from '../operator.ts';
 import type { ClusterPlan, EvictionWorkloadPlan } from '../plan.ts';
-import type { RespCommand } from '../requests.ts';
 import type { SimMember } from '../sim-member.ts';
 import { CacheHistory } from './cache-history.ts';
 import { checkStoredSizes } from './stored-sizes.ts';
@@ -26,6 +25,7 @@ const TTL_SECONDS = '1000000';
 
 const SETUP_ATTEMPTS = 50;
 const RETRY_MS = 200;
+const EPISODE_PAUSE_MS = 60;
 const LAST_READ_MS = 10_000;
 
 export class EvictionWorkload {
@@ -40,6 +40,7 @@ export class EvictionWorkload {
   /** The command that reads each key which has been written, by database and name. */
   readonly #reads = new Map<string, { readonly db: number; readonly command: CommandArgs }>();
   #writes = 0;
+  #policyToggles = 0;
 
   constructor(cluster: ClusterPlan, plan: EvictionWorkloadPlan, world: ClusterWorld, random: SimRandom) {
     this.#cluster = cluster;
@@ -63,7 +64,7 @@ export class EvictionWorkload {
     const exempt = ['TORC.DB', 'CACHE', others.join(), '0', 'noeviction'];
     for (const command of [...(this.#plan.usesMaxmemory ? [exempt] : []), this.#budgetCommand(this.#plan.maxBytes)]) {
       let attempts = 0;
-      while (!(await this.#administer(command, this.#world.members[0])) && (attempts += 1) < SETUP_ATTEMPTS)
+      while (!(await administer(this.#world.members[0], command)) && (attempts += 1) < SETUP_ATTEMPTS)
         await this.#world.sleep(RETRY_MS);
       if (attempts === SETUP_ATTEMPTS) return [`[${command.join(' ')}] keeps failing`];
     }
@@ -74,9 +75,28 @@ export class EvictionWorkload {
     await Promise.all(Array.from({ length: CLIENTS }, (_, n) => this.#runClient(this.#random.fork(`client ${n}`))));
   }
 
+  /** Runs one more client, without bursts. */
+  async runUntil(isOver: () => boolean, random: SimRandom): Promise<void> {
+    for (; !isOver(); await this.#world.sleep(random.fraction() * 2 * EPISODE_PAUSE_MS)) await this.#operate(random);
+  }
+
+  /** Removes the policy and its budget, or sets them again, in turn. Resolves to whether the command has succeeded. */
+  togglePolicy(member: SimMember): Promise<boolean> {
+    const removes = (this.#policyToggles += 1) % 2 === 1;
+    return administer(
+      member,
+      removes ? this.#budgetCommand(0, 'noeviction') : this.#budgetCommand(this.#plan.maxBytes),
+    );
+  }
+
   /** Reads every key once more, and checks the sizes. The ring must have healed. */
   async checkFinalState(): Promise<string[]> {
-    for (const name of this.#reads.keys()) await this.#world.settle(this.#read(name, this.#random, LAST_READ_MS));
+    const failures = this.#policyToggles > 0 ? await this.#world.settle(this.configure()) : [];
+    if (failures.length > 0) return failures;
+    for (const name of this.#reads.keys()) {
+      const isRead = await this.#world.settle(this.#read(name, this.#random, LAST_READ_MS));
+      if (!isRead) return [`after healing: ${name} cannot be read`];
+    }
     return checkStoredSizes(this.#world, this.#db);
   }
 
@@ -114,9 +134,7 @@ export class EvictionWorkload {
 
   async #changeBudget(random: SimRandom): Promise<void> {
     const member = random.pick(this.#world.members);
-    // A member that has lost its disk would set the policy without the exemptions.
-    if (member.member?.node.evictor.settings.isEmpty !== false) return;
-    await this.#administer(this.#budgetCommand(this.#plan.maxBytes * random.pick([1, 2])), member);
+    await administer(member, this.#budgetCommand(this.#plan.maxBytes * random.pick([1, 2])));
   }
 
   #writeKept(db: number, random: SimRandom): Promise<void> {
@@ -171,13 +189,14 @@ export class EvictionWorkload {
       this.#history.noteSighting(name, { value, beganMs, endedMs: this.#world.scheduler.nowMs() });
   }
 
-  async #read(name: string, random: SimRandom, timeoutMs?: number): Promise<void> {
+  async #read(name: string, random: SimRandom, timeoutMs?: number): Promise<boolean> {
     const { db, command } = this.#reads.get(name) as { db: number; command: CommandArgs };
     const beganMs = this.#world.scheduler.nowMs();
     const sent = await this.#send(db, 'strict', [command], random, timeoutMs);
-    if (sent?.outcome !== 'applied') return;
+    if (sent?.outcome !== 'applied') return false;
     const value = [sent.results[0] as string | CommandArgs | null].flat().join() || undefined;
     this.#history.noteSighting(name, { value, beganMs, endedMs: this.#world.scheduler.nowMs() });
+    return true;
   }
 
   /** Resolves to `undefined` if no member is running. */
@@ -202,24 +221,10 @@ export class EvictionWorkload {
     return sent;
   }
 
-  #budgetCommand(maxBytes: number): CommandArgs {
-    const { policy, usesMaxmemory } = this.#plan;
-    return usesMaxmemory
+  #budgetCommand(maxBytes: number, policy: EvictionWorkloadPlan['policy'] = this.#plan.policy): CommandArgs {
+    return this.#plan.usesMaxmemory
       ? ['CONFIG', 'SET', 'maxmemory', String(maxBytes), 'maxmemory-policy', policy]
       : ['TORC.DB', 'CACHE', String(this.#db), String(maxBytes), policy];
-  }
-
-  /** Resolves to whether the command has succeeded. Any error is allowed. */
-  async #administer(args: CommandArgs, member: SimMember | undefined): Promise<boolean> {
-    if (member?.member === undefined) return false;
-    const parse: RespCommand['parse'] = (reply) => ({
-      outcome: reply instanceof ErrorReply ? 'unknown' : 'applied',
-      values: [],
-    });
-    const connection = member.connect();
-    const [answer] = await connection.send({ db: 0, level: 'quorum' }, [{ args, parse, takesErrors: true }]);
-    connection.close();
-    return answer?.outcome === 'applied';
   }
 }
 

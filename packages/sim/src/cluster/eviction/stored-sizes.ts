@@ -17,8 +17,8 @@ const MAX_BUDGET_SHARE = 1.04;
 export async function checkStoredSizes(world: ClusterWorld, db: number): Promise<string[]> {
   for (let waitedMs = 0; ; waitedMs += LOOK_EVERY_MS) {
     const first = world.members[0]?.member;
-    const problems = world.members.flatMap(({ id, member }) => {
-      const problem = member && first && problemAt(member, first, db);
+    const problems = world.members.flatMap(({ id, isCorrupted, member }) => {
+      const problem = member && first && problemAt(member, first, db, isCorrupted);
       return problem === undefined ? [] : [`after healing: ${id} ${problem}`];
     });
     if (problems.length === 0 || waitedMs >= SETTLED_WITHIN_MS) return problems;
@@ -27,12 +27,12 @@ export async function checkStoredSizes(world: ClusterWorld, db: number): Promise
   }
 }
 
-function problemAt(member: RingMember, first: RingMember, db: number): string | undefined {
+function problemAt(member: RingMember, first: RingMember, db: number, isCorrupted: boolean): string | undefined {
   const { evictor } = member.node;
   const [own, other] = [evictor.settings.document.bytes, first.node.evictor.settings.document.bytes];
   if (!equalBytes(own, 0, own.length, other, 0, other.length)) return 'has other eviction settings than its peers';
   const storedBytes = liveBytesOf(member, db);
-  if (storedBytes === undefined) return undefined;
+  if (storedBytes === undefined) return isCorrupted ? undefined : 'has a damaged block';
   const reportedBytes = evictor.status().databases.find((one) => one.db === db)?.liveBytes;
   if (reportedBytes !== storedBytes) return `reports ${reportedBytes} live bytes, but stores ${storedBytes}`;
   const { maxBytes } = evictor.settings.budgetOf(db);

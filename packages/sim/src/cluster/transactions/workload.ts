@@ -99,9 +99,10 @@ export class TransactionWorkload {
     const world = this.#world;
     world.slack.wake();
     await world.pass(RESOLVED_WITHIN_MS);
-    const busy = world.members.find(({ running: { node, transactions } }) => {
+    const busy = world.members.find(({ isCorrupted, running: { node, transactions } }) => {
+      // The engine's count of records is not exact once a damaged record has been overwritten.
       const hasRecords = node.buckets.some(({ db }) => node.engine.valueCount(transactionBucketOf(db)) > 0);
-      return !transactions.isIdle || (hasRecords && !node.engine.parts.dropping.any && !this.#hasLostData);
+      return !transactions.isIdle || (hasRecords && !node.engine.parts.dropping.any && !isCorrupted);
     });
     if (busy !== undefined) return [`after healing: ${busy.id} still has a lock, an intent or a commit record`];
     const connection = this.#random.pick(world.members).connect();
@@ -165,11 +166,6 @@ export class TransactionWorkload {
         return undefined;
       throw error;
     }
-  }
-
-  /** The engine's count of records is not exact once a damaged record has been overwritten. */
-  get #hasLostData(): boolean {
-    return this.#cluster.faults.some(({ kind }) => kind === 'bit-rot');
   }
 
   /** Keeps to the bursts of the other clients. */

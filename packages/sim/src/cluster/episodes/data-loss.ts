@@ -1,0 +1,146 @@
+/**
+ * Injects the faults that destroy stored data. They stay within what the ring promises to survive, unlike those of
+ * `final-faults.ts`:
+ *
+ * 1. A loss is injected only after the previous one has been repaired. Other members may be down or cut off.
+ * 2. Every partition, and the group of voters, keeps a majority of its disks, or one of two.
+ * 3. After a bit flip, only the same member loses data again, because the flip may stay unnoticed for any time.
+ * 4. An old copy is restored only if no other member has missed the writes that it lacks, or all can recognize it.
+ */
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import type { Topology } from '@torc/cluster/topology/topology';
+import type { SimRandom } from '../../random.ts';
+import { memberProblems } from '../convergence.ts';
+import type { DataLossKind, Fault } from '../fault-plan.ts';
+import type { SimMember } from '../sim-member.ts';
+import { type EpisodeHost, runClientsFor } from './episode-host.ts';
+
+/** How long clients continue after an episode has replaced disks and ended its cut. */
+const AFTERMATH_MS = 2000;
+
+export class DataLossInjector {
+  readonly #host: EpisodeHost;
+  readonly #random: SimRandom;
+  /** When all members were last seen in touch and caught up, or undefined if data has been lost since. */
+  #wholeAtMs: number | undefined;
+  #corruptedMember: SimMember | undefined;
+
+  constructor(host: EpisodeHost, random: SimRandom) {
+    this.#host = host;
+    this.#random = random;
+  }
+
+  /** Call it periodically, to notice that a loss has been repaired. */
+  observe(): void {
+    const { world } = this.#host;
+    if (!this.#isWhole && memberProblems(world).length === 0) this.#wholeAtMs = world.scheduler.nowMs();
+  }
+
+  inject(fault: Fault, kind: DataLossKind, member: SimMember): void {
+    switch (kind) {
+      case 'disk-lost':
+        return void this.#replaceDisks(fault, [member], (one) => one.loseDisk());
+      case 'disks-lost':
+        return this.#loseSeveralDisks(fault, member);
+      case 'disk-copy':
+        return this.#restoreEarlierBoot(fault, member);
+      case 'bit-rot':
+        if (!this.#mayLose([member]) || !member.corruptTable(this.#random)) return undefined;
+        this.#corruptedMember = member;
+        return this.#host.count(fault);
+      default:
+        return this.#restoreSnapshot(fault, member);
+    }
+  }
+
+  /** A member that has joined since may be unknown to its peers, which then could not detect its empty disk. */
+  get #isWhole(): boolean {
+    return this.#wholeAtMs !== undefined && this.#wholeAtMs > this.#host.world.changedAtMs;
+  }
+
+  #restoreEarlierBoot(fault: Fault, member: SimMember): void {
+    const copy = member.copyDisk();
+    const boot = member.member?.node.identity.boot ?? Number.POSITIVE_INFINITY;
+    const knowsLaterBoot = (peer: SimMember): boolean =>
+      peer === member || (peer.member?.peerBoots.of(member.actor)?.boot ?? 0) > boot;
+    member.crash('process');
+    void member.start();
+    this.#host.hold(fault, () => {
+      if (this.#host.world.members.every(knowsLaterBoot))
+        this.#replaceDisks(fault, [member], () => member.restoreDisk(copy));
+    });
+  }
+
+  #restoreSnapshot(fault: Fault, member: SimMember): void {
+    const { world } = this.#host;
+    if (member.member === undefined || !this.#mayLose([member])) return;
+    const [copy, wallMs] = [member.copyDisk(), member.clock.wallMs()];
+    const restore = (): void => {
+      member.restoreDisk(copy);
+      if (fault.kind.startsWith('vm-reverted')) member.clock.jumpWall(wallMs - member.clock.wallMs());
+    };
+    runClientsFor(this.#host, world.members, fault.lastsMs);
+    world.clock.setTimer(fault.lastsMs, () => {
+      if (!this.#host.isQuiet() || memberProblems(world).length > 0) return;
+      if (!this.#replaceDisks(fault, [member], restore)) return;
+      const isCutOff = fault.kind.endsWith('cut-off');
+      if (isCutOff) this.#cutOff(fault, [member]);
+      runClientsFor(this.#host, [member], (isCutOff ? fault.lastsMs : 0) + AFTERMATH_MS);
+    });
+  }
+
+  #loseSeveralDisks(fault: Fault, first: SimMember): void {
+    const wiped = [first];
+    for (const one of this.#host.world.members) if (one !== first && this.#mayLose([...wiped, one])) wiped.push(one);
+    if (wiped.length === 1 || !this.#replaceDisks(fault, wiped, (one) => one.loseDisk())) return;
+    if (fault.ms > 0) this.#cutOff(fault, wiped);
+    runClientsFor(this.#host, wiped, fault.lastsMs + AFTERMATH_MS);
+  }
+
+  #cutOff(fault: Fault, members: readonly SimMember[]): void {
+    this.#host.hold(fault, this.#host.world.network.isolate(members.map(({ host }) => host)).heal);
+  }
+
+  /** Restarts the members on other disks. Returns false if the ring could not survive that now. */
+  #replaceDisks(fault: Fault, members: readonly SimMember[], replace: (member: SimMember) => void): boolean {
+    if (!this.#mayLose(members)) {
+      this.#host.world.trace.note(() => `${fault.kind} is skipped: the ring could not survive it now`);
+      return false;
+    }
+    this.#wholeAtMs = undefined;
+    this.#host.count(fault);
+    this.#host.unsettle();
+    for (const member of members) replace(member);
+    for (const member of members) void member.start();
+    return true;
+  }
+
+  #mayLose(losers: readonly SimMember[]): boolean {
+    const { members, topology } = this.#host.world;
+    if (this.#host.isHealed() || !this.#isWhole) return false;
+    if (losers.some((one) => !members.includes(one) || one !== (this.#corruptedMember ?? one))) return false;
+    // A membership change can drop the other one of two replicas.
+    const least = unfinishedMemberChanges(topology).length > 0 ? 3 : 2;
+    const replicaSets = replicaSetsOf(topology);
+    const lostOf = (actors: readonly number[]): number => losers.filter(({ actor }) => actors.includes(actor)).length;
+    if (replicaSets.some(({ length }) => length < least)) return false;
+    if (losers.length === 1) return true;
+    return (
+      !couldFoundRing(losers) && [topology.voters, ...replicaSets].every((actors) => 2 * lostOf(actors) < actors.length)
+    );
+  }
+}
+
+/** The voting replicas of each partition. */
+export function replicaSetsOf({ classes }: Topology): (readonly number[])[] {
+  const placements = classes.flatMap((one) => one.placements);
+  return placements.map(({ replicas }) => replicas.filter(({ counted }) => counted).map(({ actor }) => actor));
+}
+
+/** Whether these empty members, if they reached only each other, could not tell their restart from a first start. */
+export function couldFoundRing(empty: readonly SimMember[]): boolean {
+  return empty.some(({ firstTopology: { members } }) => {
+    const present = members.filter(({ actor }) => empty.some((one) => one.actor === actor));
+    return 2 * present.length > members.length;
+  });
+}

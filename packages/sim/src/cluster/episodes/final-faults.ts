@@ -1,0 +1,115 @@
+/**
+ * The faults that exceed what a ring can survive. They follow the final reads of a run, when nothing has been lost.
+ *
+ * 1. A restored snapshot may form a majority that lacks acknowledged writes. Its reads are then stale. Once the ring
+ *    has healed, every key must either have a correct history, or be reported as lost.
+ * 2. A partition that has lost most of its disks may refuse to serve, but no reply may contradict the history.
+ */
+import { readSmallFile } from '@torc/node/documents/small-file';
+import { dataLossOf } from '@torc/ring/membership/data-loss';
+import { bytesToText, type DbAndKey, formatDbAndKey } from '../buckets.ts';
+import type { CompletedCall } from '../call-log.ts';
+import type { ClusterWorld } from '../cluster-world.ts';
+import type { Fault } from '../fault-plan.ts';
+import type { SimMember } from '../sim-member.ts';
+import { couldFoundRing, replicaSetsOf } from './data-loss.ts';
+
+/** Each step lasts at most this long, which is enough for elections and a few dozen requests. */
+const MAX_STEP_MS = 6000;
+/** The time for the replicas to meet after the cut. */
+const RECONNECT_MS = 5000;
+/** A follower can prove the loss of a write only once it has stored the write's commit. */
+const COMMIT_STORED_MS = 300;
+
+type ClientRunner = (targets: readonly SimMember[], isOver: () => boolean) => Promise<unknown>;
+
+/** Call when the ring has healed, and before the final faults. */
+export function unexplainedLossReports({ members }: ClusterWorld): string[] {
+  return members
+    .filter(({ running }) => running.lostWrites.saved !== undefined || dataLossOf(running.node.engine) !== undefined)
+    .map(({ id }) => `${id} reports lost writes, although the ring had to survive every fault`);
+}
+
+export class FinalFaults {
+  readonly #world: ClusterWorld;
+  readonly #runClients: ClientRunner;
+  readonly #reportedKeys = new Set<string>();
+  #copiedMs: number = Number.POSITIVE_INFINITY;
+  #outdated = { fromMs: Number.POSITIVE_INFINITY, untilMs: Number.POSITIVE_INFINITY };
+
+  constructor(world: ClusterWorld, runClients: ClientRunner) {
+    this.#world = world;
+    this.#runClients = runClients;
+  }
+
+  /** Restores a snapshot of `member`, which at first reaches only `laggard`. Returns false if the ring is too small. */
+  async restoreIntoMajority(fault: Fault, member: SimMember, laggard: SimMember): Promise<boolean> {
+    const { members, network, scheduler, topology, trace } = this.#world;
+    if (member === laggard || replicaSetsOf(topology).some(({ length }) => length < 3)) return false;
+    trace.note(() => `fault: ${fault.kind} ${member.id} with ${laggard.id}`);
+    const copy = member.copyDisk();
+    this.#copiedMs = scheduler.nowMs();
+    const lag = network.isolate([laggard.host]);
+    await this.#serve(fault, members);
+    await this.#passAwake(COMMIT_STORED_MS);
+    const cut = network.isolate([member.host, laggard.host]);
+    const fromMs = scheduler.nowMs();
+    member.restoreDisk(copy);
+    lag.heal();
+    void member.start();
+    await this.#serve(fault, [member, laggard]);
+    cut.heal();
+    this.#outdated = { fromMs, untilMs: scheduler.nowMs() };
+    await this.#passAwake(RECONNECT_MS);
+    return true;
+  }
+
+  /** Call when the ring has healed again. */
+  collectReports(): void {
+    for (const { disk, running } of this.#world.members) {
+      const path = running.lostWrites.saved?.file;
+      if (path === undefined) continue;
+      const file = readSmallFile(disk, path, Number.MAX_SAFE_INTEGER) ?? new Uint8Array(0);
+      for (const line of bytesToText(file).split('\n').slice(0, -1))
+        this.#reportedKeys.add(formatDbAndKey(JSON.parse(line) as DbAndKey));
+    }
+    if (this.#reportedKeys.size > 0) this.#world.probe.reached('judged: reports of lost writes');
+  }
+
+  /** Wipes a majority of the replicas of one of the member's partitions. Returns false if it has fewer than three. */
+  async loseMostDisks(fault: Fault, member: SimMember): Promise<boolean> {
+    const { members, network, topology, trace } = this.#world;
+    const replicas = replicaSetsOf(topology).find((actors) => actors.includes(member.actor)) ?? [];
+    if (replicas.length < 3) return false;
+    const wiped = members.filter(({ actor }) => replicas.slice(0, (replicas.length >> 1) + 1).includes(actor));
+    trace.note(() => `fault: ${fault.kind} [${wiped.map(({ id }) => id).join(' ')}]`);
+    const cut = fault.ms > 0 && !couldFoundRing(wiped) ? network.isolate(wiped.map(({ host }) => host)) : undefined;
+    for (const one of wiped) one.loseDisk();
+    for (const one of wiped) void one.start();
+    await this.#serve(fault, wiped);
+    cut?.heal();
+    await this.#serve(fault, wiped);
+    return true;
+  }
+
+  /** Leaves out the calls on one key that rule 1 of the file header does not judge. */
+  callsToCheck(calls: readonly CompletedCall[]): readonly CompletedCall[] {
+    const { fromMs, untilMs } = this.#outdated;
+    return calls.filter((call) => {
+      const { answer, invoked, kind, replied } = call;
+      if (replied.atMs >= this.#copiedMs && this.#reportedKeys.has(formatDbAndKey(call))) return false;
+      const hasWritten = kind !== 'read' && answer.outcome !== 'rejected';
+      return hasWritten || invoked.atMs < fromMs || invoked.atMs > untilMs;
+    });
+  }
+
+  #passAwake(ms: number): Promise<void> {
+    return this.#world.settle(this.#world.slack.during(this.#world.sleep(ms)));
+  }
+
+  #serve({ lastsMs }: Fault, targets: readonly SimMember[]): Promise<unknown> {
+    const { scheduler } = this.#world;
+    const untilMs = scheduler.nowMs() + Math.min(lastsMs, MAX_STEP_MS);
+    return this.#world.settle(this.#runClients(targets, () => scheduler.nowMs() >= untilMs));
+  }
+}
