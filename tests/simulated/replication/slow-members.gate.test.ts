@@ -35,3 +35,25 @@ for (const [cause, slowdown] of [
 test('a leader that is busy with its own work stays', async () => {
   assert.deepEqual(await runBusyLeaderScenario(1, []), []);
 });
+
+for (const [name, slowCount, state] of [
+  ['both other replicas are slow', 2, 'slow'],
+  ['the next replica is on probation', 1, 'recovering'],
+] as const) {
+  test(`a failover does not wait if ${name}`, async () => {
+    const ring = await SlowMemberRing.start({ pauseMs: 200 });
+    const [leader, ...followers] = ring.replicas;
+    const [next] = followers;
+    const faults = followers.slice(0, slowCount).map((member) => slowDisk(60, 60)(member, ring.world));
+    const verdict = () => next.running.slowMembers.verdictOf(next.actor);
+    await ring.world.pass(7000);
+    assert.equal(verdict()?.isRecovering, false);
+    for (const fault of faults) fault.heal();
+    if (state === 'recovering')
+      await ring.world.until(() => verdict()?.isRecovering === true, { withinMs: 10_000, stepMs: 500 });
+    const { terms } = next.running.leaders.counts;
+    leader.crash('process');
+    await ring.world.pass(150);
+    assert.ok(next.running.leaders.counts.terms > terms);
+  });
+}

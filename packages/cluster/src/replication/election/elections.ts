@@ -88,12 +88,24 @@ export class Elections {
       replica.role = { kind: 'leaderless', dueMs };
       // If this replica has a full disk, is avoided or is damaged, it starts an election only on every second
       // timeout. This lets a healthy replica win first.
-      const { avoided, conditions, isDamaged, node } = this.#context;
-      const isUnwanted = conditions.has(node) || avoided.has(node) || isDamaged(replica.partition);
+      const { conditions, isDamaged, node } = this.#context;
+      const isUnwanted = conditions.has(node) || this.#isAvoidedInElection(replica) || isDamaged(replica.partition);
       const isUnfit = replica.majority > 1 && isUnwanted;
       replica.hasYielded = isUnfit && !replica.hasYielded;
       if (!replica.hasYielded) this.startPreVote(replica);
     }
+  }
+
+  /**
+   * A slow node waits only for a candidate that is better. A recovering node does not wait at all: it is as fast as the
+   * others by now, and can hand over afterwards.
+   */
+  #isAvoidedInElection({ lease, placement }: Replica): boolean {
+    const { avoided, node } = this.#context;
+    const reason = avoided.get(node);
+    if (reason !== 'slow') return reason === 'out-of-service';
+    const isFit = (other: number): boolean => !avoided.has(other) || avoided.get(other) === 'recovering';
+    return placement.replicas.some((other) => other.counts && other.node !== lease?.from && isFit(other.node));
   }
 
   /** Starts a pre-vote. A follower whose leader is unresponsive also calls this, and keeps following meanwhile. */
@@ -175,6 +187,8 @@ export class Elections {
     if (term.placement > refusal.placement) this.#early.set(partition, { from, startElection: request });
     if (replica === undefined || reason !== 'ahead') return;
     probe.reached('leader: a voter was ahead');
+    // A slow node has no reason to wait for a candidate that it has just refused.
+    if (this.#context.avoided.get(this.#context.node) === 'slow') replica.hasYielded = true;
     if (replica.role.kind === 'leaderless') replica.role.dueMs = this.#context.nowMs;
     // The candidate is too far behind to be elected, but its campaign suggests that the leader has failed. Start a
     // pre-vote for this replica instead.

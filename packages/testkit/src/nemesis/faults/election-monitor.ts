@@ -6,6 +6,7 @@
  * Every term that begins in a calm period is reported, including hand-overs.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { SlownessVerdict } from '@torc/ring/membership/slow-members';
 import type { NodeStatus } from '@torc/server/status';
 import type { FaultInjectableMachine, EventLoopPause } from './fault-injectable-machine.ts';
 
@@ -41,8 +42,9 @@ export class ElectionMonitor {
     while (!before.every(isSettled) && performance.now() < giveUpMs && !signal.aborted) {
       await sleep(POLL_MS);
       before = await this.#poll();
-      if (before.some(knowsSlowMember)) returnsByMs = performance.now() + RETURN_MS;
+      if (before.some((status) => ownVerdictOf(status) !== undefined)) returnsByMs = performance.now() + RETURN_MS;
     }
+    if (performance.now() >= giveUpMs) this.#reportSlowMembers(before);
     // After repeated faults, a probation can outlast the wait. Its end would look like an election without a fault.
     if (Number.isFinite(ms) && !before.every(isSettled) && performance.now() < returnsByMs) return;
     const [beganMs, earlierMs] = [performance.now(), this.calmMs];
@@ -53,6 +55,15 @@ export class ElectionMonitor {
       this.#compare(before, now, sinceMs);
       before = now.map((status, at) => status ?? before[at]);
       this.calmMs = earlierMs + performance.now() - beganMs;
+    }
+  }
+
+  /** A false verdict moves leaders only once, and would then keep the ring from ever having a calm period. */
+  #reportSlowMembers(statuses: readonly (NodeStatus | undefined)[]): void {
+    for (const [at, { name }] of this.#machines.entries()) {
+      const verdict = ownVerdictOf(statuses[at]);
+      if (verdict?.isRecovering === false)
+        this.unprovoked.push(`${new Date().toISOString()} without a fault, ${name} is slow (${verdict.cause})`);
     }
   }
 
@@ -98,8 +109,8 @@ function causesOf(before: NodeStatus | undefined, now: NodeStatus | undefined): 
   return risen.map(([cause]) => cause).join(', ') || `so far ${JSON.stringify(earlier)}`;
 }
 
-function knowsSlowMember(status: NodeStatus | undefined): boolean {
-  return status?.ring?.members.some(({ gossip }) => gossip?.facts?.slowness?.verdict !== undefined) === true;
+function ownVerdictOf(status: NodeStatus | undefined): SlownessVerdict | undefined {
+  return status?.ring?.members.find(({ actor }) => actor === status.ring?.actor)?.gossip?.facts?.slowness?.verdict;
 }
 
 function isSettled(status: NodeStatus | undefined): boolean {
