@@ -23,7 +23,7 @@ const MEMORY_LIMITS: Readonly<Record<string, RegExp>> = {
  * `undefined` if the group cannot be found. `root` is the root of the file system.
  */
 export function cgroupMemoryLimitBytes(root = '/'): number | undefined {
-  const limits = groupsOf('memory', root).flatMap((read) =>
+  const limits = groupsOf('memory', root, cgroupMounts(root)).flatMap((read) =>
     Object.entries(MEMORY_LIMITS).map(([name, pattern]) => Number(pattern.exec(read(name))?.[1] ?? Infinity)),
   );
   return limits.length === 0 ? undefined : Math.min(...limits);
@@ -33,8 +33,11 @@ export function cgroupMemoryLimitBytes(root = '/'): number | undefined {
  * Returns the lowest CPU quota of the group and its parents, as a percentage of one core or 0 if there is none, and
  * their weights as text.
  */
-export function cgroupCpuLimits(root = '/'): { readonly quotaPercent: number; readonly weights: string } {
-  const groups = groupsOf('cpu', root);
+export function cgroupCpuLimits(
+  root = '/',
+  mounts: readonly string[] = cgroupMounts(root),
+): { readonly quotaPercent: number; readonly weights: string } {
+  const groups = groupsOf('cpu', root, mounts);
   const quotas = groups.map((read) => {
     const text = read('cpu.max') || `${read('cpu.cfs_quota_us')} ${read('cpu.cfs_period_us')}`;
     const [, quota, period] = /^(\d+)\s+(\d+)/.exec(text) ?? [];
@@ -45,10 +48,16 @@ export function cgroupCpuLimits(root = '/'): { readonly quotaPercent: number; re
   return { quotaPercent: Number.isFinite(lowest) ? lowest : 0, weights };
 }
 
+/** The control groups' lines of the mount table. Reading it is slow on a host of containers, which has thousands. */
+export function cgroupMounts(root = '/'): string[] {
+  const lines = textOrEmpty(join(root, 'proc/self/mountinfo')).split('\n');
+  return lines.filter((line) => line.includes(' - cgroup'));
+}
+
 /** Returns a function for the group and each of its parents, which reads one of their files. */
-function groupsOf(controller: 'cpu' | 'memory', root: string): ((name: string) => string)[] {
+function groupsOf(controller: 'cpu' | 'memory', root: string, mounts: readonly string[]): ((name: string) => string)[] {
   const read = (...path: string[]): string => textOrEmpty(join(root, ...path));
-  const [groups, mounts] = [read('proc/self/cgroup'), read('proc/self/mountinfo').split('\n')];
+  const groups = read('proc/self/cgroup');
   // If both versions are mounted and v1 lists the controller, v2 does not have it.
   const v1 = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, 'm').exec(groups)?.[1];
   const group = v1 ?? /^0::(.*)$/m.exec(groups)?.[1];

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import type { ThreadWaits } from '@torc/base/ports/clock';
-import { cgroupCpuLimits } from './cgroup-limits.ts';
+import { cgroupCpuLimits, cgroupMounts } from './cgroup-limits.ts';
 import { fallbackOnSystemError } from './error-code.ts';
 import { defaultMachineId } from './machine-id.ts';
 
@@ -12,12 +12,14 @@ export type CpuAllotment = Pick<ThreadWaits, 'cpuPool' | 'cpuQuotaPercent'>;
 /** The scheduling policy's position in `/proc/self/stat`, counted from the field after the program's name. */
 const POLICY_FIELD = 38;
 
+let mounts: readonly string[] | undefined;
+
 /** Reads about ten small files. An operator can change the result while the process runs. */
 export function readCpuAllotment(): CpuAllotment {
   const read = (name: string): string => fallbackOnSystemError('', () => readFileSync(`/proc/self/${name}`, 'latin1'));
   const cores = /^Cpus_allowed_list:(.*)$/m.exec(read('status'))?.[1];
   const policy = read('stat').split(') ').at(-1)?.split(' ')[POLICY_FIELD];
-  const { quotaPercent, weights } = cgroupCpuLimits();
+  const { quotaPercent, weights } = cgroupCpuLimits('/', (mounts ??= cgroupMounts()));
   const terms = [defaultMachineId(), cores, policy, fallbackOnSystemError(0, getPriority), quotaPercent, weights];
   return { cpuPool: createHash('sha256').update(terms.join()).digest().readUInt32LE(), cpuQuotaPercent: quotaPercent };
 }
