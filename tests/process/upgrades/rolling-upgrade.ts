@@ -57,7 +57,7 @@ export class UpgradeLoads implements AsyncDisposable {
   constructor(ports: readonly number[]) {
     this.#ports = ports;
     const random = this.#random.fork('plain');
-    this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs: THINK_MS, reordersHints: false });
+    this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs: THINK_MS, stampDisorder: 'none' });
     this.#plain.begin();
     for (let n = 0; n < CLIENTS; n += 1) {
       const caller = this.#caller(n % 2 === 0);

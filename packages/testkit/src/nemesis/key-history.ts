@@ -25,6 +25,12 @@
 /** A key's value, or null if the key does not exist. */
 export type ValueOrNull = string | null;
 
+/**
+ * How far a run's faults can make timestamps disagree with real time. With `ties`, two nodes that cannot reach each
+ * other may give the writes of one millisecond either order. With `skew`, clock or disk faults shift the timestamps.
+ */
+export type StampDisorder = 'none' | 'ties' | 'skew';
+
 export type AnomalyKind =
   /** A write that was acknowledged or read is missing at the end, and no later write replaced it. */
   | 'lost'
@@ -111,15 +117,15 @@ export class KeyHistory {
    */
   readonly #strict: Floor = { any: 0, set: 0 };
   readonly #quorum: Floor = { any: 0, set: 0 };
-  readonly #reordersHints: boolean;
+  readonly #disorder: StampDisorder;
 
   /**
-   * If `reordersHints` is true, a write accepted without a leader may take effect out of real-time order without
+   * Unless `disorder` is `none`, a write accepted without a leader may take effect out of real-time order without
    * counting as a violation.
    */
-  constructor(key: string, reordersHints: boolean = false) {
+  constructor(key: string, disorder: StampDisorder = 'none') {
     this.key = key;
-    this.#reordersHints = reordersHints;
+    this.#disorder = disorder;
   }
 
   get writes(): readonly RecordedWrite[] {
@@ -251,8 +257,9 @@ export class KeyHistory {
     led: Readonly<Floor>,
   ): ConsistencyAnomaly {
     const found = write?.value ?? null;
-    if (this.#reordersHints && this.#clockSkewExplains(write, led)) return this.#violation('reordered', found, floor);
-    const broken = this.#reordersHints && this.#isOutdated(write, led) ? led : floor;
+    const reordersHints = this.#disorder !== 'none';
+    if (reordersHints && this.#clockSkewExplains(write, led)) return this.#violation('reordered', found, floor);
+    const broken = reordersHints && this.#isOutdated(write, led) ? led : floor;
     const isRisen = found !== null && this.#deletes().some(({ sent }) => sent === broken.any);
     return this.#violation(isRisen ? 'risen' : fault, found, broken);
   }
@@ -269,7 +276,8 @@ export class KeyHistory {
     // The read returned a value that a later write through a leader should have replaced. Clock skew can explain that
     // only if the value was not known to go through a leader, and several values were written to the key. If it is the
     // only value, the later write is a delete, which has removed it whatever the timestamps, unless it found nothing.
-    return !write.isThroughLeader && (this.#byValue.size > 1 || this.#deletes().some(({ isVoid }) => isVoid));
+    const isAboveDelete = this.#disorder === 'skew' && this.#deletes().some(({ isVoid }) => isVoid);
+    return !write.isThroughLeader && (this.#byValue.size > 1 || isAboveDelete);
   }
 
   #forged(value: string, where: string): ConsistencyAnomaly {

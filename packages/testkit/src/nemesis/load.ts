@@ -18,7 +18,7 @@ import type { Random } from '@torc/base/ports/random';
 import { replyToText, type Reply } from '../clients/reply-reader.ts';
 import { NemesisClient, type CommandCallOutcome } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
-import { KeyHistory, type CausalContextValues, type ConsistencyAnomaly, type RecordedWrite } from './key-history.ts';
+import { KeyHistory, type CausalContextValues, type ConsistencyAnomaly, type RecordedWrite, type StampDisorder } from './key-history.ts';
 
 const LIVE_KEYS = 48;
 const MAX_OPERATIONS = 400;
@@ -59,11 +59,7 @@ export interface LoadOptions {
   readonly clients: number;
   /** The average pause between a client's operations. */
   readonly thinkMs: number;
-  /**
-   * Whether the injected faults may cause writes that were accepted without a leader to take effect out of real-time
-   * order. If true, `KeyHistory` does not count such reordering as a violation.
-   */
-  readonly reordersHints: boolean;
+  readonly stampDisorder: StampDisorder;
 }
 
 export class NemesisLoad {
@@ -299,7 +295,7 @@ export class NemesisLoad {
   }
 
   #newKey(kind: KeyAccessPattern): NemesisKey {
-    const history = new KeyHistory(`${kind}:${this.keys.length}`, this.#options.reordersHints);
+    const history = new KeyHistory(`${kind}:${this.keys.length}`, this.#options.stampDisorder);
     const key = { kind, db: kind === 'siblings' ? SIBLING_VALUES_DB_NUMBER : 0, history };
     this.keys.push(key);
     return key;

@@ -42,10 +42,11 @@ interface RunParts extends FaultyRing {
  */
 export function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
   const { seed, layout, clients, thinkMs } = options;
-  const reordersHints = options.faults.some((name) => FAULTS[name].reordersHints);
+  const disorders = options.faults.map((name) => FAULTS[name].stampDisorder);
+  const stampDisorder = (['skew', 'ties'] as const).find((one) => disorders.includes(one)) ?? 'none';
   return runOnFaultyRing(options, ['--bucket', `db${SIBLING_VALUES_DB_NUMBER}:siblings`], async (parts) => {
     const { ring, random } = parts;
-    const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, reordersHints });
+    const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, stampDisorder });
     const large = new LargeCollectionLoad(ring.ports, random.fork('large'), options.large);
     await large.create();
     const cast = { ...parts, load, large, ordered: new LinearizabilityLoad(), queues: new JobQueueLoad() };

@@ -98,7 +98,7 @@ describe('a read', () => {
 
 describe('with faults that skew timestamps', () => {
   test('the checker requires writes through a leader to stay in order, but not hinted-handoff writes', () => {
-    const history = new KeyHistory('k', true);
+    const history = new KeyHistory('k', 'skew');
     put(history, 'a');
     history.acknowledged(history.sent(next(), 'b', false), next(), true);
     put(history, 'hint', false);
@@ -111,17 +111,17 @@ describe('with faults that skew timestamps', () => {
   });
 
   test('the checker reports a hint that outlives a DEL that found no key, unless skewed clocks explain it', () => {
-    for (const isSkewed of [false, true]) {
-      const history = new KeyHistory('k', isSkewed);
+    for (const disorder of ['none', 'ties', 'skew'] as const) {
+      const history = new KeyHistory('k', disorder);
       put(history, 'hint', false);
       history.foundNothing(history.sent(next(), null, true), next());
-      assert.equal(history.checkFinalValue('hint')?.fault, isSkewed ? 'reordered' : 'risen');
+      assert.equal(history.checkFinalValue('hint')?.fault, disorder === 'skew' ? 'reordered' : 'risen');
       assert.equal(history.checkFinalValue(null), undefined);
     }
   });
 
   test('the checker reports a hinted-handoff write that reappears after a strict delete', () => {
-    const history = new KeyHistory('k', true);
+    const history = new KeyHistory('k', 'skew');
     put(history, 'hint', false);
     put(history, null);
     assert.equal(history.checkFinalValue(null), undefined);

@@ -13,6 +13,7 @@ import { loadTargetAt } from '../../clients/load-target.ts';
 import { starve } from '../../processes/starve.ts';
 import { until } from '../../until.ts';
 import { NemesisClient } from '../client.ts';
+import type { StampDisorder } from '../key-history.ts';
 import type { FaultInjectableMachine } from './fault-injectable-machine.ts';
 import type { OneWayProxyLink } from './proxy.ts';
 import type { NemesisRing } from './ring.ts';
@@ -60,16 +61,16 @@ export interface Fault {
   /** The ring must overcome this fault within a time. To check that, it is alone in every second of its rounds. */
   readonly hasBound?: boolean;
   /**
-   * True if the fault can make write timestamps disagree with real time. A write that was accepted without a leader (a
+   * How the fault can make write timestamps disagree with real time. A write that was accepted without a leader (a
    * hint) is ordered by its timestamp, so it may then take effect out of real-time order.
    */
-  readonly reordersHints?: boolean;
+  readonly stampDisorder?: StampDisorder;
   readonly inject: (scene: FaultContext) => Promise<boolean>;
 }
 
-const LINK = { needs: 'proxies', reordersHints: true } as const;
+const LINK = { needs: 'proxies', stampDisorder: 'ties' } as const;
 const PARTIAL = { ...LINK, hasBound: true } as const;
-const DISK = { isExclusive: true, reordersHints: true } as const;
+const DISK = { isExclusive: true, stampDisorder: 'skew' } as const;
 
 const TABLE = {
   kill: { summary: 'kill -9, then a restart within 4 s', inject: (scene) => restart(scene, 'SIGKILL') },
@@ -85,7 +86,7 @@ const TABLE = {
   'link-lossy': { summary: 'one link loses 5 to 50 % of its transmissions', ...PARTIAL, inject: lossyLink },
   starved: { summary: 'a node is stopped for 50 to 90 % of the time, in short turns', hasBound: true, inject: starved },
   'full-disk': { summary: 'a disk is full for 1 to 10 s', needs: 'small disks', inject: fullDisk },
-  clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', reordersHints: true, inject: clock },
+  clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', stampDisorder: 'skew', inject: clock },
   overload: {
     summary: '300 clients send more than the ring can serve, for up to 20 s',
     inject: overload,
