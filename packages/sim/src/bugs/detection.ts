@@ -1,6 +1,7 @@
 /** Searches for a seed with which the detector of each planted bug reports it. */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { type BugDetector, DETECTORS } from './detectors.ts';
+import type { BugDetector } from './bug-detector.ts';
+import { DETECTORS } from './detectors.ts';
 
 export interface DetectionResult {
   readonly bug: PlantedBug;

@@ -1,10 +1,5 @@
-/**
- * Maps each planted bug to the check that detects it. A detector is a run of the real code that must
- * report a violation with the bug enabled, and none without it.
- */
-// oxlint-disable max-lines -- one table must name every planted bug
+/** Maps each planted bug to the check that detects it. */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { CRASH_TIMINGS_IN_OPERATION } from '../disk/operations.ts';
 import { OneKeyVersioningModel, type InjectedVersioningBugs } from '../models/one-key.ts';
 import { SimRandom } from '../random.ts';
 import { TopologyConsensusSimulation } from '../agreement/agreement-run.ts';
@@ -21,20 +16,6 @@ import {
   type SimulatedOverloadPlan,
   WRITE_OVERLOAD,
 } from '../overload/simulated-overload.ts';
-import { runReplicationOnStorageEngines } from '../replication/engine-replication-run.ts';
-import { ReplicationRun } from '../replication/replication-run.ts';
-import { type ReplicationRunOptions, clusterShapeForSeed } from '../replication/run-options.ts';
-import { StorageEngineRun } from '../runs/engine-run.ts';
-import { FileTruncationRun } from '../runs/file-truncation-run.ts';
-import { FlushCrashRun } from '../runs/flush-crash-run.ts';
-import { BitFlipRun } from '../runs/bit-flip-run.ts';
-import { SingleNodeCrashRun } from '../runs/node-run.ts';
-import {
-  FLUSH_STEP_WEIGHTS,
-  COMPACTION_FAULT_STEP_WEIGHTS,
-  DISK_FAULT_STEP_WEIGHTS,
-  type RandomWeightsByStepKind,
-} from '../runs/workload-script.ts';
 import { runAbsentMemberSettingsScenario } from '../workloads/absent-member-settings.ts';
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
 import { type ClientCacheFault, runClientCacheWorkload } from '../workloads/client-caches.ts';
@@ -81,42 +62,12 @@ import { runBrokenLinkScenario } from '../workloads/broken-link.ts';
 import { runBusyLeaderScenario, runStarvedLeaderScenario } from '../workloads/slow-members.ts';
 import { runStaleWatchedReadScenario } from '../workloads/stale-watched-read.ts';
 import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
-
-export interface BugDetector {
-  readonly name: string;
-  /** Relative cost of one run, charged against the run budget of `detectPlantedBugs`. */
-  readonly cost: number;
-  /**
-   * Runs the check with this random seed, and returns the violations found. `planted` lists the bugs to inject: either
-   * the bug under test, or none.
-   */
-  run(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]>;
-}
-
-/**
- * Checks the durability and causality of a node under crashes, full disks, failing syncs, kills and clock jumps. The
- * node has either few keys with long histories, or many keys in many tables.
- */
-const nodeRun = nodeRunOf((seed) => (seed % 2 === 0 ? COMPACTION_FAULT_STEP_WEIGHTS : DISK_FAULT_STEP_WEIGHTS));
-
-/** The single-node check `nodeRun`, with memtable flushes running in the background. */
-const flushingRun = nodeRunOf(() => FLUSH_STEP_WEIGHTS);
+import type { BugDetector } from './bug-detector.ts';
+import { cuts, engineRun, flips, flushCrashRun, flushingRun, nodeRun } from './storage-detectors.ts';
+import { engineLeaderRun, leaderRun, leaderRunOf, oldRun, staleOnly } from './replication-detectors.ts';
 
 function wiping(scenario: EmptyDiskScenario): BugDetector {
   return { name: 'empty disks', cost: 20, run: (seed, planted) => runEmptyDiskScenario(seed, planted, scenario) };
-}
-
-function nodeRunOf(weightsOf: (seed: number) => RandomWeightsByStepKind): BugDetector {
-  return {
-    name: 'node run: durability and causality',
-    cost: 1,
-    async run(seed, planted) {
-      const random = new SimRandom(seed).fork('bug run');
-      const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_TIMINGS_IN_OPERATION) };
-      return (await new SingleNodeCrashRun({ seed, steps: 80, weights: weightsOf(seed), planted, crash }).run())
-        .violations;
-    },
-  };
 }
 
 /** Runs a whole ring under faults, and checks its replies and its state after the faults are healed. */
@@ -207,36 +158,6 @@ const scriptingRun: BugDetector = {
   run: async (seed, planted) => (await runLuaScriptWorkload(seed, planted)).violations,
 };
 
-/**
- * Compares a bare storage engine, including its open snapshots, against an in-memory map. Odd seeds also corrupt
- * tables.
- */
-const engineRun: BugDetector = {
-  name: 'engine run: equal to the model',
-  cost: 1,
-  async run(seed, planted) {
-    return (await new StorageEngineRun({ seed, steps: 80, flips: seed % 2 === 1, planted }).run()).violations;
-  },
-};
-
-/** Corrupts each byte of a small data directory in turn. */
-const flips: BugDetector = {
-  name: 'bit flips: the right value or an error',
-  cost: 50,
-  async run(seed, planted) {
-    return (await new BitFlipRun(seed, seed % 2 === 0, planted).run()).violations;
-  },
-};
-
-/** Truncates each file of a cleanly closed data directory in turn. */
-const cuts: BugDetector = {
-  name: 'files cut short: the right value or an error',
-  cost: 10,
-  async run(seed, planted) {
-    return (await new FileTruncationRun(seed, planted).run()).violations;
-  },
-};
-
 /** Runs the model of one replicated key (`models/one-key.ts`) with one versioning rule disabled. */
 function model(broken: InjectedVersioningBugs): BugDetector {
   return {
@@ -248,50 +169,6 @@ function model(broken: InjectedVersioningBugs): BugDetector {
     },
   };
 }
-
-/**
- * Runs the replication protocol over a small in-memory store. Checks linearizability, and that replicas end up equal.
- */
-const leaderRun = leaderRunOf({});
-
-function leaderRunOf(ring: Partial<ReplicationRunOptions>): BugDetector {
-  return {
-    name: 'leader run: linearizable',
-    cost: 0.1,
-    run(seed, planted) {
-      const options = { seed, ...clusterShapeForSeed(seed), ...ring, planted };
-      return Promise.resolve(new ReplicationRun(options).run().violations);
-    },
-  };
-}
-
-/**
- * Wraps a check so that it reports only linearizability violations. Used for deliberately injected bugs that also
- * disrupt elections as a side effect.
- */
-function staleOnly(detector: BugDetector): BugDetector {
-  return {
-    ...detector,
-    run: async (seed, planted) =>
-      (await detector.run(seed, planted)).filter((what) => what.includes('not linearizable')),
-  };
-}
-
-/**
- * A replication simulation whose initial data was written in the leaderless format of earlier releases. The run is
- * short, because the initial data is soon overwritten.
- */
-const oldRun = leaderRunOf({ isOld: true, steps: 400 });
-
-/** The replication simulation, run on real storage engines. */
-const engineLeaderRun: BugDetector = {
-  name: 'leader run on engines: linearizable',
-  cost: 1,
-  async run(seed, planted) {
-    const { violations } = await runReplicationOnStorageEngines({ seed, planted });
-    return violations;
-  },
-};
 
 const fencedSide: BugDetector = { name: 'a fenced side decides nothing', cost: 20, run: runFencedSideScenario };
 
@@ -413,12 +290,6 @@ function flushing(name: FlushScenarioName): BugDetector {
 function lateHints(name: LateHintScenarioName): BugDetector {
   return { name, cost: 20, run: (seed, planted) => runLateHintScenario(name, seed, planted) };
 }
-
-const flushCrashRun: BugDetector = {
-  name: 'flush run: keys and counts after a crash',
-  cost: 10,
-  run: async (seed, planted) => (await new FlushCrashRun({ seed, planted }).run()).violations,
-};
 
 const watchingRun: BugDetector = { name: 'EXEC follows no stale read', cost: 20, run: runStaleWatchedReadScenario };
 
