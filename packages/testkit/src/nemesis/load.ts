@@ -18,7 +18,13 @@ import type { Random } from '@torc/base/ports/random';
 import { replyToText, type Reply } from '../clients/reply-reader.ts';
 import { NemesisClient, type CommandCallOutcome } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
-import { KeyHistory, type CausalContextValues, type ConsistencyAnomaly, type RecordedWrite, type StampDisorder } from './key-history.ts';
+import {
+  KeyHistory,
+  type CausalContextValues,
+  type ConsistencyAnomaly,
+  type RecordedWrite,
+  type StampDisorder,
+} from './key-history.ts';
 
 const LIVE_KEYS = 48;
 const MAX_OPERATIONS = 400;
