@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
 import { joinRing } from '@torc/control/compose';
 import { memberOf, type JoinRingOptions, type RingMember } from '@torc/control/member';
+import { readSmallText } from '@torc/node/documents/small-file';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import type { SimRing } from '@torc/testkit/sim-ring';
 import { SimClock } from '@torc/sim/clock';
@@ -47,11 +48,15 @@ for (const isCutOff of [true, false]) {
     if (cut !== undefined) {
       await cluster.world.pass(15_000);
       await writeAll(cluster, 'a1', 'a');
+      assert.equal((await cluster.write('a3', 'hinted', 'v', 'one')).outcome, 'applied');
       cut.heal();
     }
     await cluster.world.until(() => cluster.sim('a3').member === undefined, { withinMs: 10_000 });
     await assertAllKeysRead(cluster, 'a1', 'a');
     assert.deepEqual(twin.errors, []);
+    cluster.sim('a3').revive('dropped');
+    const saved = readSmallText(cluster.sim('a3').disk, 'cluster/lost-writes.jsonl', 1000);
+    assert.equal(saved, isCutOff ? '{"db":0,"key":"hinted","type":"string","value":"v"}\n' : undefined);
     assert.equal(cluster.node('a1').ring.epoch, epoch, 'no replica was rebuilt');
   });
 }

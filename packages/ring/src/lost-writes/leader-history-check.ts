@@ -99,7 +99,7 @@ export class LeaderHistoryCheck {
       const { witnesses, tail } = this.#recentKeysOf(replica);
       if (witnesses.length + tail.length === 0) return true;
       check.isRunning = true;
-      const running = this.#run(check, term, witnesses, tail).finally(() => {
+      const running = this.#run(check, term, [...witnesses, ...tail]).finally(() => {
         check.isRunning = false;
         if (check.hasProof) check.retryAtMs = clock.monotonicMs() + RETRY_MS;
       });
@@ -157,13 +157,16 @@ export class LeaderHistoryCheck {
     return isClientKey && this.#deps.leaders.partitions.ofKey(key, 0) === partition;
   }
 
-  async #run(check: Check, term: Term, witnesses: readonly Uint8Array[], tail: readonly Uint8Array[]): Promise<void> {
+  async #run(check: Check, term: Term, likely: readonly Uint8Array[]): Promise<void> {
     const { leaders, node, probe } = this.#deps;
     try {
-      const keys = [...witnesses, ...tail];
       // The first wait also moves the reads out of the protocol's call.
       await Promise.resolve();
-      await node.load(keys.map(engineKeyOf));
+      await node.load(likely.map(engineKeyOf));
+      if (!this.#isCurrent(check)) return;
+      // The replica may still get entries from its previous leader, so the keys are chosen as their records are read.
+      const { witnesses, tail } = this.#recentKeysOf(check.replica);
+      const keys = [...witnesses, ...tail];
       const writes = keys.flatMap((key) => checkedWriteOf(key, this.#recordOf(key)));
       const missing = await this.#missingAt(term.node, tombstonePurgeHorizonOf(check.replica.copy), writes);
       if (missing === undefined || !this.#isCurrent(check)) return;

@@ -110,7 +110,7 @@ class OnlineShardingWorkload {
     const world = this.#world;
     await world.start();
     await world.pass(2500);
-    const [first, , outdated] = world.members as [SimMember, SimMember, SimMember];
+    const [first, second, outdated] = world.members as [SimMember, SimMember, SimMember];
     await this.#change();
     await world.pass(1000);
     const image = outdated.copyDisk();
@@ -118,6 +118,12 @@ class OnlineShardingWorkload {
     await this.#change();
     await world.pass(1000);
     outdated.restoreDisk(image);
+    // A running peer would remember the member's progress, and have it rebuilt for that reason.
+    for (const peer of [first, second]) {
+      await world.settle(peer.stop());
+      await world.settle(peer.start());
+    }
+    await world.pass(2500);
     await world.settle(outdated.start());
     await this.#check();
     return this.#ring.violations;
