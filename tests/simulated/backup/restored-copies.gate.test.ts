@@ -108,6 +108,24 @@ for (const place of [0, 1]) {
   });
 }
 
+test('an intent is completed on a list that the merge has copied under a new id', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x, y } = ring.keys;
+  const image = ring.leaderOf(y).copyDisk();
+  await ring.ask(ring.bystander, `RPUSH ${x} moved`, [
+    'RPUSH',
+    y,
+    ...Array.from({ length: 200 }, () => 'e'.repeat(100)),
+  ]);
+  ring.hold('resolve', y);
+  await ring.begin(ring.bystander, `LMOVE ${x} ${y} LEFT RIGHT`);
+  ring.leaderOf(y).restoreDisk(image);
+  ring.markRestored();
+  await restart(ring);
+  assert.equal(await ring.ask(ring.bystander, `LRANGE ${y} 200 -1`), 'moved');
+  assert.equal(findings(ring), '');
+});
+
 test('an intent whose commit record is only in a copy that starts late is reported, until the operator accepts that', async () => {
   const ring = await new TransactionRing(1, []).start();
   const { x, y } = ring.keys;

@@ -9,16 +9,19 @@
  * 3. A valid intent that cannot be taken is reported, because its command may be committed.
  */
 import { latin1Text } from '@torc/base/bytes';
-import { readCollectionId } from '@torc/collections/pages/head';
-import { databaseOfSlot, type Intent } from '@torc/cluster/transactions/messages';
+import { STRING } from '@torc/base/record/value-type';
+import { copyHeadWithNewCollectionId, readCollectionId } from '@torc/collections/pages/head';
+import { databaseOfSlot, type Intent, type Value } from '@torc/cluster/transactions/messages';
 import type { EngineKey, KeyRange } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
 import { noteLossInRestore } from '../membership/restore-record.ts';
+import type { ReplicaCollectionMerger } from '../replication/replica-store/replica-collection-merger.ts';
 import type { ReplicaTransactionMerger } from '../replication/replica-store/replica-merger.ts';
 import { engineKeyOf } from './slot-changes.ts';
 import { decodeStoredRecord, type StoredRecord, StoredRecords } from './stored-records.ts';
 
 type LocalParts = Pick<NodeParts, 'engine' | 'identity' | 'recordStore'>;
+type LocalIds = Pick<ReplicaCollectionMerger, 'localIdOf'>;
 
 export class TransactionRecordMerger implements ReplicaTransactionMerger {
   readonly #node: LocalParts;
@@ -54,10 +57,10 @@ export class TransactionRecordMerger implements ReplicaTransactionMerger {
     }
   }
 
-  *writes(isServing: boolean): Generator<() => void> {
+  *writes(isServing: boolean, ids: LocalIds): Generator<() => void> {
     for (const [name, record] of this.#theirs) {
       yield () => {
-        this.#merge(record, isServing);
+        this.#merge(withLocalIds(record, ids), isServing);
         this.#theirs.delete(name);
       };
     }
@@ -83,17 +86,18 @@ export class TransactionRecordMerger implements ReplicaTransactionMerger {
     own.put(record, stamp);
   }
 
-  /** `moved` means that a merge has given one of the intent's collections another id, which its pages lack. */
+  /** `moved` means that a merge has given a collection another id, and the intent may rename it under the old one. */
   #fitOf({ slot, stamp }: StoredRecord, { keys, changes }: Intent): 'valid' | 'outdated' | 'moved' {
     const { engine, recordStore } = this.#node;
-    const written = new Set(changes.writes.map(({ key }) => key));
+    const written = new Map(changes.writes.map(({ key, value }) => [key, value]));
     let isMoved = false;
     for (const name of keys) {
       const key = engineKeyOf(databaseOfSlot(slot), name);
       const winner = recordStore.record(key)?.siblings[0];
       if (Math.max(winner?.dot.stamp ?? 0, engine.flushMarks.stampOf(key)) > stamp) return 'outdated';
-      if (winner?.type !== undefined && written.has(name))
-        isMoved ||= readCollectionId(winner.value, 0)?.stamp === winner.dot.stamp;
+      if (winner?.type === undefined || !written.has(name)) continue;
+      const id = readCollectionId(winner.value, 0);
+      if (id?.stamp === winner.dot.stamp) isMoved ||= collectionIdOf(written.get(name))?.stamp !== id.stamp;
     }
     return isMoved ? 'moved' : 'valid';
   }
@@ -104,4 +108,22 @@ export class TransactionRecordMerger implements ReplicaTransactionMerger {
     own.load(this.#partition, this.#ranges());
     return (this.#own = own);
   }
+}
+
+/** A merge copies a collection under a new id, which the intent's heads and pages must then use too. */
+function withLocalIds(record: StoredRecord, ids: LocalIds): StoredRecord {
+  const { content, slot } = record;
+  if (content.type !== 'intent') return record;
+  const db = databaseOfSlot(slot);
+  const pages = content.changes.pages.map((page) => ({ ...page, collection: ids.localIdOf(db, page.collection) }));
+  const writes = content.changes.writes.map(({ key, value }) => {
+    const id = collectionIdOf(value);
+    if (value === undefined || id === undefined) return { key, value };
+    return { key, value: { ...value, bytes: copyHeadWithNewCollectionId(value.bytes, ids.localIdOf(db, id)) } };
+  });
+  return { ...record, content: { ...content, changes: { ...content.changes, pages, writes } } };
+}
+
+function collectionIdOf(value: Value | undefined): ReturnType<typeof readCollectionId> {
+  return value === undefined || value.type === STRING ? undefined : readCollectionId(value.bytes, 0);
 }

@@ -120,6 +120,11 @@ export class ReplicaCollectionMerger {
     this.#putter.put(key, bytes, start, end);
   }
 
+  /** Returns the id under which a collection of the other replica is stored here. */
+  localIdOf(db: number, theirId: CollectionId): CollectionId {
+    return this.#plans.get(nameOf(db, theirId))?.id ?? theirId;
+  }
+
   /** Yields the records that have waited for their pages. Call it once all pages have arrived. */
   *heads(): Generator<readonly [EngineKey, TorcRecord]> {
     for (const { key, record } of this.#plans.values()) if (record !== undefined) yield [key, record];

@@ -28,7 +28,7 @@ export interface ReplicaTransactionMerger {
   /** Call in the entry that gives a key a later version, unless the leader serves. */
   dropIntentsOn(key: EngineKey): void;
   /** Yields one write for each of the other replica's records. Call it once all its keys are merged. */
-  writes(isServing: boolean): Iterable<() => void>;
+  writes(isServing: boolean, ids: Pick<ReplicaCollectionMerger, 'localIdOf'>): Iterable<() => void>;
 }
 
 /** The state of one other replica's merge. */
@@ -78,7 +78,8 @@ export class ReplicaMerger {
       if (this.#node.recordStore.slotLocks.isPrepared(key)) return false;
       if (!write(() => this.#mergeRecord(merge, key, this.#records.withoutFlushed(key, record)))) return false;
     }
-    for (const work of merge.transactions?.writes(source.isServing()) ?? []) if (!write(work)) return false;
+    for (const work of merge.transactions?.writes(source.isServing(), merge.collections) ?? [])
+      if (!write(work)) return false;
     this.#end(merge);
     return true;
   }
