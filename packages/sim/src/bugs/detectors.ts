@@ -18,7 +18,7 @@ import {
 } from '../overload/simulated-overload.ts';
 import { runAbsentMemberSettingsScenario } from '../workloads/absent-member-settings.ts';
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
-import { type ClientCacheFault, runClientCacheWorkload } from '../workloads/client-caches.ts';
+import { type ClientCacheFault, runClientCacheWorkload, runLaggingReplicaRead } from '../workloads/client-caches.ts';
 import { runDeposedPipelineScenario } from '../workloads/deposed-pipeline.ts';
 import { type EmptyDiskScenario, runEmptyDiskScenario } from '../workloads/empty-disks.ts';
 import { runEmptyDbShardingWorkload } from '../workloads/empty-database-sharding.ts';
@@ -440,7 +440,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'invalidation-overtakes-read': cachingRun('none'),
   'no-reset-after-failover': cachingRun('failover'),
   'no-reset-when-cut-off': cachingRun('isolation'),
-  'leaderless-read-stays-cached': cachingRun('lag'),
+  'leaderless-read-stays-cached': { name: 'a read from a lagging replica', cost: 20, run: runLaggingReplicaRead },
   'build-sets-head-early': copyingRun,
   'page-changes-without-head': contended('hash'),
   'string-page-changes-without-head': contended('string'),
