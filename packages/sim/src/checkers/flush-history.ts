@@ -57,3 +57,25 @@ export function checkFlushHistory({ flushes, reads, writes }: FlushHistory): str
   }
   return undefined;
 }
+
+export interface StampedCall extends TimedCall {
+  /** Bounds on the time in the call's stamps, from the slowest and the fastest clock. */
+  readonly minStampMs: number;
+  readonly maxStampMs: number;
+}
+
+/**
+ * Checks the final state of a key whose only write was acknowledged, and may have been a hint. Stamps order a hint and
+ * a flush, so either state is right if the clocks can explain it.
+ */
+export function checkFlushedHint(
+  key: string,
+  write: StampedCall,
+  isPresent: boolean,
+  flushes: readonly StampedCall[],
+): string | undefined {
+  const isFlushed = flushes.some((one) => one.outcome === 'applied' && one.minStampMs > write.maxStampMs);
+  if (isPresent) return isFlushed ? `the hinted key ${key} exists after a flush` : undefined;
+  const mayBeFlushed = flushes.some((one) => one.maxStampMs >= write.minStampMs);
+  return mayBeFlushed ? undefined : `the hinted key ${key} is lost without a flush`;
+}

@@ -1,14 +1,15 @@
 /**
  * Clients that fill a database with strings and paged lists, read it and flush it, always with flush marks. They also
- * write hints, whose values are not checked, because the clocks of these runs jump.
+ * write hints, each to a key of its own. Those from before the first jump of a clock are checked.
  */
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { checkFlushHistory, type FlushHistory } from '../checkers/flush-history.ts';
+import { checkFlushedHint, checkFlushHistory, type FlushHistory, type StampedCall } from '../checkers/flush-history.ts';
 import type { SimRandom } from '../random.ts';
 import { FLUSHED_DB } from './buckets.ts';
 import type { ClusterWorld, ClusterWorldOptions } from './cluster-world.ts';
 import { type CommandBatch, type CommandBatchResult, sendCommands } from './collections/send.ts';
 import { convergenceProblems } from './convergence.ts';
+import type { FaultKind } from './fault-plan.ts';
 import type { ClusterPlan, FlushWorkloadPlan } from './plan.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
 
@@ -20,7 +21,11 @@ export const FLUSH_WORLD_OPTIONS: Pick<ClusterWorldOptions, 'engineScale' | 'ove
 
 const CLIENTS = 3;
 const KEYS: readonly string[] = Array.from({ length: 24 }, (_, n) => (n % 4 === 0 ? `list${n}` : `text${n}`));
-const HINTED_KEYS: readonly string[] = ['hinted0', 'hinted1', 'hinted2'];
+const HINTED_PREFIXES: readonly string[] = ['hinted0', 'hinted1', 'hinted2'];
+/** A write at level `one` may be lost with its disk. A node that has lost data also moves its stamps a minute ahead. */
+const DISK_LOSSES: readonly FaultKind[] = ['disk-lost', 'disk-copy', 'bit-rot', 'replace-node'];
+/** A restart can put a node's stamps this far ahead of the fastest clock. */
+const STAMP_LEAD_MS = 1000;
 const LIST_LENGTH = 60;
 const ELEMENT_BYTES = 40;
 /** A flush that has failed may still run for this long, on a node that was paused or cut off. */
@@ -28,15 +33,18 @@ const LATE_FLUSH_MS = 20_000;
 const FREED_WITHIN_MS = 30_000;
 const LAST_READ_MS = 10_000;
 
-type Sent = CommandBatchResult & { readonly sentMs: number; readonly endedMs: number };
+type Sent = CommandBatchResult & Omit<StampedCall, 'outcome'>;
 
 export class FlushWorkload {
   readonly #cluster: ClusterPlan;
   readonly #plan: FlushWorkloadPlan;
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
-  readonly #history: FlushHistory = { writes: [], flushes: [], reads: [] };
+  readonly #flushes: StampedCall[] = [];
+  readonly #history: FlushHistory = { writes: [], flushes: this.#flushes, reads: [] };
+  readonly #hints = new Map<string, StampedCall>();
   readonly #violations: string[] = [];
+  #firstJumpMs = Infinity;
 
   constructor(cluster: ClusterPlan, plan: FlushWorkloadPlan, world: ClusterWorld, random: SimRandom) {
     this.#cluster = cluster;
@@ -46,7 +54,9 @@ export class FlushWorkload {
   }
 
   async run(): Promise<void> {
-    const { layoutEveryMs } = this.#cluster;
+    const { faults, layoutEveryMs } = this.#cluster;
+    const jumps = faults.filter(({ kind }) => kind === 'clock-jump' || DISK_LOSSES.includes(kind));
+    this.#firstJumpMs = this.#world.scheduler.nowMs() + Math.min(...jumps.map(({ atMs }) => atMs));
     const layouts = new SimShardingOperator(this.#world, this.#random.fork('layouts'), FLUSHED_DB);
     if (layoutEveryMs !== undefined) layouts.begin(layoutEveryMs);
     await Promise.all(Array.from({ length: CLIENTS }, (_, n) => this.#runClient(n)));
@@ -56,7 +66,7 @@ export class FlushWorkload {
   /** Call when the ring has healed. */
   async checkFinalState(): Promise<string[]> {
     const world = this.#world;
-    const keys = [...KEYS, ...HINTED_KEYS].map((key) => ({ db: FLUSHED_DB, key }));
+    const keys = [...KEYS, ...this.#hints.keys()].map((key) => ({ db: FLUSHED_DB, key }));
     const unsettled = (): string | undefined => {
       const pending = world.members.find(({ running }) => running.node.engine.flushMarks.any);
       return pending === undefined ? convergenceProblems(world, keys)[0] : `${pending.id} still has pending marks`;
@@ -69,8 +79,21 @@ export class FlushWorkload {
     for (const key of KEYS) {
       if (!(await world.settle(this.#read([key], LAST_READ_MS)))) return [`after healing: ${key} cannot be read`];
     }
-    const problems = [...this.#violations, checkFlushHistory(this.#history)];
+    const problems = [...this.#violations, checkFlushHistory(this.#history), await world.settle(this.#checkHints())];
     return problems.filter((one) => one !== undefined).map((one) => `flushes: ${one}`);
+  }
+
+  async #checkHints(): Promise<string | undefined> {
+    const mayBeLost = this.#cluster.faults.some(({ kind }) => DISK_LOSSES.includes(kind));
+    for (const [key, hint] of this.#hints) {
+      if (hint.outcome !== 'applied' || hint.endedMs >= this.#firstJumpMs) continue;
+      const { results } = await this.#send([['GET', key]], { timeoutMs: LAST_READ_MS });
+      if (results.length === 0) return `after healing: ${key} cannot be read`;
+      const isPresent = valueOf(results[0]) !== undefined;
+      const problem = isPresent || !mayBeLost ? checkFlushedHint(key, hint, isPresent, this.#flushes) : undefined;
+      if (problem !== undefined) return problem;
+    }
+    return undefined;
   }
 
   /** Keeps to the bursts of the other clients. */
@@ -90,17 +113,34 @@ export class FlushWorkload {
       await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
       if (world.members.every(({ server }) => server === undefined)) await world.sleep(100);
       else if (random.chance(count / (CLIENTS * operations))) await this.#flush();
-      else if (random.chance(0.1)) await this.#send([['SET', random.pick(HINTED_KEYS), 'v']], { level: 'one' });
+      else if (random.chance(0.1)) await this.#writeHint(`${random.pick(HINTED_PREFIXES)}.${client}.${done}`);
       else if (random.chance(0.5)) await this.#write(random.pick(ownKeys), `${client}.${done}`);
       else if (staysUnsharded && random.chance(0.2)) await this.#count();
       else await this.#read(staysUnsharded ? KEYS : [random.pick(KEYS)]);
     }
   }
 
+  /** Call before a flush, which would remove a hint that has outlived an earlier one. */
+  async #checkListedHints(): Promise<void> {
+    const flushes = [...this.#flushes];
+    const [keys] = (await this.#send([['KEYS', 'hinted*']])).results;
+    for (const key of Array.isArray(keys) ? keys.map(String) : []) {
+      const hint = this.#hints.get(key);
+      const problem = hint?.outcome === 'applied' ? checkFlushedHint(key, hint, true, flushes) : undefined;
+      if (problem !== undefined) this.#violations.push(problem);
+    }
+  }
+
   async #flush(): Promise<void> {
-    const { sentMs, endedMs, outcome } = await this.#send([['FLUSHDB']]);
-    this.#history.flushes.push({ sentMs, outcome, endedMs: endedMs + (outcome === 'applied' ? 0 : LATE_FLUSH_MS) });
+    await this.#checkListedHints();
+    const { sentMs, endedMs, minStampMs, maxStampMs, outcome } = await this.#send([['FLUSHDB']]);
+    const lateMs = outcome === 'applied' ? 0 : LATE_FLUSH_MS;
+    this.#flushes.push({ sentMs, outcome, minStampMs, endedMs: endedMs + lateMs, maxStampMs: maxStampMs + lateMs });
     this.#world.trace.note(() => `FLUSHDB: ${outcome}`);
+  }
+
+  async #writeHint(key: string): Promise<void> {
+    this.#hints.set(key, await this.#send([['SET', key, 'v']], { level: 'one' }));
   }
 
   async #write(key: string, value: string): Promise<void> {
@@ -142,7 +182,8 @@ export class FlushWorkload {
     const { members, scheduler } = this.#world;
     const connection = this.#random.pick(members.filter(({ server }) => server !== undefined)).connect();
     const form = commands.length === 1 ? 'alone' : 'multi';
-    const sentMs = scheduler.nowMs();
+    const clocks = (): number[] => this.#world.members.map(({ clock }) => clock.wallMs());
+    const [sentMs, slowestMs] = [scheduler.nowMs(), Math.min(...clocks())];
     const result = await sendCommands(connection, {
       db: FLUSHED_DB,
       level: 'strict',
@@ -152,7 +193,10 @@ export class FlushWorkload {
       ...options,
     });
     connection.close();
-    return { ...result, sentMs, endedMs: scheduler.nowMs() };
+    const endedMs = scheduler.nowMs();
+    const [minStampMs, maxStampMs] =
+      endedMs < this.#firstJumpMs ? [slowestMs, Math.max(...clocks()) + STAMP_LEAD_MS] : [0, Infinity];
+    return { ...result, sentMs, endedMs, minStampMs, maxStampMs };
   }
 }
 

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkFlushHistory, type TimedCall } from '../../src/checkers/flush-history.ts';
+import {
+  checkFlushedHint,
+  checkFlushHistory,
+  type StampedCall,
+  type TimedCall,
+} from '../../src/checkers/flush-history.ts';
 
 /** `a` is written from 0 to 1 ms, and `b` from 2 to 3 ms. Both are read from 10 to 11 ms. */
 function verdictOf(a: string | undefined, b: string | undefined, ...flushes: TimedCall[]): string {
@@ -29,4 +34,20 @@ test('revived, lost, spared and invented values are violations', () => {
   assert.match(verdictOf(undefined, 'b'), /a has lost/);
   assert.match(verdictOf('a', undefined, FAILED), /spared a/);
   assert.match(verdictOf('a', 'a'), /never given/);
+});
+
+test('a hint must be gone after a later flush, and stay after an earlier one, unless the clocks explain it', () => {
+  const at = (ms: number): StampedCall => ({
+    sentMs: ms,
+    endedMs: ms,
+    minStampMs: ms - 500,
+    maxStampMs: ms + 500,
+    outcome: 'applied',
+  });
+  const verdicts = (flushMs: number): boolean[] =>
+    [true, false].map((isPresent) => checkFlushedHint('k', at(10_000), isPresent, [at(flushMs)]) === undefined);
+  assert.deepEqual(verdicts(1000), [true, false]);
+  assert.deepEqual(verdicts(9500), [true, true]);
+  assert.deepEqual(verdicts(10_500), [true, true]);
+  assert.deepEqual(verdicts(12_000), [false, true]);
 });
