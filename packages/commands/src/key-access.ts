@@ -190,6 +190,7 @@ export function deleteMissingKey(call: Call, arg: number): void {
   if (node.keepsSiblings(db) && !isFlushCutoffKey(args.bytes, start, end)) return;
   if (!keyspace.recordAbsence(db, args.bytes, start, end)) return;
   call.deletedMissingKey = true;
+  if (node.evictor.isActive) node.evictor.horizons.noteTombstone(db, end - start);
   holdReplyUntilWriteCommits(call);
 }
 

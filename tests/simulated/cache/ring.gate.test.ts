@@ -78,6 +78,23 @@ test('noeviction rejects writes through every member, also in partitions that di
   }
 });
 
+test('a cache purges the tombstones of missing keys while a member is down, even if it evicts nothing', async () => {
+  const { world } = new SimRing({ ...RING, cruelty: 0, seed: 'invalidations' });
+  const [first, , down] = world.members as [SimMember, SimMember, SimMember];
+  await world.start();
+  await sendPipeline(world, first, 'CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru');
+  down.crash('process');
+  await world.pass(3000);
+  assert.deepEqual(await sendPipeline(world, first, 'DEL page'), ['0']);
+  await world.pass(6000);
+  const deletes = Array.from({ length: 300 }, (_, n) => `DEL ${String(n).padEnd(400, '.')}`);
+  await sendPipeline(world, first, ...deletes);
+  await world.pass(2500);
+  await flushAndCompactAllMembers(world);
+  first.running.node.engine.parts.records.clear();
+  assert.equal(readLocalRecord(first.running.node, { db: 0, key: 'page' }), undefined);
+});
+
 test('the settings cannot change without a majority', async () => {
   const { world } = new SimRing({ ...RING, seed: 'refusals' });
   const [first, , last] = world.members as [SimMember, SimMember, SimMember];

@@ -1,6 +1,9 @@
 /** Deletes and flushes of keys whose only write is an undelivered hint. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { DatabaseApi } from '@torc/control/layout/database-api';
+import { callMembershipApi } from '@torc/sim/cluster/operator';
 import { type LateHintScenarioName, LATE_HINT_SEEDS, runLateHintScenario } from '@torc/sim/deletes/late-hint-scenarios';
 import { readLocalRecord } from '@torc/sim/cluster/buckets';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
@@ -115,4 +118,59 @@ test('the cutoffs of a flush are no keys, and no reason against sharding', async
   assert.deepEqual(await ask('SET k v', 'FLUSHDB', 'DBSIZE', 'KEYS *', 'RANDOMKEY'), ['OK', 'OK', 0, [], null]);
   await ring.world.pass(3000);
   for (const id of ['n1', 'n2']) assert.doesNotMatch(String(await ring.pipeline(id)('TORC.DB LIST')), /UNLINK/);
+});
+
+test('a database that holds only cutoffs is sharded at once', async () => {
+  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0], partitionBits: 2 });
+  const [ask, n1] = [ring.pipeline('n1'), ring.sim('n1')];
+  await ask('DEL missing', 'MULTI', 'FLUSHDB', 'EXEC');
+  await ring.world.settle(
+    callMembershipApi(n1, (growth) => new DatabaseApi(n1.running, growth, n1.clock).changeLayout([0], 'sharded', 0)),
+  );
+  await ring.world.until(() => shardingLayoutOf(ring.world.topology, 0) === 'sharded', { withinMs: 3000 });
+  assert.deepEqual(await ask('KEYS *', 'SET k v', 'DBSIZE'), [[], 'OK', 1]);
+});
+
+test('the cutoffs of a flush keep a later write from a lagging member with a slower clock', async () => {
+  const ring = await SimRing.start({ nodes: 4, buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  const [leader, replicas] = [ring.leader('k') as string, ring.replicas('k')];
+  const slow = replicas.find((id) => id !== leader) as string;
+  await ring.stopNode(ring.world.members.find(({ id }) => !replicas.includes(id))?.id as string);
+  ring.sim(leader).clock.jumpWall(800);
+  const others = replicas.filter((id) => id !== slow);
+  ring.world.network.slow([slow], others, { latencyFactor: 100, bandwidthFactor: 1 });
+  await ring.world.pass(1000);
+  const writer = ring.pipeline(slow);
+  await writer('TORC.LEVEL WRITE one');
+  assert.deepEqual(await ring.pipeline(leader)('FLUSHDB'), ['OK']);
+  assert.deepEqual(await writer('SET k new'), ['OK']);
+  await ring.world.pass(1000);
+  assert.deepEqual(await ring.pipeline(leader)('GET k'), ['new']);
+});
+
+test('missing keys can be deleted above maxmemory, and on full disks', async (t) => {
+  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  const ask = ring.pipeline('n1');
+  const deletions = ['DEL a b', 'GETDEL c', 'MULTI', 'DEL d', 'EXEC', `EVAL "return redis.call('DEL', KEYS[1])" 1 e`];
+  for (const code of ['OOM', 'DISKFULL']) {
+    await ask('SET k v', `CONFIG SET maxmemory ${code === 'OOM' ? 1 : 0}`);
+    if (code === 'DISKFULL')
+      for (const { running } of ring.world.members) t.mock.getter(running.node.engine, 'isFull', () => true);
+    await ring.world.pass(1000);
+    assert.match(String(await ask('SET other v')), new RegExp(`^-${code}`));
+    assert.deepEqual(await ask(...deletions), [0, null, 'OK', 'QUEUED', [0], 0], code);
+  }
+});
+
+test('older hints undo no MOVE, and a MOVE of a missing key deletes nothing', async () => {
+  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 2), unsharded: [0, 1] });
+  const cut = ring.cutOff('n3');
+  await ring.world.pass(3000);
+  await ring.pipeline('n3')('SET k old', 'SET missing old', 'SELECT 1', 'SET k old');
+  await ring.world.pass(100);
+  const ask = ring.pipeline('n1');
+  assert.deepEqual(await ask('SET k new', 'MOVE k 1', 'MOVE missing 1'), ['OK', 1, 0]);
+  cut.heal();
+  await ring.world.pass(5000);
+  assert.deepEqual(await ask('KEYS *', 'SELECT 1', 'MGET k missing'), [['missing'], 'OK', ['new', null]]);
 });

@@ -149,6 +149,8 @@ async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonly numbe
     const problem = problems.find((one) => one !== undefined);
     if (problem !== undefined) return renderError(`${stripNothingWasWrittenClause(problem)}; ${INCOMPLETE}`);
   }
+  // Asking again moves every member's clock above the cutoffs, which would drop a later write from a slow clock.
+  if (mayHaveHints) await ringHost.ring.mayHaveHints();
   // As in Redis, a flush resets every tracking client, whichever keys it has read.
   call.node.keyChanges.reset('flush');
   return (reply) => reply.ok();

@@ -24,7 +24,7 @@ import type { EvictionSettings } from './eviction-settings.ts';
 const LAG_MS = 5000;
 const MIN_INTERVAL_MS = 2000;
 
-/** The horizon rises once this node's evictions have written tombstones of this fraction of the live bytes. */
+/** The horizon rises once this node has written tombstones of this fraction of the live bytes. */
 const TOMBSTONE_SHARE = 1 / 32;
 
 type Deps = Pick<EvictionParts, 'ports' | 'clock' | 'engine' | 'recordStore' | 'backgroundWriter' | 'buckets'>;
@@ -34,7 +34,7 @@ export class EvictionHorizons {
   readonly #settings: EvictionSettings;
   readonly #mergesLateHints: boolean;
   readonly #endsWithPolicy: boolean;
-  /** The size of the tombstones that evictions have written since the horizon last rose, by database. */
+  /** The size of the tombstones that were noted since the horizon last rose, by database. */
   readonly #tombstoneBytes = new Map<number, number>();
   #raisedMs: number = Number.NEGATIVE_INFINITY;
 
@@ -71,7 +71,8 @@ export class EvictionHorizons {
     return this.#deps.buckets.map(({ db }) => db).filter((db) => this.#mayRise(db) || this.#settings.horizonOf(db) > 0);
   }
 
-  noteEviction(db: number, keyBytes: number): void {
+  /** Call for an eviction, and for a deletion of a missing key, which a cache gets with most invalidations. */
+  noteTombstone(db: number, keyBytes: number): void {
     this.#tombstoneBytes.set(db, (this.#tombstoneBytes.get(db) ?? 0) + TOMBSTONE_BYTES + keyBytes);
   }
 

@@ -373,7 +373,7 @@ export class Evictor {
       onEvicted: (victim, sizeBytes) => {
         const { key, id } = victim;
         this.#evicted.add(victim, sizeBytes);
-        this.horizons.noteEviction(key.bucket, key.end - key.start);
+        this.horizons.noteTombstone(key.bucket, key.end - key.start);
         ports.probe.reached(id === undefined ? 'eviction: key evicted' : 'eviction: paged collection evicted');
       },
     };
