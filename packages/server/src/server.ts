@@ -221,12 +221,13 @@ export class TorcServer {
       const serving = toRespServerOptions(placed, runtime, credentials.certificates);
       const libraries = new Libraries({ wallMs: () => ports.clock.wallMs(), disk: ports.disk });
       const { users } = access;
+      if (ringWatch !== undefined) ringWatch.users = users;
       const start = peers && enrolled && new MemberStart({ runtime, peers, enrolled, users, options });
       const documents = { users: users.document, functions: libraries.document };
       const { node, member } = await openNode(runtime, options, enrolled, { ...documents, diskListener: start });
       acquired.push(node);
       const ring = member && peers && new RingMemberServices(member, peers, runtime, options, users);
-      const onRing = ring && { ringHost: ring.host };
+      const onRing = ring ? { ringHost: ring.host } : { onFirstBytes: ringWatch?.onFirstBytes };
       const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
       applyRuntimeConfig(resp.info, options);
       access.onAuthenticated = (address) => resp.admission.ports.authenticated(address);
@@ -242,8 +243,7 @@ export class TorcServer {
       const metrics = await openMetrics(runtime, resp, options);
       return new TorcServer({ options, runtime, resp, metrics, http, credentials, ring, ringWatch });
     } catch (error) {
-      // Close everything acquired so far, and rethrow the startup error. Errors from closing are ignored, so that they
-      // neither hide that error nor leave the data directory locked.
+      // Errors from closing are ignored, so that they neither hide the startup error nor leave the directory locked.
       for (const one of acquired.reverse()) await Promise.allSettled([one?.close()]);
       throw error;
     }

@@ -1,5 +1,8 @@
 /** Founders that restart on empty disks with their old flags, and must not serve as if they were the ring. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
@@ -18,6 +21,11 @@ async function ask({ port }: TorcProcess, ...words: string[]): Promise<string> {
 
 function signal(nodes: readonly TorcProcess[], name: 'SIGSTOP' | 'SIGCONT'): void {
   for (const { pid } of nodes) process.kill(pid, name);
+}
+
+async function assertPortIsFree(port: number): Promise<void> {
+  await using server = createServer().listen(port, '127.0.0.1');
+  await once(server, 'listening');
 }
 
 async function restartEmpty(nodes: readonly TorcProcess[]): Promise<void> {
@@ -74,13 +82,30 @@ test('the ring stops a grown standalone node that returns with an empty disk and
     await founder.wipe();
     await founder.restartWith(...flags);
     assert.equal(await ask(founder, 'SETNX', 'lock', 'second'), '1');
+    if (flags === port) await assertPortIsFree(founder.port + 10_000);
     signal(others, 'SIGCONT');
     assert.equal(await founder.ended(), 1);
     assert.match(founder.output, remedy);
     await founder.beginRestart();
     assert.equal(await founder.ended(), 1);
     assert.match(founder.output, /lacks the writes that this directory holds/);
+
+    // A store that existed before its start only reports the ring.
+    await rm(join(founder.folder, 'false-ring'));
+    await founder.restartWith(...flags);
+    await founder.waitForOutput(/expected-by-other-ring/);
+    assert.equal(await ask(founder, 'GET', 'lock'), 'second');
   }
+
+  // A caller without credentials cannot stop a node whose clients may not.
+  signal(others, 'SIGSTOP');
+  await founder.wipe();
+  await founder.restartWith(...port);
+  assert.equal(await ask(founder, 'ACL', 'SETUSER', 'default', '-shutdown'), 'OK');
+  signal(others, 'SIGCONT');
+  await founder.waitForOutput(/expected-by-other-ring/);
+  await assertPortIsFree(founder.port + 10_000);
+  assert.equal(await ask(founder, 'PING'), 'PONG');
 
   // A store of another name is not stopped.
   await founder.wipe();

@@ -1,11 +1,13 @@
 /** Tests that founders on empty disks do not serve as if they were the ring, or else that their writes are saved. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { RingMember } from '@torc/control/member';
 import { ringStatus } from '@torc/control/status/ring-status';
 import type { JoiningNode } from '@torc/ring/membership/change-results';
+import { ProvisionalCheckpoint } from '@torc/ring/membership/provisional-checkpoint';
 import { TopologyEpochChecker } from '@torc/sim/checkers/topology-epochs';
 import { callMembershipApi } from '@torc/sim/cluster/operator';
-import { runEmptyDiskScenario } from '@torc/sim/workloads/empty-disks';
+import { runEmptyDiskScenario, runLostFounderScenario } from '@torc/sim/workloads/empty-disks';
 import { nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { assertAllKeysRead, isCaughtUp, KEYS, replaceDisks, start, startRing, writeAll } from './ring.ts';
 
@@ -29,6 +31,11 @@ for (const [founders, wiped] of [
     assert.deepEqual(await runEmptyDiskScenario(1, [], { founders, wiped }), []);
   });
 }
+
+test('a ring stops a new store at the address of its first member, but no older store', async () => {
+  assert.deepEqual(await runLostFounderScenario(1, []), []);
+  assert.notDeepEqual(await runLostFounderScenario(1, ['grown-node-serves-alone']), []);
+});
 
 test('a new ring serves once most of its founders have started', async () => {
   const cluster = await SimRing.start({ ...TINY_SHARDED, members: nodesInDc('a', 5), absent: ['a3', 'a4', 'a5'] });
@@ -77,6 +84,18 @@ test('a false ring is saved although it restarts before the real one returns, wh
   for (const key of ['key-0', 'key-1']) assert.deepEqual(valuesOf(await cluster.read('a3', key, 'one')), ['a']);
 });
 
+test('a false ring is saved although it crashes between the first contact and the checkpoint', async (t) => {
+  const cluster = await startFalseRing('crashed');
+  const founders = ['a1', 'a2'];
+  for (const id of founders) t.mock.method(cluster.node(id).node.engine, 'checkpoint', () => new Promise(() => {}));
+  await start(cluster, 'a3');
+  await cluster.world.pass(2000);
+  for (const id of founders) cluster.sim(id).crash('process');
+  await start(cluster, ...founders);
+  await cluster.world.until(() => founders.every((id) => cluster.node(id).recoveryStatus.isCleared));
+  for (const id of founders) assert.equal(ringStatus(cluster.node(id)).falseRings?.length, 1);
+});
+
 test('a false ring that has changed its topology stops, and the real ring does not adopt the change', async () => {
   const cluster = await startFalseRing('changed');
   const { changes } = cluster.node('a1');
@@ -87,7 +106,8 @@ test('a false ring that has changed its topology stops, and the real ring does n
   assert.ok(cluster.node('a3').ring.epoch < cluster.world.topology.epoch);
 });
 
-test('a false ring of all founders saves every key when later members return', async (t) => {
+/** A ring of the founders a1 to a3, to which a4 and a5 were added. */
+async function startGrownRing(): Promise<SimRing> {
   const members = nodesInDc('a', 5).map((one) => ({ ...one, rack: 'r' }));
   const cluster = await startRing('grown', { partitionBits: 3, members: members.slice(0, 3), spareAfterMs: Infinity });
   const { world } = cluster;
@@ -101,6 +121,16 @@ test('a false ring of all founders saves every key when later members return', a
     () => world.members.length === 5 && world.topology.members.every(({ state }) => state === 'active'),
   );
   await world.until(() => isCaughtUp(cluster));
+  return cluster;
+}
+
+test('a false ring of all founders keeps the replicas that it drops before a later member objects', async (t) => {
+  const cluster = await startGrownRing();
+  const { world } = cluster;
+  const hasAll = ({ ring }: RingMember): boolean =>
+    ring.topology.classes[0]?.placements.every(({ replicas }) => replicas.some((one) => one.actor === ring.actor)) ===
+    true;
+  await world.until(() => !['a1', 'a2', 'a3'].some((id) => hasAll(cluster.node(id))) && isCaughtUp(cluster));
   // A complete false ring upgrades its format, and so repeats an epoch.
   t.mock.method(TopologyEpochChecker.prototype, 'used', () => {});
   const founders = ['a1', 'a2', 'a3'];
@@ -109,17 +139,33 @@ test('a false ring of all founders saves every key when later members return', a
   await world.pass(4000);
   await writeAll(cluster, 'a1', 'false');
   await world.pass(100);
-  const saved: number[] = [];
-  for (const id of founders) {
-    const { engine } = cluster.node(id).node;
-    const checkpoint = engine.checkpoint.bind(engine);
-    t.mock.method(engine, 'checkpoint', async (name: string) => {
-      const report = await checkpoint(name);
-      saved.push(KEYS.filter((key) => cluster.storedValues(id, key)[0] === 'false').length);
-      return report;
-    });
-  }
+  // The real topology arrives, but its sender is gone before it can object.
+  const { actor, bytes } = cluster.node('a4').ring;
+  await world.settle(cluster.node('a1').falseRing.receiveTopology(actor, bytes));
+  await world.pass(5000);
+  for (const id of founders) assert.equal(ringStatus(cluster.node(id)).falseRings, undefined);
+  cluster.sim('a1').crash('process');
+  await start(cluster, 'a1');
+  await world.pass(5000);
+  assert.ok(KEYS.some((key) => cluster.storedValues('a1', key).length === 0));
   cut.heal();
-  await world.until(() => saved.length === founders.length);
-  assert.deepEqual(saved, [KEYS.length, KEYS.length, KEYS.length]);
+  // One checkpoint precedes the adoption, and one follows the objection.
+  await world.until(() => founders.every((id) => ringStatus(cluster.node(id)).falseRings?.length === 2));
+});
+
+test('a provisional checkpoint is deleted when a later member accepts the disk', async () => {
+  const cluster = await startGrownRing();
+  const { node } = cluster.node('a1');
+  const { disk } = cluster.sim('a1');
+  const firstActor = cluster.node('a4').ring.actor;
+  await cluster.world.settle(new ProvisionalCheckpoint(node, disk).save('false-ring-1', firstActor));
+  const cut = cluster.cutOff('a4', 'a5');
+  cluster.sim('a1').crash('process');
+  await start(cluster, 'a1');
+  await cluster.world.pass(2000);
+  const files = (): number => cluster.sim('a1').disk.list('checkpoints/false-ring-1').length;
+  assert.ok(files() > 0);
+  cut.heal();
+  await cluster.world.until(() => files() === 0);
+  assert.equal(ringStatus(cluster.node('a1')).falseRings, undefined);
 });

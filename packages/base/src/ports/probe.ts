@@ -145,6 +145,7 @@ export const PLANTED_BUGS = [
   'long-reply-not-kept',
   'empty-disk-trusts-one-peer',
   'false-ring-discarded',
+  'grown-node-serves-alone',
   'evicted-key-returns',
   'database-without-policy-evicted',
   'volatile-policy-evicts-any-key',

@@ -59,6 +59,7 @@ export class DiskHistoryCheck implements DiskHistory {
   readonly #ignoresProgress: boolean;
   readonly #keepsStamps: boolean;
   readonly #restampsAll: boolean;
+  readonly #knowsNoBoot = new Map<number, boolean>();
   #hasCorrectedClock = false;
 
   constructor(deps: DiskHistoryCheckDeps) {
@@ -77,10 +78,15 @@ export class DiskHistoryCheck implements DiskHistory {
     const request = { kind: 'ask-history', boots: ownBoots.all.slice(-BOOTS_PER_PEER) } as const;
     const history = await peers.ask(peer, request, clock.monotonicMs() + ASK_WITHIN_MS);
     if (typeof history === 'string' || history.kind !== 'history') return 'unknown';
+    this.#knowsNoBoot.set(peer, !history.boots.some((boot) => ownBoots.knows(boot)));
     const verdict = this.#verdictOf(peer, history);
     if (!this.#keepsStamps && !(await this.#rescueHints(peer, history, verdict))) return 'unknown';
     if (verdict !== 'reverted-with-memory') progress.resume(peer);
     return verdict;
+  }
+
+  knowsNoBoot(peer: number): boolean {
+    return this.#knowsNoBoot.get(peer) === true;
   }
 
   async saveUndeliveredHints(): Promise<string | undefined> {

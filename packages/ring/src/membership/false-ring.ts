@@ -20,6 +20,7 @@ import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { ClusterFiles } from './cluster-files.ts';
+import { movesReplicasToUnknownMembers, ProvisionalCheckpoint } from './provisional-checkpoint.ts';
 
 const CHECKPOINT_PREFIX = 'false-ring-';
 
@@ -48,6 +49,7 @@ export class FalseRingCheck {
   readonly #isDisabled: boolean;
   /** The members of the real ring that have proved this one false. */
   readonly #witnesses = new Set<number>();
+  readonly #provisional: ProvisionalCheckpoint;
   #hasRealTopology = false;
   #saving: Promise<void> | undefined;
 
@@ -59,6 +61,11 @@ export class FalseRingCheck {
     this.#wasAccepted = files.ownBoots.wasAccepted;
     // A restored member has forgotten its peers.
     this.#isDisabled = files.restored !== undefined || probe.planted('false-ring-discarded');
+    this.#provisional = new ProvisionalCheckpoint(deps.node, deps.disk);
+    ring.beforeAdoption = (next) =>
+      this.#mayBeFalse() && movesReplicasToUnknownMembers(ring.topology, next, ring.actor)
+        ? this.#provisional.save(this.#newName(), ring.topology.nextActor)
+        : undefined;
   }
 
   /** Whether the node must wait for the real ring's topology before it is rebuilt. */
@@ -72,7 +79,7 @@ export class FalseRingCheck {
     if (!disk.list('').includes(CHECKPOINTS_DIRECTORY)) return [];
     return disk
       .list(CHECKPOINTS_DIRECTORY)
-      .filter((name) => name.startsWith(CHECKPOINT_PREFIX))
+      .filter((name) => name.startsWith(CHECKPOINT_PREFIX) && name !== this.#provisional.name)
       .map((name) => `${CHECKPOINTS_DIRECTORY}/${name}`)
       .filter((path) => manifestNumbers(disk.list(path)).length > 0);
   }
@@ -85,10 +92,20 @@ export class FalseRingCheck {
     return recoveryStatus.isAcceptedBy(actor) || files.peerBoots.of(actor) === undefined;
   }
 
-  /** Call it whenever a peer reports a boot that this disk lacks. Rejects with a `DiskError`. */
-  async onObjection(actor: number): Promise<void> {
+  /** Call it whenever a peer accepts this disk. Throws a `DiskError`. */
+  onAccepted(actor: number): void {
+    if (this.#witnesses.size === 0) this.#provisional.onAccepted(actor, this.#deps.ring.topology);
+  }
+
+  /**
+   * Call it whenever a peer reports a boot that this disk lacks. Rejects with a `DiskError`. `knowsNoBoot`: the peer
+   * knows no boot of this disk. It then counts as never met, even if it greeted this node just before a crash.
+   */
+  async onObjection(actor: number, knowsNoBoot: boolean): Promise<void> {
     const { peers, stamps } = this.#deps;
-    if (!this.isPending && (this.#metBefore.has(actor) || !this.#mayBeFalse())) return;
+    const wasMet = this.#metBefore.has(actor) && !knowsNoBoot;
+    if (!wasMet) this.#provisional.keep();
+    if (!this.isPending && (wasMet || !this.#mayBeFalse())) return;
     await this.#stopServing(actor);
     peers.send(actor, { kind: 'want-topology', stamp: stamps.last, epoch: 0 });
   }
@@ -149,11 +166,16 @@ export class FalseRingCheck {
     await this.#saving;
   }
 
+  #newName(): string {
+    return `${CHECKPOINT_PREFIX}${Math.floor(this.#deps.node.wallMs())}`;
+  }
+
   async #save(): Promise<void> {
     const { node } = this.#deps;
+    this.#provisional.keep();
     if (!node.mayHaveKeys) return;
     const keys = node.keyCount;
-    const { path } = await node.engine.checkpoint(`${CHECKPOINT_PREFIX}${Math.floor(node.wallMs())}`);
+    const { path } = await node.engine.checkpoint(this.#newName());
     this.#deps.onSaved(path, keys);
   }
 }

@@ -26,6 +26,8 @@ export interface KeyLocation {
 type SaveTopology = (bytes: Uint8Array, topology: Topology) => Promise<void>;
 
 export class RingView {
+  /** Called before a newer topology is stored. The adoption waits for a returned promise. */
+  beforeAdoption: ((next: Topology) => Promise<void> | undefined) | undefined;
   readonly actor: number;
   #topology: Topology;
   #bytes: Uint8Array | undefined;
@@ -174,6 +176,8 @@ export class RingView {
     if (topology.epoch <= this.epoch) return true;
     const bytes = encodeTopology(topology);
     try {
+      const preparing = this.beforeAdoption?.(topology);
+      if (preparing !== undefined) await preparing;
       await this.#save(bytes, topology);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

@@ -55,9 +55,11 @@ export interface DiskHistoryListener {
 /** `unknown`: the peer did not answer, or the hints could not be stored. */
 export type DiskVerdict = 'current' | 'outdated' | 'reverted-with-memory' | 'unknown';
 
-/** Finds the old copies that boots do not reveal. Both methods reject if the disk is full. */
+/** Finds the old copies that boots do not reveal. The promises reject if the disk is full. */
 export interface DiskHistory {
   ask(peer: number): Promise<DiskVerdict>;
+  /** Whether the peer's last answer had none of this disk's boots. */
+  knowsNoBoot(peer: number): boolean;
   /** Saves the writes that this node has accepted and not delivered. Returns their file, if there are any. */
   saveUndeliveredHints(): Promise<string | undefined>;
 }
@@ -188,7 +190,7 @@ export class StaleDiskCheck {
         if (isConfirmed) await ownBoots.markAccepted();
         if (this.#connectionCounts.get(actor) === reached) this.#greeted.add(actor);
         recoveryStatus.onAccepted(actor);
-        return;
+        return this.#deps.falseRing.onAccepted(actor);
       }
       if (this.#isForeign(knows) && this.#acceptedBy.has(actor)) return this.#stopSuperseded(actor);
       if (!ownBoots.knows(knows) && recoveryStatus.isCleared) {
@@ -198,7 +200,7 @@ export class StaleDiskCheck {
         if (!this.#deps.skipLostStamps()) return;
         await ownBoots.add(knows);
       } else if (!ownBoots.knows(knows)) {
-        await this.#deps.falseRing.onObjection(actor);
+        await this.#deps.falseRing.onObjection(actor, this.#deps.history.knowsNoBoot(actor));
         if (this.#isClosed) return;
         // Add the boot only if it is not listed yet. The handshake is repeated for as long as most of the members that
         // vote on the topology are down, which may be days, and reports the same boot each time.

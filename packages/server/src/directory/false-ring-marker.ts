@@ -11,9 +11,9 @@ import { MembershipError } from '@torc/ring/membership/enrol';
 const MARKER_FILE = 'false-ring';
 const MAX_BYTES = 4096;
 
-export const FALSE_RING_REMEDY: string = `The other ring lacks the writes that this directory holds: move it away, and keep it until you have copied them. To start on it again, on another port or with the other ring stopped, delete its file ${MARKER_FILE}`;
+export const FALSE_RING_REMEDY: string = `The other ring lacks the writes that this directory holds: move it away, and keep it until you have copied them. If the other ring is obsolete, stop its members, delete the file ${MARKER_FILE} in this directory, and start the node again`;
 
-/** Synchronous, because the process exits next. Without the file, the ring stops the node again after a restart. */
+/** Synchronous, because the process exits next. Without the file, a restarted node serves, and only logs the call. */
 export function markFalseRing(disk: Disk, reason: string): void {
   const bytes = asciiBytes(`${reason}\n`);
   try {

@@ -11,10 +11,11 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Topology } from '@torc/control/ring-api';
 import { readAddressChangesFile, writeAddressChangesFile } from '../directory/addresses-file.ts';
+import { AskError, sendOneRespCommand } from '../net/ask-server.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestMemberAddresses } from './member-requests.ts';
-import { FOUNDER_CALL_INTERVAL_MS } from './ring-call.ts';
+import { FOUNDER_CALL_INTERVAL_MS, ringNotice } from './ring-call.ts';
 import { MemberAddresses } from './member-addresses.ts';
 import { addressText } from '../settings/node-address.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
@@ -26,6 +27,9 @@ import { membersWithAddresses } from './topology-members.ts';
  * by `ClockSkewMonitor` instead.
  */
 const RETRY_INTERVAL_MS = 1000;
+
+/** The number of members that call the first one frequently while it is away. */
+const FOUNDER_CALLERS = 3;
 
 export interface MemberAddressExchangeDeps {
   readonly node: string;
@@ -66,6 +70,7 @@ export class MemberAddressExchange {
   #isAnnouncing = false;
   #isCallingFounder = false;
   #founderTimer: Timer | undefined;
+  #nextNoticeMs = 0;
   #timer: Timer | undefined;
   #saved: Promise<void> = Promise.resolve();
 
@@ -136,11 +141,14 @@ export class MemberAddressExchange {
   }
 
   /**
-   * Calls the member for as long as its peer port is closed, so often that it hears of this ring before it serves on an
-   * empty directory (`ring-call.ts`).
+   * If `node` is the ring's first member, calls it for as long as its peer port is closed, so often that it hears of
+   * this ring before it serves on an empty directory (`ring-call.ts`).
    */
-  async callFounder(node: string): Promise<void> {
+  async #callFounder(node: string): Promise<void> {
     const address = this.addresses.of(node);
+    const [first, ...others] = this.#topology.members;
+    const isCaller = first?.id === node && others.slice(0, FOUNDER_CALLERS).some(({ id }) => id === this.#deps.node);
+    if (!isCaller || !this.#deps.hasMet(node)) return;
     if (this.#isCallingFounder || address === undefined || this.#end.signal.aborted) return;
     this.#isCallingFounder = true;
     const call = { isAbsent: false };
@@ -149,14 +157,14 @@ export class MemberAddressExchange {
     if (!call.isAbsent || this.#end.signal.aborted) return;
     this.#founderTimer = this.#deps.clock.setTimer(FOUNDER_CALL_INTERVAL_MS, () => {
       this.#isCallingFounder = false;
-      void this.callFounder(node);
+      void this.#callFounder(node);
     });
   }
 
   /** Tries each candidate address of the member. Returns `undefined` if it responds at none. */
   async query(node: string): Promise<AddressExchangeReply | undefined> {
     for (const address of this.addresses.candidates(node)) {
-      const presence = await this.queryAt(address, node);
+      const presence = await this.queryAt(address, node, () => void this.#onAbsent(node, address));
       if (presence !== undefined) return presence;
     }
     if (this.others.includes(node)) this.#missing.add(node);
@@ -218,6 +226,21 @@ export class MemberAddressExchange {
     this.#timer?.cancel();
     this.#founderTimer?.cancel();
     await this.#saved;
+  }
+
+  /** A standalone node at the first member's address opens its peer port only after a notice on its client port. */
+  async #onAbsent(node: string, address: MemberAddress): Promise<void> {
+    const { node: own, clock, hasMet } = this.#deps;
+    if (this.#topology.members[0]?.id !== node || !hasMet(node) || this.#end.signal.aborted) return;
+    void this.#callFounder(node);
+    if (clock.monotonicMs() < this.#nextNoticeMs) return;
+    this.#nextNoticeMs = clock.monotonicMs() + RETRY_INTERVAL_MS / 2;
+    try {
+      const endpoint = { host: address.host, port: address.respPort };
+      await sendOneRespCommand(endpoint, ringNotice(own, node), { waitMs: RETRY_INTERVAL_MS });
+    } catch (error) {
+      if (!(error instanceof AskError)) throw error;
+    }
   }
 
   #recordAddress(node: string, address: MemberAddress): void {

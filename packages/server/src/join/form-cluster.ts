@@ -9,7 +9,6 @@
  * 3. The data directory is validated before any join request is sent, because such a request may make this node a
  *    member.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { PeerIdentity } from '@torc/base/ports/transport';
@@ -48,7 +47,7 @@ import { type OwnNameLocationAndWeight, ownMemberEntry, defaultPeerPort } from '
 import { memberText, type PeerListEntry, randomClusterId } from '../settings/peer-list.ts';
 import type { PeerSettings } from './peer-network.ts';
 import { encodeJoinCandidate, parsePeerRequest } from './peer-requests.ts';
-import { newRingRefusal, RING_CALL_WAIT_MS, type RingCall, ringCallOf } from './ring-call.ts';
+import { giveRingTimeToCall, newRingRefusal, type RingCall, ringCallOf } from './ring-call.ts';
 import { joinSettingsOf, type JoinSettingsSource } from './own-join-settings.ts';
 import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './topology-members.ts';
 
@@ -202,7 +201,7 @@ async function waitForAll(
     const create = async (bootstrap: Bootstrap): Promise<JoinSuccess> => {
       const [ring] = await Promise.all([
         found(own, bootstrap, ports, log),
-        options.port !== 0 && sleep(RING_CALL_WAIT_MS),
+        options.port !== 0 && giveRingTimeToCall(peerPort),
       ]);
       if (ringCall !== undefined) throw newRingRefusal(own.node, ringCall);
       return ring;

@@ -17,6 +17,8 @@ import type { JoinRingOptions, RingMember } from '@torc/control/member';
 import type { NodePorts } from '@torc/node/compose';
 import type { FalseRingError } from '@torc/ring/membership/false-ring';
 import { readIdentity } from '@torc/ring/membership/identity-file';
+import { RingCallPolicy } from '@torc/ring/membership/ring-call-policy';
+import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { NodeLog } from '../log/node-log.ts';
 import { peerRefusalLogger } from '../log/peer-refusals.ts';
@@ -48,9 +50,6 @@ export { ProcessRevertedError, ProcessSupersededError } from '@torc/ring/members
  * unreachable peer does not delay the start.
  */
 const TIMEOUT_MS = 1000;
-
-/** The number of members that watch for the return of the first one. */
-const FOUNDER_CALLERS = 3;
 
 export interface PeerSettings extends RingCreationSettings {
   readonly node: string;
@@ -105,6 +104,8 @@ export class PeerNetwork {
   readonly #refused: ReturnType<typeof peerRefusalLogger>;
   #addressExchange: MemberAddressExchange | undefined;
   #hasLoggedOtherRing = false;
+  /** Whether the call of another ring would stop this node now. */
+  #stopsOnCall = (): boolean => false;
   #onFalseRing: ((error: FalseRingError) => void) | undefined;
   /** The running node and its handler for membership changes. Undefined until `serve` is called. */
   #serving: { readonly member: RingMember; readonly changes: RingMembershipHandler } | undefined;
@@ -141,6 +142,7 @@ export class PeerNetwork {
   async enrol(ports: NodePorts): Promise<JoinRingOptions> {
     const { clock, disk } = ports;
     const { members: founders, node, role, seed } = this.#peering;
+    this.#noteStoreAge(ports);
     const call = await this.#callOfOwnRing(disk);
     const { identity, topology } = await enrolDataDirectory(disk, await this.#enrolOptions(disk, call?.clusterId));
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
@@ -213,9 +215,8 @@ export class PeerNetwork {
     });
     member.ring.onChange(() => addressExchange.updateMembers());
     member.peers.handlers.on('lost', (actor) => {
-      const [first, ...others] = member.ring.topology.members;
-      const isCaller = others.slice(0, FOUNDER_CALLERS).some((one) => one.actor === member.ring.actor);
-      if (first?.actor === actor && isCaller) void addressExchange.callFounder(first.id);
+      const [first] = member.ring.topology.members;
+      if (first?.actor === actor) void addressExchange.query(first.id);
     });
     return { addressExchange, changes };
   }
@@ -244,6 +245,13 @@ export class PeerNetwork {
     const call = await awaitRingCall(this.port);
     if (call === undefined || this.choice.isCandidate(call.clusterId)) return call;
     throw newRingRefusal(this.node, call);
+  }
+
+  #noteStoreAge({ clock, disk, probe }: NodePorts): void {
+    if (manifestNumbers(disk.list('')).length > 0) return;
+    const [policy, createdAtMs] = [new RingCallPolicy(probe), clock.monotonicMs()];
+    // Whoever is accepted on a member's peer port can also remove the member.
+    this.#stopsOnCall = () => policy.stops({ ageMs: clock.monotonicMs() - createdAtMs, trustsCaller: true });
   }
 
   #hasMet(name: string): boolean {
@@ -284,15 +292,15 @@ export class PeerNetwork {
     if (topology.clusterId === clusterId) return;
     const mayServe = member.recoveryStatus.state !== 'new' || member.node.mayHaveKeys;
     // If this node has met the caller too, the caller is the one that has replaced its directory.
-    if (call !== undefined && mayServe && !this.#hasMet(peer))
-      return this.#onFalseRing?.(falseRingError(this.node, call));
+    const isExpected = call !== undefined && mayServe && !this.#hasMet(peer);
+    if (isExpected && this.#stopsOnCall()) return this.#onFalseRing?.(falseRingError(this.node, call));
     if (this.#hasLoggedOtherRing) return;
     const isAlone = topology.members.length === 1;
     const { role, members } = this.#peering;
     const isListed = role === undefined && members.some(({ node }) => node === peer);
-    if (!isAlone && !isListed) return;
+    if (!isAlone && !isListed && !isExpected) return;
     this.#hasLoggedOtherRing = true;
-    if (isAlone) this.#log.emit('expected-by-other-ring', { peer });
+    if (isAlone || isExpected) this.#log.emit('expected-by-other-ring', { peer });
     else this.#log.emit('founders-disagree', { peer });
   }
 

@@ -215,7 +215,7 @@ export const EVENTS = {
   },
   'expected-by-other-ring': {
     level: 'error',
-    text: 'this node has created a ring of one, but another ring has a member with its name and address. If it has lost its disk, its writes do not reach that ring: start it on an empty directory with --join',
+    text: 'another ring has a member with the name and address of this node. If the node has lost its disk, its writes do not reach that ring: start it on an empty directory with --join. Otherwise stop that ring, or remove the member from it',
     fields: { peer: 'member of the other ring' },
   },
   'false-ring': {

@@ -5,6 +5,7 @@
 import { createServer, type Socket } from 'node:net';
 import type { Clock } from '@torc/base/ports/clock';
 import { DEFAULT_CONNECTION_RATE, DEFAULT_KEEPALIVE_SECONDS, DEFAULT_TLS_CONNECTION_RATE } from '../serve-defaults.ts';
+import { NOT_TLS_PROBLEM } from '../tls/describe-tls-error.ts';
 import type { ClientTlsSettings } from '../tls/node-tls.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { AcceptBacklog } from './accept-backlog.ts';
@@ -44,6 +45,11 @@ export interface ClientPortOptions extends ClientSocketOptions {
   /** Maximum new connections per second. */
   readonly connectionRate?: number | undefined;
   readonly tlsConnectionRate?: number | undefined;
+  /**
+   * Observes the first read of each connection to `port`. If that port uses TLS, it is called only for a client that
+   * does not, and without the bytes.
+   */
+  readonly onFirstBytes?: ((bytes: Uint8Array | undefined) => void) | undefined;
 }
 
 export interface SocketHandler {
@@ -96,7 +102,7 @@ export class ClientPortListeners {
       if (unixSocket !== undefined) await this.#listenUnix(unixSocket, connectionRate);
       const tlsPort = tls && (await this.#listenTls(tls, this.#handler));
       if (tlsPort === port || isPortClosed) return { port, tlsPort };
-      const admit = (socket: Socket): void => this.#handler.take(withSharedReadBuffer(socket));
+      const admit = (socket: Socket): void => this.#handler.take(this.#observed(withSharedReadBuffer(socket)));
       const refuse = (socket: Socket): void => this.#handler.refuse(withSharedReadBuffer(socket), true);
       return { port: await this.#open(port, connectionRate, admit, refuse), tlsPort };
     } catch (error) {
@@ -132,6 +138,12 @@ export class ClientPortListeners {
     await Promise.all(this.#listeners.map((one) => one.close()));
   }
 
+  #observed(socket: Socket): Socket {
+    const { onFirstBytes } = this.#options;
+    if (onFirstBytes === undefined) return socket;
+    return socket.once('data', (chunk: Uint8Array, length?: number) => onFirstBytes(chunk.subarray(0, length)));
+  }
+
   #listenUnix(path: string, perSecond: number): Promise<void> {
     const adopt = (socket: Socket): Socket => markAsUnixSocket(withSharedReadBuffer(socket), path);
     const admit = (socket: Socket): void => this.#handler.take(adopt(socket));
@@ -153,6 +165,7 @@ export class ClientPortListeners {
       late.cancel();
       if ('problem' in outcome) {
         this.failedHandshakes += 1;
+        if (port === this.#options.port && outcome.problem === NOT_TLS_PROBLEM) this.#options.onFirstBytes?.(undefined);
         return failed(client, outcome.problem);
       }
       if (outcome.hasCertificate) this.authenticated(client);

@@ -68,6 +68,11 @@ export class PeerAuthenticator {
     this.#tls = certificates && new TlsAcceptor(certificates, 'yes', 'peers');
   }
 
+  /** Whether a connection is being authenticated or answered. */
+  get hasPending(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   async enter(socket: Socket): Promise<void> {
     socket.on('error', () => socket.destroy());
     if (this.onPeer === undefined && this.onRequest === undefined) return void socket.destroy();

@@ -1,6 +1,8 @@
 /** Explains a failed TLS handshake for the log. */
 import { errorCodeOf } from '../process/error-code.ts';
 
+export const NOT_TLS_PROBLEM = 'the remote side is not using TLS';
+
 const PROBLEMS: readonly (readonly [codes: RegExp, text: string])[] = [
   [/^CERT_HAS_EXPIRED$/, 'the remote certificate has expired'],
   [/^CERT_NOT_YET_VALID$/, 'the remote certificate is not valid yet: check the clocks'],
@@ -9,7 +11,7 @@ const PROBLEMS: readonly (readonly [codes: RegExp, text: string])[] = [
     'the remote certificate is not signed by a CA in tls-ca-cert-file (clients) or tls-cluster-ca-cert-file (peers)',
   ],
   [/^INVALID_PURPOSE$/, 'the remote certificate lacks the required key usage (client or server)'],
-  [/WRONG_VERSION_NUMBER|HTTP_REQUEST|PACKET_LENGTH_TOO_LONG/, 'the remote side is not using TLS'],
+  [/WRONG_VERSION_NUMBER|HTTP_REQUEST|PACKET_LENGTH_TOO_LONG/, NOT_TLS_PROBLEM],
   [/UNSUPPORTED_PROTOCOL|PROTOCOL_VERSION/, 'the remote TLS version is too old'],
   [/ALERT_(UNKNOWN_CA|BAD_CERT|CERTIFICATE)/, 'the remote side does not accept the certificate of this node'],
   [/^(ECONNRESET|EPIPE)$/, 'the remote side did not finish the handshake'],

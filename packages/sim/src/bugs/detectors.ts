@@ -20,7 +20,7 @@ import { runAbsentMemberSettingsScenario } from '../workloads/absent-member-sett
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
 import { type ClientCacheFault, runClientCacheWorkload, runLaggingReplicaRead } from '../workloads/client-caches.ts';
 import { runDeposedPipelineScenario } from '../workloads/deposed-pipeline.ts';
-import { type EmptyDiskScenario, runEmptyDiskScenario } from '../workloads/empty-disks.ts';
+import { type EmptyDiskScenario, runEmptyDiskScenario, runLostFounderScenario } from '../workloads/empty-disks.ts';
 import { runEmptyDbShardingWorkload } from '../workloads/empty-database-sharding.ts';
 import { runCacheWorkload, runLateHintEviction } from '../workloads/eviction.ts';
 import { runListPageGarbageCollectionWorkload } from '../workloads/page-collector.ts';
@@ -458,6 +458,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'copy-answers-between-pieces': patchingRun('a follower gets pieces'),
   'empty-disk-trusts-one-peer': wiping({ founders: 5, wiped: 2 }),
   'false-ring-discarded': wiping({ founders: 3, wiped: 2 }),
+  'grown-node-serves-alone': { name: 'lost founder', cost: 20, run: runLostFounderScenario },
   'timeout-overtakes-take': blockingRun,
   'two-takes-at-once': blockingRun,
   'waiter-not-renewed': blockingRun,

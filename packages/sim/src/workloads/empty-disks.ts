@@ -4,6 +4,7 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringStatus } from '@torc/control/status/ring-status';
+import { RingCallPolicy } from '@torc/ring/membership/ring-call-policy';
 import { LWW_DB } from '../cluster/buckets.ts';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -49,6 +50,30 @@ export async function runEmptyDiskScenario(
   if (isReported !== granted > 0)
     violations.push(`${granted} writes were discarded, and ${isReported ? 'some' : 'none'} were reported`);
   if ((await acquireLocks(world, second)) > 0) violations.push('a held lock was granted after the heal');
+  return violations;
+}
+
+/**
+ * The first member loses its disk, and a standalone store takes its address while the ring is unreachable. Roll calls
+ * do not use the simulated network, so that store is represented by the server's policy for calls.
+ */
+export async function runLostFounderScenario(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
+  const options = { planted, racks: ['r', 'r', 'r'], partitionBits: 3, cruelty: 0 };
+  const { violations, world, probe } = createSmallRingFixture(seed, 'lost founder', options);
+  await world.start();
+  await world.pass(RECOVERY_MS);
+  const [founder, caller] = world.members as [SimMember, SimMember];
+  const { actor } = founder.running.ring;
+  const held = await acquireLocks(world, caller);
+  if (held < LOCKS.length) violations.push('the healthy ring refused a lock');
+
+  founder.loseDisk();
+  await world.pass(RECOVERY_MS);
+  const policy = new RingCallPolicy(probe);
+  const isCalled = caller.running.peerBoots.of(actor) !== undefined;
+  const serves = (ageMs: number | undefined): boolean => !(isCalled && policy.stops({ ageMs, trustsCaller: true }));
+  if (serves(RECOVERY_MS)) violations.push(`an empty store offers ${held} held locks after the ring has reached it`);
+  if (!serves(undefined)) violations.push('the ring stopped an unrelated store');
   return violations;
 }
 
