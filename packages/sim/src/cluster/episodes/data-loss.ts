@@ -21,8 +21,9 @@ const AFTERMATH_MS = 2000;
 export class DataLossInjector {
   readonly #host: EpisodeHost;
   readonly #random: SimRandom;
-  /** When all members were last seen in touch and caught up, or undefined if data has been lost since. */
-  #wholeAtMs: number | undefined;
+  /** When all members were last seen in touch and caught up. */
+  #wholeAtMs: number = Number.NEGATIVE_INFINITY;
+  #lostAtMs: number = Number.NEGATIVE_INFINITY;
   #corruptedMember: SimMember | undefined;
 
   constructor(host: EpisodeHost, random: SimRandom) {
@@ -53,21 +54,23 @@ export class DataLossInjector {
     }
   }
 
-  /** A member that has joined since may be unknown to its peers, which then could not detect its empty disk. */
   get #isWhole(): boolean {
-    return this.#wholeAtMs !== undefined && this.#wholeAtMs > this.#host.world.changedAtMs;
+    return this.#wholeAtMs > Math.max(this.#lostAtMs, this.#host.world.changedAtMs);
+  }
+
+  /** Peers can detect the loss of a member's disk only if they have met that member. */
+  #isKnownToAll(member: SimMember, boot = 0): boolean {
+    const { members } = this.#host.world;
+    return members.every((peer) => peer === member || (peer.member?.peerBoots.of(member.actor)?.boot ?? 0) > boot);
   }
 
   #restoreEarlierBoot(fault: Fault, member: SimMember): void {
     const copy = member.copyDisk();
     const boot = member.member?.node.identity.boot ?? Number.POSITIVE_INFINITY;
-    const knowsLaterBoot = (peer: SimMember): boolean =>
-      peer === member || (peer.member?.peerBoots.of(member.actor)?.boot ?? 0) > boot;
     member.crash('process');
     void member.start();
     this.#host.hold(fault, () => {
-      if (this.#host.world.members.every(knowsLaterBoot))
-        this.#replaceDisks(fault, [member], () => member.restoreDisk(copy));
+      if (this.#isKnownToAll(member, boot)) this.#replaceDisks(fault, [member], () => member.restoreDisk(copy));
     });
   }
 
@@ -107,7 +110,7 @@ export class DataLossInjector {
       this.#host.world.trace.note(() => `${fault.kind} is skipped: the ring could not survive it now`);
       return false;
     }
-    this.#wholeAtMs = undefined;
+    this.#lostAtMs = this.#host.world.scheduler.nowMs();
     this.#host.count(fault);
     this.#host.unsettle();
     for (const member of members) replace(member);
@@ -117,7 +120,8 @@ export class DataLossInjector {
 
   #mayLose(losers: readonly SimMember[]): boolean {
     const { members, topology } = this.#host.world;
-    if (this.#host.isHealed() || !this.#isWhole) return false;
+    if (this.#host.isHealed() || (this.#lostAtMs >= 0 && this.#lostAtMs >= this.#wholeAtMs)) return false;
+    if (!this.#isWhole && !losers.every((one) => this.#isKnownToAll(one))) return false;
     if (losers.some((one) => !members.includes(one) || one !== (this.#corruptedMember ?? one))) return false;
     // A membership change can drop the other one of two replicas.
     const least = unfinishedMemberChanges(topology).length > 0 ? 3 : 2;
