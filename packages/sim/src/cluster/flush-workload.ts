@@ -9,7 +9,7 @@ import { FLUSHED_DB } from './buckets.ts';
 import type { ClusterWorld, ClusterWorldOptions } from './cluster-world.ts';
 import { type CommandBatch, type CommandBatchResult, sendCommands } from './collections/send.ts';
 import { convergenceProblems } from './convergence.ts';
-import type { FaultKind } from './fault-plan.ts';
+import { type FaultKind, isDataLoss } from './fault-plan.ts';
 import type { ClusterPlan, FlushWorkloadPlan } from './plan.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
 
@@ -23,7 +23,7 @@ const CLIENTS = 3;
 const KEYS: readonly string[] = Array.from({ length: 24 }, (_, n) => (n % 4 === 0 ? `list${n}` : `text${n}`));
 const HINTED_PREFIXES: readonly string[] = ['hinted0', 'hinted1', 'hinted2'];
 /** A write at level `one` may be lost with its disk. A node that has lost data also moves its stamps a minute ahead. */
-const DISK_LOSSES: readonly FaultKind[] = ['disk-lost', 'disk-copy', 'bit-rot', 'replace-node'];
+const losesDisk = (kind: FaultKind): boolean => isDataLoss(kind) || kind === 'replace-node';
 /** A restart can put a node's stamps this far ahead of the fastest clock. */
 const STAMP_LEAD_MS = 1000;
 const LIST_LENGTH = 60;
@@ -55,7 +55,7 @@ export class FlushWorkload {
 
   async run(): Promise<void> {
     const { faults, layoutEveryMs } = this.#cluster;
-    const jumps = faults.filter(({ kind }) => kind === 'clock-jump' || DISK_LOSSES.includes(kind));
+    const jumps = faults.filter(({ kind }) => kind === 'clock-jump' || losesDisk(kind));
     this.#firstJumpMs = this.#world.scheduler.nowMs() + Math.min(...jumps.map(({ atMs }) => atMs));
     const layouts = new SimShardingOperator(this.#world, this.#random.fork('layouts'), FLUSHED_DB);
     if (layoutEveryMs !== undefined) layouts.begin(layoutEveryMs);
@@ -84,7 +84,7 @@ export class FlushWorkload {
   }
 
   async #checkHints(): Promise<string | undefined> {
-    const mayBeLost = this.#cluster.faults.some(({ kind }) => DISK_LOSSES.includes(kind));
+    const mayBeLost = this.#cluster.faults.some(({ kind }) => losesDisk(kind));
     for (const [key, hint] of this.#hints) {
       if (hint.outcome !== 'applied' || hint.endedMs >= this.#firstJumpMs) continue;
       const { results } = await this.#send([['GET', key]], { timeoutMs: LAST_READ_MS });

@@ -50,7 +50,7 @@ export class DataLossInjector {
         this.#corruptedMember = member;
         return this.#host.count(fault);
       default:
-        return this.#restoreSnapshot(fault, member);
+        return this.#restoreSnapshot(fault, this.#corruptedMember ?? member);
     }
   }
 
