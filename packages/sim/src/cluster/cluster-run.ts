@@ -344,21 +344,12 @@ export class ClusterRun {
       const calls = this.#finalFaults.callsToCheck(all);
       const [first] =
         use === 'mixed'
-          ? checkMixedConsistencyLevels(calls, (write) => this.#mayHaveLostHint(write))
+          ? checkMixedConsistencyLevels(calls, (read, write) => this.#faults.losses.mayMiss(read, write))
           : use === 'counter'
             ? checkCounterIncrementHistory(calls)
             : this.#checkRegister(calls);
       if (first !== undefined) this.#violations.push(`key ${name}: ${first}`);
     }
-  }
-
-  /** Whether a disk that held the only copies of this hint has lost data since. */
-  #mayHaveLostHint({ dc, invoked, level, node }: CompletedCall): boolean {
-    const { departed, members } = this.#world;
-    const isLocal = level === 'local_one' || level === 'local_quorum';
-    return [...members, ...departed].some(
-      (one) => one.lostAtMs >= invoked.atMs && (isLocal ? one.dc === dc : one.id === node),
-    );
   }
 
   #checkRegister(calls: readonly CompletedCall[]): readonly string[] {

@@ -56,7 +56,7 @@ export interface FaultInjectorHost {
 export class FaultInjector {
   readonly injected: Fault[] = [];
   readonly operator: SimClusterOperator;
-  readonly #losses: DataLossInjector;
+  readonly losses: DataLossInjector;
   readonly #host: FaultInjectorHost;
   readonly #episodes: EpisodeHost;
   readonly #clients = new Set<Promise<unknown>>();
@@ -91,7 +91,7 @@ export class FaultInjector {
       runClients: (targets, isOver) => this.#runClients(targets, isOver),
       reportViolation: (what) => host.reportViolation(what),
     };
-    this.#losses = new DataLossInjector(this.#episodes, random);
+    this.losses = new DataLossInjector(this.#episodes, random);
   }
 
   begin(faults: readonly Fault[]): void {
@@ -228,7 +228,7 @@ export class FaultInjector {
   #restartCrashed(): void {
     const { scheduler, members } = this.#world;
     if (this.#isHealed && this.#overloads?.isActive !== true) return;
-    this.#losses.observe();
+    this.losses.observe();
     for (const member of members) {
       // The loss of a disk lasts until its replicas are rebuilt.
       if (this.#overloads?.isActive === true && !isMemberFullyRecovered(member.member))
@@ -256,7 +256,7 @@ export class FaultInjector {
     const others = members.map(({ host }) => host).filter((host) => !names.includes(host));
     this.#world.trace.note(() => `fault: ${fault.kind} ${member.id} [${names.join(' ')}] for ${fault.lastsMs} ms`);
     this.#unsettle(CLEAN.has(fault.kind) ? FAILOVER_MS : BROKEN_LINKS.has(fault.kind) ? REROUTE_MS : RECONNECT_MS);
-    if (isDataLoss(fault.kind)) return this.#losses.inject(fault, fault.kind, member);
+    if (isDataLoss(fault.kind)) return this.losses.inject(fault, fault.kind, member);
     if (this.#injectEpisode(fault, member)) return;
     this.injected.push(fault);
     this.#sides.set(fault, [names, others]);

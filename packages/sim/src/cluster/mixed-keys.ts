@@ -27,17 +27,16 @@ import {
 } from './call-log.ts';
 
 /**
- * Checks the calls on one key against the rules in the file header, and returns the violations. `mayBeLost` says
- * whether a write, if it became a hint, was on a disk that has since lost data.
+ * Checks the calls on one key against the rules in the file header, and returns the violations. `mayMiss` says
+ * whether a lost or restored disk allows a read to miss a write.
  */
 export function checkMixedConsistencyLevels(
   calls: readonly CompletedCall[],
-  mayBeLost: (write: CompletedCall) => boolean = () => false,
+  mayMiss: (read: CompletedCall, write: CompletedCall) => boolean = () => false,
 ): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
   const refused = calls.filter(({ kind, answer }) => kind !== 'read' && answer.code === 'DISKFULL');
-  const kept = writes.filter((write) => wasServedByLeader(write) || !mayBeLost(write));
   const strongReads = reads.filter(wasServedByLeader);
   return reads.flatMap((read) => {
     const { values } = read.answer;
@@ -46,7 +45,9 @@ export function checkMixedConsistencyLevels(
     const shown = begun.filter((write) => shows(read, write.value));
     if (shown.length < (wasServedByLeader(read) ? values.length : new Set(values).size))
       return [`${describeCall(read)} returns a value twice, or one that was never written`];
-    const missed = kept.find((write) => mustSee(read, write) && !reflects(read, shown, write, begun));
+    const missed = writes.find(
+      (write) => mustSee(read, write) && !reflects(read, shown, write, begun) && !mayMiss(read, write),
+    );
     if (missed !== undefined) return [`${describeCall(read)} misses ${describeCall(missed)}`];
     return wasServedByLeader(read) ? values.flatMap((value) => cameBack(value, read, strongReads)) : [];
   });

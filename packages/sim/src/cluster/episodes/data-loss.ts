@@ -9,7 +9,9 @@
  */
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
+import type { DiskImage } from '../../disk/disk.ts';
 import type { SimRandom } from '../../random.ts';
+import { type CompletedCall, wasServedByLeader } from '../call-log.ts';
 import { memberProblems } from '../convergence.ts';
 import type { DataLossKind, Fault } from '../fault-plan.ts';
 import type { SimMember } from '../sim-member.ts';
@@ -24,6 +26,8 @@ export class DataLossInjector {
   /** When all members were last seen in touch and caught up. */
   #wholeAtMs: number = Number.NEGATIVE_INFINITY;
   #lostAtMs: number = Number.NEGATIVE_INFINITY;
+  /** The times from the restore of each old copy until its repair. */
+  readonly #oldCopies: { readonly member: SimMember; readonly fromMs: number; untilMs: number }[] = [];
   #corruptedMember: SimMember | undefined;
 
   constructor(host: EpisodeHost, random: SimRandom) {
@@ -34,7 +38,9 @@ export class DataLossInjector {
   /** Call it periodically, to notice that a loss has been repaired. */
   observe(): void {
     const { world } = this.#host;
-    if (!this.#isWhole && memberProblems(world).length === 0) this.#wholeAtMs = world.scheduler.nowMs();
+    if (this.#isWhole || memberProblems(world).length > 0) return;
+    this.#wholeAtMs = world.scheduler.nowMs();
+    for (const copy of this.#oldCopies) copy.untilMs = Math.min(copy.untilMs, this.#wholeAtMs);
   }
 
   inject(fault: Fault, kind: DataLossKind, member: SimMember): void {
@@ -54,6 +60,26 @@ export class DataLossInjector {
     }
   }
 
+  /**
+   * Whether a loss of data allows the read to miss the write. A hint is lost with the disks that held it. An old copy
+   * that is cut off cannot know its age, and so serves reads without a leader until it is repaired.
+   */
+  mayMiss(read: CompletedCall, write: CompletedCall): boolean {
+    const { departed, members } = this.#host.world;
+    const hasLostHint = (one: SimMember): boolean => one.lostAtMs >= write.invoked.atMs && mayUseDisk(write, one);
+    if (!wasServedByLeader(write) && [...members, ...departed].some(hasLostHint)) return true;
+    return (
+      !wasServedByLeader(read) &&
+      this.#oldCopies.some(
+        ({ member, fromMs, untilMs }) =>
+          write.invoked.atMs <= fromMs &&
+          fromMs <= read.replied.atMs &&
+          read.invoked.atMs <= untilMs &&
+          mayUseDisk(read, member),
+      )
+    );
+  }
+
   get #isWhole(): boolean {
     return this.#wholeAtMs > Math.max(this.#lostAtMs, this.#host.world.changedAtMs);
   }
@@ -70,7 +96,7 @@ export class DataLossInjector {
     member.crash('process');
     void member.start();
     this.#host.hold(fault, () => {
-      if (this.#isKnownToAll(member, boot)) this.#replaceDisks(fault, [member], () => member.restoreDisk(copy));
+      if (this.#isKnownToAll(member, boot)) this.#replaceDisks(fault, [member], () => this.#restore(member, copy));
     });
   }
 
@@ -79,7 +105,7 @@ export class DataLossInjector {
     if (member.member === undefined || !this.#mayLose([member])) return;
     const [copy, wallMs] = [member.copyDisk(), member.clock.wallMs()];
     const restore = (): void => {
-      member.restoreDisk(copy);
+      this.#restore(member, copy);
       if (fault.kind.startsWith('vm-reverted')) member.clock.jumpWall(wallMs - member.clock.wallMs());
     };
     runClientsFor(this.#host, world.members, fault.lastsMs);
@@ -90,6 +116,11 @@ export class DataLossInjector {
       if (isCutOff) this.#cutOff(fault, [member]);
       runClientsFor(this.#host, [member], (isCutOff ? fault.lastsMs : 0) + AFTERMATH_MS);
     });
+  }
+
+  #restore(member: SimMember, copy: DiskImage): void {
+    member.restoreDisk(copy);
+    this.#oldCopies.push({ member, fromMs: this.#host.world.scheduler.nowMs(), untilMs: Number.POSITIVE_INFINITY });
   }
 
   #loseSeveralDisks(fault: Fault, first: SimMember): void {
@@ -133,6 +164,11 @@ export class DataLossInjector {
       !couldFoundRing(losers) && [topology.voters, ...replicaSets].every((actors) => 2 * lostOf(actors) < actors.length)
     );
   }
+}
+
+/** Whether a call that is served without a leader may rely on this member's disk alone. */
+function mayUseDisk({ dc, level, node }: CompletedCall, member: SimMember): boolean {
+  return level === 'local_one' || level === 'local_quorum' ? member.dc === dc : member.id === node;
 }
 
 /** The voting replicas of each partition. */
