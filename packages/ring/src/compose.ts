@@ -25,6 +25,7 @@ import { DiskHistoryCheck } from './lost-writes/disk-history-check.ts';
 import { FencedReplicaCheck } from './lost-writes/fenced-replica-check.ts';
 import { LeaderHistoryCheck } from './lost-writes/leader-history-check.ts';
 import { LostWritesFile } from './lost-writes/lost-writes-file.ts';
+import { saveUndeliveredHints } from './lost-writes/undelivered-hints.ts';
 import type { OpenedMember } from './member-startup.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { FalseRingCheck } from './membership/false-ring.ts';
@@ -262,6 +263,7 @@ function replicationOf(
   leaders.store.merger.transactionMergerOf = (partition) =>
     new TransactionRecordMerger(parts, partition, () => leaders.partitions.rangesOf(partition));
   leaders.store.dropped.check = new FencedReplicaCheck({ clock, probe, peers, ring, leaders, history: check });
+  ring.beforeRemoval = () => saveUndeliveredHints({ leaders, lostWrites });
   return leaders;
 }
 

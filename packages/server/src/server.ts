@@ -17,7 +17,6 @@ import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
 import { sleep } from '@torc/node/time/sleep';
 import { LOST_WRITES_FILE } from '@torc/ring/membership/cluster-files';
-import { saveUndeliveredHints } from '@torc/ring/lost-writes/undelivered-hints';
 import type { Users } from './acl/users.ts';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnlocked } from './directory/directory-lock.ts';
@@ -298,23 +297,11 @@ export class TorcServer {
     });
     services?.onRemoved((name) => {
       log.emit('removed', {});
-      void this.#saveHintsOfRemoved(node, name);
+      const { leaders, lostWrites } = memberOf(node) as RingMember;
+      if (leaders.hintCount > 0) log.emit('hints-undelivered', { hints: leaders.hintCount, file: LOST_WRITES_FILE });
+      this.keepsWrites = lostWrites.saved !== undefined;
+      this.#onRemoved(name);
     });
-  }
-
-  async #saveHintsOfRemoved(node: TorcNode, name: string): Promise<void> {
-    const member = memberOf(node) as RingMember;
-    const hints = member.leaders.hintCount;
-    const file = await saveUndeliveredHints(member).then(
-      () => LOST_WRITES_FILE,
-      (error: unknown) => {
-        if (!(error instanceof DiskError)) throw error;
-        return undefined;
-      },
-    );
-    if (hints > 0) this.#runtime.log.emit('hints-undelivered', { hints, file });
-    this.keepsWrites = hints > 0 || member.lostWrites.saved !== undefined;
-    this.#onRemoved(name);
   }
 
   #standaloneChanges(): StandaloneMembershipHandler {

@@ -7,7 +7,7 @@ import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/ring/m
 import type { RingStatus } from '@torc/control/status/ring-status';
 import type { SlowSyncs } from '@torc/storage/commit-log/recent-syncs';
 import type { SaveStatus } from './directory/checkpoint-saver.ts';
-import type { UnfinishedRestore } from './backup/unfinished-restore.ts';
+import type { RestoreProgress, UnfinishedRestore } from './backup/unfinished-restore.ts';
 import type { DiskSpace } from './directory/disk-space.ts';
 
 export type { MembershipChangeStatus, RefusedTopologyChange };
@@ -62,6 +62,8 @@ export interface NodeStatus {
   readonly flags?: Readonly<Record<string, string>>;
   /** Present while `torc backup restore` runs, and after its interruption. */
   readonly unfinishedRestore?: UnfinishedRestore;
+  /** Present once such a restore has ended. */
+  readonly finishedRestore?: RestoreProgress;
   /** The limit on a value or element. Older releases omit it. */
   readonly maxValueBytes?: number;
   readonly engine: EngineStatus;

@@ -66,6 +66,7 @@ export const STATE_RESTORE_PLACEMENT_HASH = 38;
 /** While `torc backup restore` is unfinished: the start time of its backup in ms, and one bit for each database. */
 export const STATE_RESTORING_BACKUP_MS = 39;
 export const STATE_RESTORING_DATABASES = 40;
+export const STATE_RESTORING_SINCE_MS = 41;
 /** For each kind of ring-wide settings, a digest of the last version that every member has confirmed to this one. */
 export const STATE_CONFIRMED_LEVELS = 48;
 export const STATE_CONFIRMED_EVICTION = 49;

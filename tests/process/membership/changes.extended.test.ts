@@ -116,3 +116,16 @@ test('a member that was removed as dead saves its hints when it returns, and rev
   assert.match(readFileSync(join(n3.folder, 'cluster/lost-writes.jsonl'), 'utf8'), /"key":"session".*"value":"hinted"/);
   assert.equal((await ring.run('redis-cli -p $TORC_PORT exists session', 0, n1)).text, '0\n');
 });
+
+test('a confirmation does not cover a leaving member that has become unreachable during the prompt', async () => {
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16'] });
+  const asTerminal = 'NODE_OPTIONS="$NODE_OPTIONS --import=data:text/javascript,process.stdin.isTTY=true"';
+  const answer = '(until [ -e killed ]; do sleep 0.1; done; echo y)';
+  const removal = ring.run(`${answer} | ${asTerminal} torc remove n3 --fewer-copies 2>prompt`, 1);
+  await ring.run('until grep -qs Proceed prompt; do sleep 0.1; done');
+  await ring.node('n3').kill();
+  await ring.run('touch killed');
+  await removal;
+  assert.match((await ring.run('cat prompt')).text, /a leaving member has become unreachable/);
+  assert.deepEqual(await ring.changes(), []);
+});

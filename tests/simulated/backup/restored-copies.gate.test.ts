@@ -3,7 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ringStatus } from '@torc/control/status/ring-status';
 import type { ClusterView } from '@torc/server/health/cluster-view';
-import { restoreLossTexts } from '@torc/server/health/restore-findings';
+import {
+  restoreLossProblems,
+  restoreLossTexts,
+  restoreWarnings,
+  unfinishedRestoreProblems,
+} from '@torc/server/health/restore-findings';
+import { finishedRestoreOf, noteRestore, unfinishedRestoreOf } from '@torc/server/backup/unfinished-restore';
+import type { NodeStatus } from '@torc/server/status';
 import { FLUSH_WORLD_OPTIONS } from '@torc/sim/cluster/flush-workload';
 import { callMembershipApi } from '@torc/sim/cluster/operator';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
@@ -22,9 +29,9 @@ for (const [name, bug] of [
   });
 }
 
-function findings({ world }: TransactionRing): string {
+function findings({ world }: TransactionRing, textsOf = restoreLossTexts): string {
   const answers = new Map(world.members.map(({ id, running }) => [id, { ring: ringStatus(running) }]));
-  return restoreLossTexts({ answers } as unknown as ClusterView).join('\n');
+  return textsOf({ answers } as unknown as ClusterView).join('\n');
 }
 
 async function restart({ world }: TransactionRing, late?: SimMember): Promise<void> {
@@ -186,4 +193,52 @@ test('a copy from before the tombstones that another has purged is reported', as
   ring.markRestored();
   await restart(ring);
   assert.match(findings(ring), /^a\d was restored from a copy that is .* older than the newest, so deleted keys may/);
+});
+
+test('an intent of a command that never committed is aborted with a warning, and is no problem', async () => {
+  const ring = await new TransactionRing(1, []).start();
+  const { x, y, z } = ring.keys;
+  ring.hold('prepare', z);
+  await ring.begin(ring.bystander, ...incrementAll(x, y, z));
+  ring.markRestored();
+  await restart(ring);
+  assert.equal(await ring.read(x, y, z), 'null null null');
+  assert.equal(findings(ring, restoreLossProblems), '');
+  assert.match(findings(ring, restoreWarnings), /could not complete 1 part/);
+});
+
+test('an intent survives the merge of an earlier tombstone that its replica has purged', async () => {
+  const ring = await new TransactionRing(1, [], [], { hintPolicy: { tombstoneGraceMs: 1000 } }).start();
+  const { x, y } = ring.keys;
+  const { node } = ring.leaderOf(y).running;
+  await ring.ask(ring.bystander, `SET ${y} 7`, `DEL ${y}`);
+  await ring.world.pass(100);
+  const images = ring
+    .replicasOf(y)
+    .slice(1)
+    .map((one) => [one, one.copyDisk()] as const);
+  await ring.world.pass(8000);
+  await ring.world.settle(node.flush().then(() => node.engine.parts.compactor.compactFully({})));
+  ring.hold('resolve', y);
+  await ring.begin(ring.bystander, ...incrementAll(x, y));
+  for (const [member, image] of images) member.restoreDisk(image);
+  ring.markRestored();
+  await restart(ring, ring.followerOf(y));
+  assert.equal(await ring.read(x, y), '1 1');
+});
+
+test('a member that missed the end of the restore of a backup does not report it as unfinished', async () => {
+  const { world } = await new TransactionRing(1, []).start();
+  const engines = world.members.map(({ running }) => running.node.engine);
+  const problemsAfter = (members: number, backupMs: number, sinceMs: number): number => {
+    for (const engine of engines.slice(0, members)) noteRestore(engine, { backupMs, databases: [0], sinceMs });
+    const statuses = engines.map((one) => ({
+      unfinishedRestore: unfinishedRestoreOf(one),
+      finishedRestore: finishedRestoreOf(one),
+    }));
+    return unfinishedRestoreProblems(statuses as NodeStatus[]).length;
+  };
+  assert.equal(problemsAfter(5, 1000, 2000), 1);
+  assert.equal(problemsAfter(4, 0, 3000), 0);
+  assert.equal(problemsAfter(1, 1000, 4000), 1);
 });

@@ -29,6 +29,7 @@ import {
   STATE_RESTORE_DROPPED_REPLICAS,
   STATE_RESTORING_BACKUP_MS,
   STATE_RESTORING_DATABASES,
+  STATE_RESTORING_SINCE_MS,
 } from '@torc/storage/state-variable-ids';
 import { countWithNounText, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
@@ -48,8 +49,9 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_RESTORE_EPOCH, 'epoch of that copy'],
   [STATE_RESTORE_DROPPED_INTENTS, 'intents dropped in the restore'],
   [STATE_RESTORE_DROPPED_REPLICAS, 'replicas dropped in the restore'],
-  [STATE_RESTORING_BACKUP_MS, 'backup being restored (ms)'],
+  [STATE_RESTORING_BACKUP_MS, 'last restored backup (ms)'],
   [STATE_RESTORING_DATABASES, 'databases being restored (bits)'],
+  [STATE_RESTORING_SINCE_MS, 'that restore began or ended (ms)'],
   [STATE_CONFIRMED_LEVELS, 'digest of the confirmed levels'],
   [STATE_CONFIRMED_EVICTION, 'digest of the confirmed eviction settings'],
   [STATE_CONFIRMED_USERS, 'digest of the confirmed users'],

@@ -55,11 +55,11 @@ export type ReplicaEdit = AtPartition &
   );
 
 /**
- * Returns the member whose replica has stopped counting, and is about to be dropped. Such a replica is second to last
- * in the order, whereas one that has never counted is last.
+ * Returns the member whose replica has stopped counting, and is about to be dropped from beside the same two others.
+ * Such a replica is the second of three in the order, whereas one that has never counted is last.
  */
 export function outgoingReplicaOf({ replicas }: PartitionPlacement): number | undefined {
-  const replica = replicas.at(-2);
+  const replica = replicas.length === 3 ? replicas[1] : undefined;
   return replica?.counted === false ? replica.actor : undefined;
 }
 

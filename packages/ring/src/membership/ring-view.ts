@@ -29,6 +29,8 @@ export class RingView {
   /** Called before a newer topology is stored. The adoption waits for a returned promise. */
   beforeAdoption: ((next: Topology) => Promise<void> | undefined) | undefined;
   readonly actor: number;
+  /** Must succeed before this node stores a topology that lacks it, because its directory then never starts again. */
+  beforeRemoval: (() => Promise<void>) | undefined;
   #topology: Topology;
   #bytes: Uint8Array | undefined;
   #votesByReplicas: VoteCounts | undefined;
@@ -178,6 +180,11 @@ export class RingView {
     try {
       const preparing = this.beforeAdoption?.(topology);
       if (preparing !== undefined) await preparing;
+      if (memberOf(topology, this.actor) === undefined) {
+        this.#isDraining = true;
+        await this.beforeRemoval?.();
+        this.beforeRemoval = undefined;
+      }
       await this.#save(bytes, topology);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

@@ -46,13 +46,13 @@ export class TransactionRecordMerger implements ReplicaTransactionMerger {
     if (record !== undefined) this.#theirs.set(`${record.slot} ${record.number}`, record);
   }
 
-  dropIntentsOn({ bucket, bytes, start, end }: EngineKey): void {
+  dropIntentsOn({ bucket, bytes, start, end }: EngineKey, before: number): void {
     const own = this.#ownRecords();
     if (own.isEmpty) return;
     const name = latin1Text(bytes, start, end);
     for (const record of own.all()) {
-      const { content, slot } = record;
-      if (content.type === 'intent' && databaseOfSlot(slot) === bucket && content.keys.includes(name))
+      const { content, slot, stamp } = record;
+      if (content.type === 'intent' && stamp < before && databaseOfSlot(slot) === bucket && content.keys.includes(name))
         own.delete(record);
     }
   }

@@ -178,7 +178,8 @@ export const torcBackupCommand: ServerContainerCommand = {
         if (!Number.isSafeInteger(backupMs) || backupMs < 0 || !/^\d{1,5}(,\d{1,5})*$/.test(list))
           return call.reply.error(SYNTAX_ERROR);
         requireCluster(call, 4);
-        if (!noteRestore(call.node.engine, { backupMs, databases: list.split(',').map(Number) })) throw diskFull();
+        const [databases, sinceMs] = [list.split(',').map(Number), Math.floor(call.node.wallMs())];
+        if (!noteRestore(call.node.engine, { backupMs, databases, sinceMs })) throw diskFull();
         call.reply.ok();
       },
     },

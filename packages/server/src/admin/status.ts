@@ -7,7 +7,7 @@ import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
 import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
-import { unfinishedRestoreOf } from '../backup/unfinished-restore.ts';
+import { finishedRestoreOf, unfinishedRestoreOf } from '../backup/unfinished-restore.ts';
 import { totalBytesOf } from '../directory/disk-space.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ServerCommandTableRow, ServerInfo } from './server-info.ts';
@@ -42,7 +42,7 @@ export function nodeStatusOf(
 ): NodeStatus {
   const { engine } = node.figures();
   const tls = info.certificateDays();
-  const unfinishedRestore = unfinishedRestoreOf(node.engine);
+  const [unfinishedRestore, finishedRestore] = [unfinishedRestoreOf(node.engine), finishedRestoreOf(node.engine)];
   const status = {
     statusVersion: STATUS_VERSION,
     version: info.version,
@@ -55,6 +55,7 @@ export function nodeStatusOf(
     diskBytes: totalBytesOf(sizes.space),
     saves: info.saves.status(),
     ...(unfinishedRestore && { unfinishedRestore }),
+    ...(finishedRestore && { finishedRestore }),
     maxValueBytes: node.limits.valueBytes,
     engine: {
       keys: node.keyCount,

@@ -1,5 +1,6 @@
 /** Reports restores that are unfinished, or whose copies did not fit together. */
 import { countWithNounText, durationText, listText } from '@torc/base/quantity-text';
+import type { RestoreRecord } from '@torc/ring/membership/restore-record';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -9,12 +10,16 @@ const REMEDY = 'restore the ring again from other copies, or keep this data with
 /** How long after a restore its warning is shown. */
 const WARNING_MS = 86_400_000;
 
-/** Returns at most one problem, because all members record the same restore. */
+/**
+ * Returns at most one problem, because all members record the same restore. One that was down may have missed its end.
+ */
 export function unfinishedRestoreProblems(answers: Iterable<NodeStatus | AskError>): string[] {
-  for (const answer of answers) {
-    if (answer instanceof AskError || answer.unfinishedRestore === undefined) continue;
-    const list = answer.unfinishedRestore.databases.join();
-    const time = new Date(answer.unfinishedRestore.backupMs).toISOString();
+  const statuses = [...answers].flatMap((answer) => (answer instanceof AskError ? [] : [answer]));
+  for (const { unfinishedRestore } of statuses) {
+    if (unfinishedRestore === undefined) continue;
+    const { backupMs, databases, sinceMs } = unfinishedRestore;
+    if (statuses.some(({ finishedRestore: one }) => one?.backupMs === backupMs && one.sinceMs > sinceMs)) continue;
+    const [list, time] = [databases.join(), new Date(backupMs).toISOString()];
     return [
       `the restore of the backup from ${time} into database ${list} is unfinished, so keys are missing: wait for it, repeat it with --resume or --replace, or give it up by sending TORC.BACKUP RESTORING 0 ${list} to each node`,
     ];
@@ -23,10 +28,27 @@ export function unfinishedRestoreProblems(answers: Iterable<NodeStatus | AskErro
 }
 
 /** Returns what a ring that was restored from copies of its members' directories may have lost or revived. */
-export function restoreLossTexts({ answers }: ClusterView): string[] {
-  const copies = [...answers].flatMap(([node, answer]) =>
+export function restoreLossTexts(view: ClusterView): string[] {
+  return [...mismatchTexts(view), ...droppedIntentTexts(view)];
+}
+
+function copiesOf({ answers }: ClusterView): (RestoreRecord & { readonly node: string })[] {
+  return [...answers].flatMap(([node, answer]) =>
     answer instanceof AskError || answer.ring?.restored === undefined ? [] : [{ node, ...answer.ring.restored }],
   );
+}
+
+function droppedIntentTexts(view: ClusterView): string[] {
+  return copiesOf(view)
+    .filter(({ droppedIntents }) => droppedIntents > 0)
+    .map(
+      ({ node, droppedIntents }) =>
+        `${node} could not complete ${countWithNounText(droppedIntents, 'part')} of commands across slots that ran while the members were copied, so these may be partly applied`,
+    );
+}
+
+function mismatchTexts(view: ClusterView): string[] {
+  const copies = copiesOf(view);
   const texts: string[] = [];
   if (new Set(copies.map(({ placementHash }) => placementHash)).size > 1) {
     const epochs = listText(copies.map(({ node, epoch }) => `${node} from ${epoch}`));
@@ -35,14 +57,10 @@ export function restoreLossTexts({ answers }: ClusterView): string[] {
     );
   }
   const newestMs = Math.max(...copies.map(({ copyMs }) => copyMs));
-  for (const { node, copyMs, droppedIntents, droppedReplicas } of copies) {
+  for (const { node, copyMs, droppedReplicas } of copies) {
     if (copyMs > 0 && copies.some(({ horizonMs }) => horizonMs > copyMs))
       texts.push(
         `${node} was restored from a copy that is ${durationText(Math.abs(newestMs - copyMs) / 1000)} older than the newest, so deleted keys may have returned`,
-      );
-    if (droppedIntents > 0)
-      texts.push(
-        `${node} could not complete ${countWithNounText(droppedIntents, 'part')} of commands across slots that ran while the members were copied, so these may be partly applied`,
       );
     if (droppedReplicas > 0)
       texts.push(
@@ -53,14 +71,19 @@ export function restoreLossTexts({ answers }: ClusterView): string[] {
 }
 
 export function restoreLossProblems(view: ClusterView): string[] {
-  return restoreLossTexts(view).map((text) => `${text}: ${REMEDY}`);
+  return mismatchTexts(view).map((text) => `${text}: ${REMEDY}`);
 }
 
-/** A command that began and ended between two copies leaves no record by which it could be found. */
-export function restoreWarnings({ answers }: ClusterView): string[] {
+/**
+ * A dropped intent is only a warning: a command that had not committed leaves the same records, and is rightly aborted.
+ * A command that began and ended between two copies leaves no record at all.
+ */
+export function restoreWarnings(view: ClusterView): string[] {
+  const dropped = droppedIntentTexts(view);
+  if (dropped.length > 0) return dropped.map((text) => `${text}: ${REMEDY}`);
   const isRecent = ({ ring, timeMs = 0 }: NodeStatus): boolean =>
     ring?.restored?.allowsCrossSlot === true && timeMs - ring.restored.timeMs < WARNING_MS;
-  if (![...answers.values()].some((answer) => !(answer instanceof AskError) && isRecent(answer))) return [];
+  if (![...view.answers.values()].some((answer) => !(answer instanceof AskError) && isRecent(answer))) return [];
   return [
     'the ring was restored from copies of its members: unless they are from one moment, a command across slots that ran between them may be partly applied; torc backup avoids that',
   ];

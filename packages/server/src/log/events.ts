@@ -254,7 +254,7 @@ export const EVENTS = {
   'hints-undelivered': {
     level: 'error',
     text: 'this node was removed while it held acknowledged writes that the ring may lack: review the file, and load what you need with torc import',
-    fields: { hints: 'undelivered hints', file: 'path in the data directory; absent if the disk failed' },
+    fields: { hints: 'undelivered hints', file: 'path in the data directory' },
   },
   removed: { level: 'warn', text: 'this node was removed from the ring and is shutting down', fields: {} },
   joined: {

@@ -220,8 +220,9 @@ export class PlacementChecker {
 
   #faultOfStep(partition: number, last: PartitionPlacement, now: PartitionPlacement): string | undefined {
     const counted = countedOf(last);
-    // Undoing the previous step introduces no further set of replicas.
-    if (countedOf(now).some((actor) => actor === outgoingReplicaOf(last))) return undefined;
+    // The loss of a disk undoes the previous step at once, which introduces no further set of replicas.
+    const isUndone = countedOf(now).some((actor) => actor === outgoingReplicaOf(last));
+    if (isUndone && now.replicas.some(({ rebuilding }) => rebuilding)) return undefined;
     const behind = counted.filter((actor) => {
       const report = this.#reportOf(actor, partition);
       return report?.state === 'whole' && report.position.term.placement < last.number;

@@ -25,8 +25,8 @@ export interface ReplicaTransactionMerger {
   beginPage(): void;
   /** Takes a record of the other replica. Writes nothing. */
   takeRecord(key: EngineKey, bytes: Uint8Array, start: number, end: number): void;
-  /** Call in the entry that gives a key a later version, unless the leader serves. */
-  dropIntentsOn(key: EngineKey): void;
+  /** Call in the entry that gives a key a later version, unless the leader serves. Keeps intents from `before` on. */
+  dropIntentsOn(key: EngineKey, before: number): void;
   /** Yields one write for each of the other replica's records. Call it once all its keys are merged. */
   writes(isServing: boolean, ids: Pick<ReplicaCollectionMerger, 'localIdOf'>): Iterable<() => void>;
 }
@@ -120,7 +120,12 @@ export class ReplicaMerger {
 
   #mergeRecord({ source, transactions }: Merge, key: EngineKey, record: TorcRecord | undefined): void {
     if (record === undefined) return;
-    if (!source.isServing() && wins(record, this.#node.recordStore.record(key))) transactions?.dropIntentsOn(key);
+    if (!source.isServing()) {
+      const [local, winner] = [this.#node.recordStore.record(key), record.siblings[0]];
+      // The other replica may still have an old tombstone that the leader has purged.
+      const before = local === undefined && winner?.tombstone === true ? winner.dot.stamp : Infinity;
+      if (wins(record, local)) transactions?.dropIntentsOn(key, before);
+    }
     this.#records.mergeRecord(key, record, this.#node);
   }
 

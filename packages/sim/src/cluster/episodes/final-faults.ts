@@ -25,7 +25,9 @@ type ClientRunner = (targets: readonly SimMember[], isOver: () => boolean) => Pr
 
 /** Call when the ring has healed, and before the final faults. */
 export function unexplainedLossReports({ members }: ClusterWorld): string[] {
+  // A removed member saves its hints just before it stops.
   return members
+    .filter(({ running }) => running.ring.self !== undefined)
     .filter(({ running }) => running.lostWrites.saved !== undefined || dataLossOf(running.node.engine) !== undefined)
     .map(({ id }) => `${id} reports lost writes, although the ring had to survive every fault`);
 }
