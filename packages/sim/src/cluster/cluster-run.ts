@@ -17,7 +17,7 @@ import { formatDbAndKey } from './buckets.ts';
 import { CallLog, FINAL_READ_CLIENT_NAME, type CompletedCall, type OperationCounts } from './call-log.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { ClusterWorld } from './cluster-world.ts';
-import { FinalFaults, unexplainedLossReports } from './episodes/final-faults.ts';
+import { FinalFaults } from './episodes/final-faults.ts';
 import { SettingChanges } from './episodes/setting-changes.ts';
 import { EvictionWorkload } from './eviction/eviction-workload.ts';
 import type { FaultKind } from './fault-plan.ts';
@@ -269,7 +269,7 @@ export class ClusterRun {
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#overloads?.checkFinalState()) ?? []));
     this.#violations.push(...(await this.#settings.checkFinalState()));
-    this.#violations.push(...unexplainedLossReports(world));
+    this.#violations.push(...this.#faults.losses.checkReports());
     if (this.#violations.length === 0) await this.#runFinalFaults();
   }
 

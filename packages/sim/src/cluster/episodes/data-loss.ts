@@ -9,6 +9,7 @@
  */
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
+import { dataLossOf } from '@torc/ring/membership/data-loss';
 import type { DiskImage } from '../../disk/disk.ts';
 import type { SimRandom } from '../../random.ts';
 import { type CompletedCall, wasServedByLeader } from '../call-log.ts';
@@ -78,6 +79,19 @@ export class DataLossInjector {
           mayUseDisk(read, member),
       )
     );
+  }
+
+  /** Call when the ring has healed. An old copy that meets a new member first may take itself for a false ring. */
+  checkReports(): string[] {
+    // A removed member saves its hints just before it stops.
+    const members = this.#host.world.members.filter(({ running }) => running.ring.self !== undefined);
+    return members.flatMap((one) => {
+      const { falseRing, lostWrites, node } = one.running;
+      const wasFalse = falseRing.checkpoints.length > 0 && !this.#oldCopies.some(({ member }) => member === one);
+      const hasLoss = lostWrites.saved !== undefined || dataLossOf(node.engine) !== undefined;
+      const report = wasFalse ? 'a false ring' : hasLoss ? 'lost writes' : undefined;
+      return report === undefined ? [] : [`${one.id} reports ${report}, although the ring had to survive every fault`];
+    });
   }
 
   get #isWhole(): boolean {

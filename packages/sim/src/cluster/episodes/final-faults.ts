@@ -6,7 +6,6 @@
  * 2. A partition that has lost most of its disks may refuse to serve, but no reply may contradict the history.
  */
 import { readSmallFile } from '@torc/node/documents/small-file';
-import { dataLossOf } from '@torc/ring/membership/data-loss';
 import { bytesToText, type DbAndKey, formatDbAndKey } from '../buckets.ts';
 import type { CompletedCall } from '../call-log.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
@@ -22,15 +21,6 @@ const RECONNECT_MS = 5000;
 const COMMIT_STORED_MS = 300;
 
 type ClientRunner = (targets: readonly SimMember[], isOver: () => boolean) => Promise<unknown>;
-
-/** Call when the ring has healed, and before the final faults. */
-export function unexplainedLossReports({ members }: ClusterWorld): string[] {
-  // A removed member saves its hints just before it stops.
-  return members
-    .filter(({ running }) => running.ring.self !== undefined)
-    .filter(({ running }) => running.lostWrites.saved !== undefined || dataLossOf(running.node.engine) !== undefined)
-    .map(({ id }) => `${id} reports lost writes, although the ring had to survive every fault`);
-}
 
 export class FinalFaults {
   readonly #world: ClusterWorld;
