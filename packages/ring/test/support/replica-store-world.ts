@@ -7,6 +7,7 @@ import type {
   PersistedReplicationStreamState,
 } from '@torc/cluster/replication/persisted-state';
 import { SimClock } from '@torc/sim/clock';
+import type { Topology } from '@torc/cluster/topology/topology';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimDisk } from '@torc/sim/disk/disk';
 import type { UnsyncedDataLossMode } from '@torc/sim/disk/loss';
@@ -26,14 +27,14 @@ import { Partitions } from '../../src/replication/partitions.ts';
 
 const PARTITION_BITS = 1;
 
-export const PARTITIONS: Partitions = new Partitions(
-  buildInitialTopology({
-    members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
-    partitionBits: PARTITION_BITS,
-    classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
-    buckets: [0, 1].map((db) => ({ name: `b${db}`, db, conflict: 'latest', placementClass: 'main' })),
-  }),
-);
+export const TOPOLOGY: Topology = buildInitialTopology({
+  members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
+  partitionBits: PARTITION_BITS,
+  classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
+  buckets: [0, 1].map((db) => ({ name: `b${db}`, db, conflict: 'latest', placementClass: 'main' })),
+});
+
+export const PARTITIONS: Partitions = new Partitions(TOPOLOGY);
 
 export class ReplicaStoreWorld {
   readonly scheduler: Scheduler = new Scheduler();

@@ -15,6 +15,7 @@ import {
   followerStateOf,
   partitionOf,
   streamStateOf,
+  TOPOLOGY,
 } from '../../support/replica-store-world.ts';
 
 const PARTITION = partitionOf('k0');
@@ -98,7 +99,7 @@ const ENDS: Readonly<Record<string, (world: ReplicaStoreWorld) => void>> = {
   'a catch-up': ({ store }) =>
     store.markPartition(PARTITION, followerStateOf(streamStateOf(2, 9, 9), logPositionAt(9), logPositionAt(9))),
   'dropping the replica': ({ store }) => store.drop(PARTITION),
-  'a restore from a backup': ({ parts }) => resetReplicationState(parts.engine),
+  'a restore from a backup': ({ parts }) => resetReplicationState(parts, TOPOLOGY),
 };
 
 for (const [name, end] of Object.entries(ENDS)) {
