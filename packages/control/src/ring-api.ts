@@ -144,11 +144,15 @@ export class RingApi {
     return this.#member.reports;
   }
 
-  /** The operations that the CLI command `torc recover` uses to recover partitions that cannot elect a leader. */
   get lostWrites(): Pick<RingMember['lostWrites'], 'saved' | 'accept'> {
     return this.#member.lostWrites;
   }
 
+  get uncertainWrites(): Pick<RingMember['uncertainWrites'], 'saved' | 'accept'> {
+    return this.#member.uncertainWrites;
+  }
+
+  /** The operations that the CLI command `torc recover` uses to recover partitions that cannot elect a leader. */
   get recovery(): Pick<ReplicaRecovery, 'reports' | 'recover'> {
     return this.#member.leaders.recovery;
   }

@@ -25,6 +25,7 @@ import { DiskHistoryCheck } from './lost-writes/disk-history-check.ts';
 import { FencedReplicaCheck } from './lost-writes/fenced-replica-check.ts';
 import { LeaderHistoryCheck } from './lost-writes/leader-history-check.ts';
 import { LostWritesFile } from './lost-writes/lost-writes-file.ts';
+import { PeerRestarts } from './lost-writes/peer-restarts.ts';
 import { saveUndeliveredHints } from './lost-writes/undelivered-hints.ts';
 import type { OpenedMember } from './member-startup.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
@@ -77,6 +78,7 @@ export interface ComposedRing {
 /** The parts that know the other members, and are needed by nearly all others. */
 interface MembershipParts
   extends Pick<RingParts, 'ring' | 'peers' | 'changes' | 'recoveryStatus' | 'falseRing' | 'lostWrites'> {
+  readonly uncertainWrites: LostWritesFile;
   readonly progress: LogProgressExchange;
   readonly transport: Transport;
   readonly deadlines: Deadlines;
@@ -89,7 +91,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const { clock, probe } = local.ports;
   const { hintPolicy = DEFAULT_HINT_POLICY, leaderPlacement = 'follow-clients' } = options;
   const membership = membershipOf(opened, options);
-  const { ring, peers, changes, recoveryStatus, falseRing, transport, lostWrites } = membership;
+  const { ring, peers, changes, recoveryStatus, falseRing, transport, lostWrites, uncertainWrites } = membership;
   const startCheck = startCheckOf(opened, membership, () => leaders, options.diskListener);
   const leaders: ReplicationHost = replicationOf(opened, membership);
   const slowMembers = slowMembersOf(local, membership, () => gossip);
@@ -135,13 +137,8 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   };
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
   const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, scans, transactions };
-  const state = {
-    slowMembers,
-    falseRing,
-    lostWrites,
-    peerBoots: files.peerBoots,
-    isRestored: files.restored !== undefined,
-  };
+  const disk = { lostWrites, uncertainWrites, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
+  const state = { slowMembers, falseRing, ...disk };
   return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
 }
 
@@ -173,10 +170,13 @@ function membershipOf(opened: OpenedMember, options: RingOptions): MembershipPar
   const requests = new ReplicaStateChangeRequester({ clock, ring, peers, changes });
   const { engine } = parts;
   const progress = new LogProgressExchange({ peers, engine, stamps, peerBoots: files.peerBoots, bootId: start.bootId });
-  const lostWrites = new LostWritesFile(opened.disk, probe);
+  const saved = {
+    lostWrites: new LostWritesFile(opened.disk, probe),
+    uncertainWrites: new LostWritesFile(opened.disk, probe, 'uncertain'),
+  };
   const falseRing = falseRingCheckOf(opened, { ring, peers, recoveryStatus }, options.diskListener);
   exchangeTopologies({ clock, ring, peers, stamps }, falseRing);
-  return { ring, peers, changes, recoveryStatus, falseRing, transport, deadlines, requests, progress, lostWrites };
+  return { ring, peers, changes, recoveryStatus, falseRing, transport, deadlines, requests, progress, ...saved };
 }
 
 function falseRingCheckOf(
@@ -231,8 +231,8 @@ function startCheckOf(
 }
 
 function replicationOf(
-  { node, parts, listener, random }: OpenedMember,
-  { ring, peers, recoveryStatus, requests, progress, lostWrites }: MembershipParts,
+  { node, parts, listener, random, files, start }: OpenedMember,
+  { ring, peers, recoveryStatus, requests, progress, lostWrites, uncertainWrites }: MembershipParts,
 ): ReplicationHost {
   const { broker, workMemory } = parts;
   const { clock, probe } = parts.ports;
@@ -247,6 +247,7 @@ function replicationOf(
     requests,
     progress,
     mayFollow: (replica, term) => check.mayFollow(replica, term),
+    onVoted: (replica, term) => check.onVoted(replica, term),
     // The outcome of log batches goes first to the keyspace events that wait for them, and then to the replies.
     onCommitted: (batch) => {
       workMemory.committed(batch);
@@ -259,7 +260,9 @@ function replicationOf(
       listener.abandoned?.(above);
     },
   });
-  const check: LeaderHistoryCheck = new LeaderHistoryCheck({ clock, probe, peers, node, leaders, file: lostWrites });
+  const restarts = new PeerRestarts(files.peerBoots, parts.stamps, ring.actor, start);
+  const saving = { file: lostWrites, uncertainFile: uncertainWrites, restarts };
+  const check: LeaderHistoryCheck = new LeaderHistoryCheck({ clock, probe, peers, node, leaders, ...saving });
   leaders.store.merger.transactionMergerOf = (partition) =>
     new TransactionRecordMerger(parts, partition, () => leaders.partitions.rangesOf(partition));
   leaders.store.dropped.check = new FencedReplicaCheck({ clock, probe, peers, ring, leaders, history: check });

@@ -80,6 +80,7 @@ export interface RingParts {
   readonly falseRing: FalseRingCheck;
   readonly peerBoots: PeerBootIds;
   readonly lostWrites: LostWritesFile;
+  readonly uncertainWrites: LostWritesFile;
   /** This is the first start of a directory that was restored from a backup. */
   readonly isRestored: boolean;
   readonly leaders: ReplicationHost;

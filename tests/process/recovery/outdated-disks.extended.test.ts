@@ -72,6 +72,28 @@ describe('a ring with an outdated disk', { skip: skipUnlessTorc }, () => {
     assert.equal((await fetchTorcProcessStatus(n1)).ring?.lostWrites, undefined);
   });
 
+  test('a replica that is killed right after the lost write saves it too', async () => {
+    const [n1, n2, n3] = [ring.node(1), ring.node(2), ring.node(3)];
+    await n3.stop();
+    takeSnapshot(n2);
+    await expect(n1, 'strict', 'SET last acknowledged', 'OK');
+    await Promise.all([n1.kill(), n2.kill()]);
+    await restoreSnapshot(n2);
+    await Promise.all([n2.restart(), n3.restart()]);
+    await expect(n2, 'strict', 'EXISTS last', '0');
+    await n1.restart();
+    await waitUntilReplicasCaughtUp(ring.nodes);
+    // The write is uncertain, unless n1 had just enough time to store its commit.
+    const { lostWrites, uncertainWrites } = (await fetchTorcProcessStatus(n1)).ring ?? {};
+    const file = (lostWrites ?? uncertainWrites)?.file ?? assert.fail('nothing is saved');
+    await n1.waitForOutput(new RegExp(`"event":"${lostWrites === undefined ? 'uncertain' : 'lost'}-writes-saved"`));
+    assert.ok((await ring.run('torc status', lostWrites === undefined ? 0 : 1, n3)).text.includes(file));
+    await ring.run(`torc import --replace ${join(n1.folder, file)}`);
+    await expect(n3, 'strict', 'GET last', 'acknowledged');
+    await ring.run('torc recover --accept-loss');
+    assert.equal((await fetchTorcProcessStatus(n1)).ring?.uncertainWrites, undefined);
+  });
+
   test('a write to a reverted machine with an old clock and no peer survives', async () => {
     const [n1, n2, n3] = [ring.node(1), ring.node(2), ring.node(3)];
     takeSnapshot(n2);

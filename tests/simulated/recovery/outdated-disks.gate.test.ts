@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { latin1Text } from '@torc/base/bytes';
 import { stampFromWallMs } from '@torc/base/record/dot';
 import { readSmallFile } from '@torc/node/documents/small-file';
+import type { ReplyBody } from '@torc/ring/peers/peer-request';
 import { convergenceProblems } from '@torc/sim/cluster/convergence';
 import { OutdatedDiskRun } from '@torc/sim/workloads/outdated-disks';
 import { SimRing, valuesOf } from '@torc/testkit/sim-ring';
@@ -27,8 +28,8 @@ for (const seed of [0, 1, 2, 3, 4, 5, 6, 7]) {
   });
 }
 
-function savedLines(ring: SimRing, id: string): unknown[] {
-  const bytes = readSmallFile(ring.sim(id).disk, 'cluster/lost-writes.jsonl', Infinity);
+function savedLines(ring: SimRing, id: string, kind = 'lost'): unknown[] {
+  const bytes = readSmallFile(ring.sim(id).disk, `cluster/${kind}-writes.jsonl`, Infinity);
   const lines = bytes === undefined ? [] : latin1Text(bytes).trimEnd().split('\n');
   return lines.toSorted().map((line) => JSON.parse(line) as unknown);
 }
@@ -89,6 +90,92 @@ test('an uncommitted tail that is overwritten after a power failure is no loss',
   await ring.world.until(() => isCaughtUp(ring));
   assert.deepEqual(ring.storedValues(leader, 'key-1'), ['a']);
   assert.deepEqual([savedLines(ring, leader), suspicions(ring)], [[], [0, 0, 0]]);
+  assert.deepEqual(savedLines(ring, leader, 'uncertain'), []);
+});
+
+/** Loses a write of `key-1` that only its leader, a second replica and no third one had. Returns the survivor. */
+async function loseLastWrite(ring: SimRing, survivor: 'leader' | 'follower', delayMs: number): Promise<string> {
+  const leader = ring.leader('key-1') as string;
+  const [follower, third] = ring.replicas('key-1').filter((id) => id !== leader) as [string, string];
+  const [kept, restored] = survivor === 'leader' ? [leader, follower] : [follower, leader];
+  ring.sim(third).crash('process');
+  await ring.world.pass(1500);
+  const image = ring.sim(restored).copyDisk();
+  assert.equal((await ring.write(leader, 'key-1', 'acknowledged', 'strict')).outcome, 'applied');
+  if (delayMs > 0) await ring.world.pass(delayMs);
+  ring.sim(kept).crash('dropped');
+  ring.sim(restored).restoreDisk(image);
+  await start(ring, restored, third);
+  await ring.world.pass(3000);
+  assert.equal((await ring.write(third, 'key-1', 'later', 'strict')).outcome, 'applied');
+  return kept;
+}
+
+function savedValues(ring: SimRing, id: string, kind: string): unknown[] {
+  return savedLines(ring, id, kind).map((line) => (line as { value: unknown }).value);
+}
+
+/** Passes each of the nodes' answers to `check-writes` through `intercept`. */
+function interceptChecks(ring: SimRing, intercept: (reply: ReplyBody) => Promise<ReplyBody>): void {
+  for (const { member } of ring.world.members) {
+    if (member === undefined) continue;
+    const { handlers } = member.peers;
+    const serve = handlers.serve.bind(handlers);
+    handlers.serve = async (from, request, deadlineMs) => {
+      const reply = await serve(from, request, deadlineMs);
+      return request.kind === 'check-writes' ? intercept(reply) : reply;
+    };
+  }
+}
+
+for (const survivor of ['leader', 'follower'] as const) {
+  test(`a ${survivor} that crashed before it stored the commit of a lost write saves it as uncertain`, async () => {
+    const ring = await startRing('uncertain');
+    const id = await loseLastWrite(ring, survivor, 0);
+    await start(ring, id);
+    await ring.world.until(() => isCaughtUp(ring));
+    assert.deepEqual([savedValues(ring, id, 'lost'), savedValues(ring, id, 'uncertain')], [[], ['acknowledged']]);
+    assert.equal(ring.node(id).uncertainWrites.saved?.keys, 1);
+    assert.deepEqual(await ring.pipeline(id)('TORC.RECOVER ACCEPT-LOSS'), ['OK']);
+    assert.equal(ring.node(id).uncertainWrites.saved, undefined);
+  });
+}
+
+test('a replica waits for the answer of a slow leader', async () => {
+  const ring = await startRing('slow');
+  const id = await loseLastWrite(ring, 'leader', 200);
+  const { clock } = ring.sim(id);
+  interceptChecks(ring, (reply) => new Promise((resolve) => clock.setTimer(2000, () => resolve(reply))));
+  await start(ring, id);
+  await ring.world.until(() => isCaughtUp(ring));
+  assert.deepEqual(savedValues(ring, id, 'lost'), ['acknowledged']);
+});
+
+test('a replica saves its newest writes before it follows a leader that refuses the check', async () => {
+  const ring = await startRing('refused');
+  const id = await loseLastWrite(ring, 'leader', 200);
+  interceptChecks(ring, () => Promise.resolve({ kind: 'refused', code: 'damaged', text: 'a damaged block' }));
+  await start(ring, id);
+  await ring.world.until(() => isCaughtUp(ring));
+  assert.ok(savedValues(ring, id, 'uncertain').includes('acknowledged'));
+});
+
+test('a failover soon after the start is as fast as a later one', async () => {
+  const failoverMs = async (afterMs: number): Promise<number> => {
+    const ring = await startRing('failover');
+    const { world } = ring;
+    await world.pass(afterMs);
+    const leader = ring.leader('key-1') as string;
+    const other = ring.replicas('key-1').find((id) => id !== leader) as string;
+    await ring.write(leader, 'key-1', 'b', 'all');
+    await world.pass(50);
+    ring.sim(leader).crash('process');
+    const crashedMs = world.scheduler.nowMs();
+    assert.equal((await ring.write(other, 'key-1', 'c', 'strict')).outcome, 'applied');
+    return world.scheduler.nowMs() - crashedMs;
+  };
+  const [earlyMs, lateMs] = [await failoverMs(0), await failoverMs(6000)];
+  assert.ok(earlyMs < lateMs + 5, `${earlyMs} ms instead of ${lateMs} ms`);
 });
 
 test('with periodic syncs, a power failure makes no disk suspect', async () => {

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { type NodeStatus, UNSHARDED_PLACEMENT_CLASS } from '@torc/server/status';
 import { Command } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
-import { dataLossText } from '@torc/server/health/availability';
+import { dataLossText, uncertainWritesText } from '@torc/server/health/availability';
 import { restoreLossTexts } from '@torc/server/health/restore-findings';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import {
@@ -66,8 +66,8 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
     const [first, count] = placementClass === UNSHARDED_PLACEMENT_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
     return { placementClass, partition, slots: [first, first + count - 1], left, lost };
   });
-  const { losses, lostOnlyReplicas, reporters } = await findReportedLosses(status, credentials);
-  if (!json) process.stdout.write(losses.map((text) => `${text}.\n`).join(''));
+  const { losses, lostOnlyReplicas, reporters, warnings } = await findReportedLosses(status, credentials);
+  if (!json) process.stdout.write([...losses, ...warnings].map((text) => `${text}.\n`).join(''));
   if (!json && (losses.length === 0 || found.length > 0)) process.stdout.write(lossText(partitions));
   if (isAccepted) for (const node of reporters) await acceptReportedLosses(status, node, askMember);
   const stuck = (isAccepted ? await recoverWithDataLoss(status, found, askMember) : found).length;
@@ -82,20 +82,23 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
 async function findReportedLosses(
   status: NodeStatus,
   credentials: RecoverFlags['credentials'],
-): Promise<Record<'losses' | 'lostOnlyReplicas' | 'reporters', string[]>> {
+): Promise<Record<'losses' | 'lostOnlyReplicas' | 'reporters' | 'warnings', string[]>> {
   const view = await fetchClusterView(status, credentials);
   const losses = view === undefined ? [] : restoreLossTexts(view);
   const lostOnlyReplicas: string[] = [];
   const reporters: string[] = [];
+  const warnings: string[] = [];
   for (const [node, answer] of view?.answers ?? []) {
     if (answer instanceof AskError) throw answer;
     const text = dataLossText(node, answer);
-    if (text !== undefined || answer.ring?.restored !== undefined) reporters.push(node);
+    const warning = uncertainWritesText(node, answer);
+    if (warning !== undefined) warnings.push(warning);
+    if ((text ?? warning) !== undefined || answer.ring?.restored !== undefined) reporters.push(node);
     if (text === undefined) continue;
     losses.push(text);
     lostOnlyReplicas.push(node);
   }
-  return { losses, lostOnlyReplicas, reporters };
+  return { losses, lostOnlyReplicas, reporters, warnings };
 }
 
 function verdict(isAccepted: boolean, stuck: number): string {

@@ -101,6 +101,8 @@ export interface ReplicationProtocolDeps {
    * leader is rejected, and probes again. Default: always.
    */
   readonly mayFollow?: (replica: Replica, term: Term) => boolean;
+  /** Called when the replica has voted for another node, for which `mayFollow` will probably be called soon. */
+  readonly onVoted?: (replica: Replica, term: Term) => void;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
   readonly tables?: SstableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
@@ -161,6 +163,7 @@ export class ReplicationProtocolContext {
   readonly compare: (request: ReplicaComparisonRequest) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   readonly mayFollow: (replica: Replica, term: Term) => boolean;
+  readonly onVoted: (replica: Replica, term: Term) => void;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;
   readonly hasClients: () => boolean;
@@ -224,6 +227,7 @@ export class ReplicationProtocolContext {
     this.replyBudget = new SavedReplyMemoryBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
     this.compare = compare ?? (() => COMPARISON_WITH_ALL_RANGES_DIFFERING);
     this.mayFollow = deps.mayFollow ?? (() => true);
+    this.onVoted = deps.onVoted ?? (() => {});
     this.tables = deps.tables ?? NO_TABLES;
     this.pace = deps.pace ?? atOnce;
     this.holdsCommands = deps.holdsCommands ?? (() => false);

@@ -46,6 +46,10 @@ export class ReplicaMaintenance {
     return this.#context.replicas.get(replica.partition) === replica;
   }
 
+  isCandidate(partition: number): boolean {
+    return this.#context.replicas.get(partition)?.role.kind === 'candidate';
+  }
+
   /** Records a node's `Ack.condition`. A change of this node's own condition is reported to its leaders at once. */
   setCondition(node: number, condition: number): void {
     const { conditions } = this.#context;

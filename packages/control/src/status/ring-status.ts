@@ -142,6 +142,8 @@ export interface RingStatus {
   readonly restored?: RestoreRecord & { readonly allowsCrossSlot: boolean };
   /** Present from the saving of writes that the ring has lost until the operator accepts the loss. */
   readonly lostWrites?: SavedWrites;
+  /** The same for writes that may never have been acknowledged, or may not be lost. */
+  readonly uncertainWrites?: SavedWrites;
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -194,6 +196,7 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(dataLoss && { dataLoss }),
     ...(restored && { restored: { ...restored, allowsCrossSlot: leaders.partitions.allowsTransactions } }),
     ...(member.lostWrites.saved && { lostWrites: member.lostWrites.saved }),
+    ...(member.uncertainWrites.saved && { uncertainWrites: member.uncertainWrites.saved }),
   };
 }
 

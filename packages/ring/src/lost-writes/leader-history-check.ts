@@ -8,9 +8,11 @@
  * 2. If a witness is missing, the replica asks about all its keys, saves the missing ones, and is then compared with
  *    the leader. It rejects the leader until they are on disk.
  * 3. A missing write of the tail proves nothing, because it may never have been committed. It is remembered for a
- *    minute, and saved only if some partition proves a loss.
+ *    minute, and saved as lost if some partition proves a loss. If another replica has restarted since the write, it is
+ *    also saved as *uncertain*. So are the witnesses, if the leader does not answer.
  * 4. An ordinary failover skips the check: the winner's log position continued the replica's, and both were connected.
  *    Positions alone do not suffice, because an old copy of a disk can lead the same term a second time.
+ * 5. In other elections a voter asks the candidate as it votes, so that the answer arrives before the first append.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
@@ -23,7 +25,7 @@ import { compareTerms, type Term } from '@torc/cluster/replication/term';
 import { runInBackground } from '@torc/storage/background-errors';
 import { EngineKey, FIRST_COLLECTION_PAGE_BUCKET, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import type { CheckedWrite } from '@torc/wire/peer/disk-messages';
+import type { CheckedWrite, CheckWritesRequest, MemberBoot } from '@torc/wire/peer/disk-messages';
 import type { TorcNode } from '@torc/node/node';
 import { KeyReadResultView } from '@torc/node/store/views';
 import { sleep } from '@torc/node/time/sleep';
@@ -33,13 +35,14 @@ import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { keyLineOf } from './key-lines.ts';
 import type { LostWritesFile } from './lost-writes-file.ts';
+import type { PeerRestarts } from './peer-restarts.ts';
 
 const WITNESS_COUNT = 8;
 const SEARCHED_CHANGES = 1024;
-const TAIL_COUNT = 24;
+const TAIL_COUNT = 248;
 const WRITES_PER_REQUEST = 256;
-const ASK_WITHIN_MS = 1000;
-/** A replica that has no proof of a loss follows its leader after this time without an answer. */
+const ASK_WITHIN_MS = 3000;
+/** Without an answer for this long and to two requests, a replica saves its newest writes as uncertain, and follows. */
 const GIVE_UP_MS = 1000;
 const RETRY_MS = 1000;
 /** A peer that has been connected for this long has met this node's leaders, and shares their history. */
@@ -50,15 +53,21 @@ export interface LeaderHistoryCheckDeps extends PickNodeDependencies<'clock' | '
   readonly node: TorcNode;
   readonly leaders: ReplicationHost;
   readonly file: LostWritesFile;
+  readonly uncertainFile: LostWritesFile;
+  readonly restarts: PeerRestarts;
+}
+
+interface Answer {
+  readonly missing: readonly CheckedWrite[];
+  readonly boots: readonly MemberBoot[];
 }
 
 /** The check of one replica, from the moment that it stopped following until it follows or leads again. */
 interface Check {
   readonly replica: Replica;
   readonly leaderChanges: number;
-  /** The first and the latest time of the current series of probes. */
-  beganMs: number;
-  probedMs: number;
+  /** The first request that the leader of a term has not answered. */
+  unanswered: { readonly term: Term; readonly askedMs: number } | undefined;
   /** The newest term whose leader has passed the check. */
   passed: Term | undefined;
   isRunning: boolean;
@@ -81,31 +90,24 @@ export class LeaderHistoryCheck {
     this.#isSkipped =
       deps.probe.planted('committed-tail-overwritten') || deps.node.engine.parts.tables.options.syncEveryMs > 0;
     deps.peers.handlers.on('reached', (peer) => this.#reachedMs.set(peer, deps.clock.monotonicMs()));
-    deps.peers.handlers.onRequest('check-writes', (_from, { writes }) => this.#serve(writes));
+    deps.peers.handlers.onRequest('check-writes', (_from, request) => this.#serve(request));
   }
 
   /** See `ReplicationProtocolDeps.mayFollow`. */
   mayFollow(replica: Replica, term: Term): boolean {
-    const { clock, peers } = this.#deps;
-    if (this.#isSkipped || !peers.protocols.has(term.node, 6)) return true;
-    const nowMs = clock.monotonicMs();
-    const isSettled = nowMs - (this.#reachedMs.get(term.node) ?? nowMs) >= SETTLED_MS;
-    const check = this.#checkOf(replica, nowMs);
-    if (isSettled && !check.hasProof && compareTerms(replica.continuedIn, term) === 0) return true;
-    if (check.passed !== undefined && compareTerms(check.passed, term) === 0) return true;
-    if (nowMs - check.probedMs > GIVE_UP_MS) check.beganMs = nowMs;
-    check.probedMs = nowMs;
-    if (!check.isRunning && nowMs >= check.retryAtMs) {
-      const { witnesses, tail } = this.#recentKeysOf(replica);
-      if (witnesses.length + tail.length === 0) return true;
-      check.isRunning = true;
-      const running = this.#run(check, term, [...witnesses, ...tail]).finally(() => {
-        check.isRunning = false;
-        if (check.hasProof) check.retryAtMs = clock.monotonicMs() + RETRY_MS;
-      });
-      void runInBackground(clock, running);
-    }
-    return !check.hasProof && nowMs - check.beganMs >= GIVE_UP_MS;
+    if (!this.#isNeeded(replica, term)) return true;
+    return this.#begin(replica, (check, likely) => this.#run(check, term, likely));
+  }
+
+  /** See `ReplicationProtocolDeps.onVoted`. */
+  onVoted(replica: Replica, term: Term): void {
+    if (replica.copy.state !== 'whole' || !this.#isNeeded(replica, term)) return;
+    this.#begin(replica, async (check, likely) => {
+      const { writes } = await this.#newestWritesOf(replica, likely);
+      const answer = await this.#ask(term.node, tombstonePurgeHorizonOf(replica.copy), writes, true);
+      // A candidate that lacks a write proves nothing, because it may lose the election.
+      if (answer?.missing.length === 0 && !check.hasProof) check.passed = term;
+    });
   }
 
   /**
@@ -123,12 +125,44 @@ export class LeaderHistoryCheck {
     }
   }
 
-  #checkOf(replica: Replica, nowMs: number): Check {
+  #isNeeded(replica: Replica, term: Term): boolean {
+    const { clock, peers } = this.#deps;
+    if (this.#isSkipped || !peers.protocols.has(term.node, 6)) return false;
+    const nowMs = clock.monotonicMs();
+    const isSettled = nowMs - (this.#reachedMs.get(term.node) ?? nowMs) >= SETTLED_MS;
+    const check = this.#checkOf(replica);
+    if (isSettled && !check.hasProof && compareTerms(replica.continuedIn, term) === 0) return false;
+    return check.passed === undefined || compareTerms(check.passed, term) !== 0;
+  }
+
+  /** Starts `work`, unless the check is running or waits for a retry. Returns true if there is nothing to check. */
+  #begin(replica: Replica, work: (check: Check, likely: readonly Uint8Array[]) => Promise<void>): boolean {
+    const { clock } = this.#deps;
+    const check = this.#checkOf(replica);
+    if (check.isRunning || clock.monotonicMs() < check.retryAtMs) return false;
+    const { witnesses, tail } = this.#recentKeysOf(replica);
+    if (witnesses.length + tail.length === 0) return true;
+    const run = async (): Promise<void> => {
+      let hasFailed = true;
+      try {
+        await work(check, [...witnesses, ...tail]);
+        hasFailed = false;
+      } finally {
+        check.isRunning = false;
+        if (check.hasProof || hasFailed) check.retryAtMs = clock.monotonicMs() + RETRY_MS;
+      }
+    };
+    check.isRunning = true;
+    void runInBackground(clock, run());
+    return false;
+  }
+
+  #checkOf(replica: Replica): Check {
     const { leaderChanges } = replica;
     const known = this.#checks.get(replica);
     if (known?.leaderChanges === leaderChanges) return known;
-    const flags = { passed: undefined, isRunning: false, hasProof: false };
-    const check = { replica, leaderChanges, beganMs: nowMs, probedMs: nowMs, retryAtMs: 0, ...flags };
+    const flags = { isRunning: false, hasProof: false };
+    const check = { replica, leaderChanges, unanswered: undefined, passed: undefined, retryAtMs: 0, ...flags };
     this.#checks.set(replica, check);
     return check;
   }
@@ -157,32 +191,74 @@ export class LeaderHistoryCheck {
     return isClientKey && this.#deps.leaders.partitions.ofKey(key, 0) === partition;
   }
 
-  async #run(check: Check, term: Term, likely: readonly Uint8Array[]): Promise<void> {
-    const { leaders, node, probe } = this.#deps;
+  /** A damaged replica has no writes to check. It is repaired from its leader, whatever it held. */
+  async #newestWritesOf(
+    replica: Replica,
+    likely: readonly Uint8Array[],
+  ): Promise<{ witnesses: Uint8Array[]; writes: CheckedWrite[] }> {
     try {
       // The first wait also moves the reads out of the protocol's call.
       await Promise.resolve();
-      await node.load(likely.map(engineKeyOf));
-      if (!this.#isCurrent(check)) return;
+      await this.#deps.node.load(likely.map(engineKeyOf));
+      if (!this.#isCurrent(this.#checkOf(replica))) return { witnesses: [], writes: [] };
       // The replica may still get entries from its previous leader, so the keys are chosen as their records are read.
-      const { witnesses, tail } = this.#recentKeysOf(check.replica);
-      const keys = [...witnesses, ...tail];
-      const writes = keys.flatMap((key) => checkedWriteOf(key, this.#recordOf(key)));
-      const missing = await this.#missingAt(term.node, tombstonePurgeHorizonOf(check.replica.copy), writes);
-      if (missing === undefined || !this.#isCurrent(check)) return;
-      check.hasProof ||= missing.some((key) => witnesses.includes(key));
-      if (!check.hasProof) await this.#rememberTail(missing);
+      const { witnesses, tail } = this.#recentKeysOf(replica);
+      return { witnesses, writes: [...witnesses, ...tail].flatMap((key) => checkedWriteOf(key, this.#recordOf(key))) };
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      return { witnesses: [], writes: [] };
+    }
+  }
+
+  async #run(check: Check, term: Term, likely: readonly Uint8Array[]): Promise<void> {
+    const { clock, leaders, probe } = this.#deps;
+    const { replica } = check;
+    try {
+      const { witnesses, writes } = await this.#newestWritesOf(replica, likely);
+      if (!this.#isCurrent(check)) return;
+      const askedMs = clock.monotonicMs();
+      const answer = await this.#ask(term.node, tombstonePurgeHorizonOf(replica.copy), writes);
+      if (!this.#isCurrent(check)) return;
+      check.hasProof ||= answer?.missing.some(({ key }) => witnesses.includes(key)) === true;
+      if (answer === undefined) {
+        if (!this.#givesUp(check, term, askedMs)) return;
+        await this.#saveUncertain(replica, term.node, writes, undefined);
+      } else if (!check.hasProof) await this.#keepTail(replica, term.node, answer);
       else {
         probe.reached('lost writes: a leader lacks a committed write');
         if (!(await this.#saveMissing(check, term.node))) return;
-        leaders.leadership?.maintenance.discard(check.replica.partition);
+        leaders.leadership?.maintenance.discard(replica.partition);
         leaders.wake();
       }
     } catch (error) {
-      // A damaged replica is repaired from its leader, whatever it held.
       if (!(error instanceof DamageError)) throw error;
     }
     check.passed = term;
+  }
+
+  #givesUp(check: Check, term: Term, askedMs: number): boolean {
+    const { unanswered, hasProof } = check;
+    if (unanswered !== undefined && compareTerms(unanswered.term, term) === 0)
+      return !hasProof && this.#deps.clock.monotonicMs() - unanswered.askedMs >= GIVE_UP_MS;
+    check.unanswered = { term, askedMs };
+    return false;
+  }
+
+  /** Saves the writes that another replica may have acknowledged and forgotten. `boots` are those of the answer. */
+  #saveUncertain(
+    { placement }: Replica,
+    leader: number,
+    writes: readonly CheckedWrite[],
+    boots: readonly MemberBoot[] | undefined,
+  ): Promise<void> {
+    const { node, peers, restarts, uncertainFile } = this.#deps;
+    const others = placement.replicas.map((one) => one.node).filter((actor) => actor !== node.identity.actor);
+    const isUnknown = boots === undefined && others.some((actor) => actor !== leader && !peers.isConnected(actor));
+    const uncertain = writes.filter(
+      ({ dotStamp }) => isUnknown || others.some((actor) => restarts.hasRestarted(actor, dotStamp, boots ?? [])),
+    );
+    if (uncertain.length === 0) return Promise.resolve();
+    return uncertainFile.save(uncertain.map((write) => (maxBytes) => this.#lineOf(write.key, maxBytes)));
   }
 
   /** Whether the replica still has the records that it had when the check began. */
@@ -191,8 +267,9 @@ export class LeaderHistoryCheck {
     return isHeld && replica.leaderChanges === leaderChanges && replica.copy.state === 'whole';
   }
 
-  async #rememberTail(keys: readonly Uint8Array[]): Promise<void> {
+  async #keepTail(replica: Replica, leader: number, { missing, boots }: Answer): Promise<void> {
     const { clock, file } = this.#deps;
+    const keys = missing.map(({ key }) => key);
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#provedMs < TAILS.keptMs) return file.save(keys.map((key) => (max) => this.#lineOf(key, max)));
     if (keys.length === 0) return;
@@ -204,6 +281,7 @@ export class LeaderHistoryCheck {
       leftBytes -= line.length;
       if (line !== '') this.#tailLines.push(line);
     }
+    await this.#saveUncertain(replica, leader, missing, boots);
   }
 
   /** Returns false if it must be repeated, because the leader did not answer. */
@@ -228,9 +306,9 @@ export class LeaderHistoryCheck {
       const page = leaders.store.page(partition, from);
       if (page === undefined) await sleep(clock, 1);
       else {
-        const missing = await this.#missingAt(leader, horizon, this.#writesIn(partition, page.changes));
-        if (missing === undefined || !isCurrent()) return false;
-        await file.save(missing.map((key) => (maxBytes) => this.#lineOf(key, maxBytes)));
+        const answer = await this.#ask(leader, horizon, this.#writesIn(partition, page.changes));
+        if (answer === undefined || !isCurrent()) return false;
+        await file.save(answer.missing.map((write) => (maxBytes) => this.#lineOf(write.key, maxBytes)));
         if (page.next === undefined) return isCurrent();
         from = page.next;
       }
@@ -248,23 +326,27 @@ export class LeaderHistoryCheck {
     return writes;
   }
 
-  /** Returns the keys of the writes that the leader lacks, or `undefined` if it did not answer. */
-  async #missingAt(
+  /** Returns the writes that the leader lacks, or `undefined` if it did not answer. */
+  async #ask(
     leader: number,
     horizon: number,
     stored: readonly CheckedWrite[],
-  ): Promise<Uint8Array[] | undefined> {
+    asCandidate = false,
+  ): Promise<Answer | undefined> {
     const { clock, peers } = this.#deps;
     // A write below this replica's horizon has reached all others, which may have purged it.
     const all = stored.filter(({ dotStamp }) => dotStamp >= horizon);
-    const keys: Uint8Array[] = [];
+    const missing: CheckedWrite[] = [];
+    let boots: readonly MemberBoot[] = [];
     for (let at = 0; at < all.length; at += WRITES_PER_REQUEST) {
       const writes = all.slice(at, at + WRITES_PER_REQUEST);
-      const reply = await peers.ask(leader, { kind: 'check-writes', writes }, clock.monotonicMs() + ASK_WITHIN_MS);
+      const request = { kind: 'check-writes', writes, asCandidate } as const;
+      const reply = await peers.ask(leader, request, clock.monotonicMs() + ASK_WITHIN_MS);
       if (typeof reply === 'string' || reply.kind !== 'writes-checked') return undefined;
-      keys.push(...reply.missing.flatMap((index) => writes[index]?.key ?? []));
+      missing.push(...reply.missing.flatMap((index) => writes[index] ?? []));
+      boots = reply.boots;
     }
-    return keys;
+    return { missing, boots };
   }
 
   #lineOf(encoded: Uint8Array, maxBytes: number): string {
@@ -288,20 +370,25 @@ export class LeaderHistoryCheck {
     return isFound ? decodeRecord(view.bytes, view.start, view.end) : undefined;
   }
 
-  async #serve(received: readonly CheckedWrite[]): Promise<ReplyBody> {
-    const { leaders, node } = this.#deps;
+  async #serve({ writes: received, asCandidate }: CheckWritesRequest): Promise<ReplyBody> {
+    const { leaders, node, restarts } = this.#deps;
     const writes = received.map((write) => ({ ...write, key: write.key.slice() }));
     if (writes.some(({ key }) => key.length < KEY_PREFIX_BYTES)) return refusalReply('bad-message', 'invalid key');
     try {
       await node.load(writes.map(({ key }) => engineKeyOf(key)));
       const missing: number[] = [];
+      let replicas: readonly number[] = [];
       for (const [index, write] of writes.entries()) {
         const [leadership, partition] = [leaders.trusted, leaders.partitions.ofKey(write.key, 0)];
-        if (partition === undefined || leadership?.leaderOf(partition) !== node.identity.actor)
-          return refusalReply('placement-unknown', 'this node does not lead the partition');
-        if (this.#lacks(write)) missing.push(index);
+        const mayAnswer =
+          partition !== undefined &&
+          (leadership?.leaderOf(partition) === node.identity.actor ||
+            (asCandidate && leadership?.maintenance.isCandidate(partition) === true));
+        if (!mayAnswer) return refusalReply('placement-unknown', 'this node does not lead the partition');
+        if (!this.#lacks(write)) continue;
+        if (missing.push(index) === 1) replicas = leaders.partitions.countedOf(partition);
       }
-      return { kind: 'writes-checked', missing };
+      return { kind: 'writes-checked', missing, boots: restarts.bootsOf(replicas) };
     } catch (error) {
       if (error instanceof DamageError) return refusalReply('damaged', error.message);
       if (error instanceof DiskError) return refusalReply('stopped', error.message);

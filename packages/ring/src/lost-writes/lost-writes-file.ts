@@ -1,6 +1,7 @@
 /**
  * Keeps acknowledged writes that this member has, and that the ring has continued without. They are saved as JSON
- * Lines, and reported until the operator accepts the loss. The file is the only state.
+ * Lines, and reported until the operator accepts the loss. The file is the only state. A second file keeps the
+ * *uncertain* writes, whose loss cannot be proved.
  */
 import { asciiBytes, concatBytes } from '@torc/base/bytes';
 import type { Disk } from '@torc/base/ports/disk';
@@ -9,11 +10,19 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { readSmallFile, replaceSmallFile } from '@torc/node/documents/small-file';
 import { LOST_WRITES_FILE } from '../membership/cluster-files.ts';
 
-const ACCEPTED_FILE = 'cluster/lost-writes.accepted.jsonl';
+const MIB: number = 1024 * 1024;
 
-/** Values are saved until the file has this size. After that, keys are only named, up to `MAX_FILE_BYTES`. */
-const MAX_VALUES_BYTES: number = 16 * 1024 * 1024;
-const MAX_FILE_BYTES: number = 20 * 1024 * 1024;
+interface FileKind {
+  readonly path: string;
+  /** Values are saved until the file has this size. After that, keys are only named, up to `maxFileBytes`. */
+  readonly maxValuesBytes: number;
+  readonly maxFileBytes: number;
+}
+
+const KINDS: Readonly<Record<'lost' | 'uncertain', FileKind>> = {
+  lost: { path: LOST_WRITES_FILE, maxValuesBytes: 16 * MIB, maxFileBytes: 20 * MIB },
+  uncertain: { path: 'cluster/uncertain-writes.jsonl', maxValuesBytes: 4 * MIB, maxFileBytes: 5 * MIB },
+};
 
 const NEWLINE = 0x0a;
 
@@ -32,13 +41,15 @@ export type LineSource = (maxBytes: number) => string;
 export class LostWritesFile {
   readonly #disk: Disk;
   readonly #probe: TestInstrumentationProbe;
+  readonly #kind: FileKind;
   #saved: SavedWrites | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(disk: Disk, probe: TestInstrumentationProbe) {
+  constructor(disk: Disk, probe: TestInstrumentationProbe, kind: keyof typeof KINDS = 'lost') {
+    this.#kind = KINDS[kind];
     this.#disk = disk;
     this.#probe = probe;
-    this.#saved = summaryOf(this.#read());
+    this.#saved = summaryOf(this.#read(), this.#kind);
   }
 
   /** Undefined if there is no loss to report. */
@@ -56,33 +67,35 @@ export class LostWritesFile {
   /** Ends the report. The file is renamed, and replaces the one that was accepted before. Throws a `DiskError`. */
   accept(): void {
     if (this.#saved === undefined) return;
-    this.#disk.rename(LOST_WRITES_FILE, ACCEPTED_FILE);
+    const { path } = this.#kind;
+    this.#disk.rename(path, path.replace('.jsonl', '.accepted.jsonl'));
     this.#saved = undefined;
-    this.#disk.syncDirectory(parentOf(LOST_WRITES_FILE));
+    this.#disk.syncDirectory(parentOf(path));
   }
 
   async #append(sources: readonly LineSource[]): Promise<void> {
     if (sources.length === 0) return;
+    const { path, maxValuesBytes, maxFileBytes } = this.#kind;
     const before = this.#read();
     let text = '';
     for (const source of sources) {
       const sizeBytes = before.length + text.length;
-      if (sizeBytes < MAX_FILE_BYTES) text += source(Math.max(MAX_VALUES_BYTES - sizeBytes, 0));
+      if (sizeBytes < maxFileBytes) text += source(Math.max(maxValuesBytes - sizeBytes, 0));
     }
     if (text === '') return;
     const bytes = concatBytes([before, asciiBytes(text)]);
-    await replaceSmallFile(this.#disk, LOST_WRITES_FILE, bytes, { isSecret: true });
-    this.#saved = summaryOf(bytes);
+    await replaceSmallFile(this.#disk, path, bytes, { isSecret: true });
+    this.#saved = summaryOf(bytes, this.#kind);
     this.#probe.reached('lost writes: saved');
   }
 
   #read(): Uint8Array {
-    return readSmallFile(this.#disk, LOST_WRITES_FILE, 2 * MAX_FILE_BYTES) ?? new Uint8Array(0);
+    return readSmallFile(this.#disk, this.#kind.path, 2 * this.#kind.maxFileBytes) ?? new Uint8Array(0);
   }
 }
 
-function summaryOf(bytes: Uint8Array): SavedWrites | undefined {
+function summaryOf(bytes: Uint8Array, { path, maxValuesBytes }: FileKind): SavedWrites | undefined {
   let keys = 0;
   for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) keys += 1;
-  return keys === 0 ? undefined : { keys, file: LOST_WRITES_FILE, isFull: bytes.length >= MAX_VALUES_BYTES };
+  return keys === 0 ? undefined : { keys, file: path, isFull: bytes.length >= maxValuesBytes };
 }

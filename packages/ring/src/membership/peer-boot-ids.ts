@@ -14,6 +14,8 @@ import { decodeNodeBootList, encodeNodeBootList, isSameBoot } from './boot-list.
 export const BOOTS_PER_PEER = 32;
 
 export class PeerBootIds {
+  /** Called when a peer's new boot replaces an earlier one. */
+  onRestart: (actor: number) => void = () => {};
   readonly #file: AtomicFile;
   /** The last boot of each list is the latest that was accepted. */
   readonly #boots = new Map<number, readonly NodeBootCountAndBootId[]>();
@@ -67,6 +69,7 @@ export class PeerBootIds {
       const distinct = listed.filter((one, at) => listed.findLastIndex((other) => isSameBoot(one, other)) === at);
       this.#boots.set(actor, distinct.slice(-BOOTS_PER_PEER));
       this.#version += 1;
+      if (known !== undefined) this.onRestart(actor);
     }
     const version = this.#version;
     if (this.#savedVersion < version) {

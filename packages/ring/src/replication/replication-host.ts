@@ -67,6 +67,7 @@ export interface ReplicationHostDeps
   readonly requests: ReplicaStateChangeRequester;
   readonly progress: Pick<LogProgressExchange, 'beforeMessage'>;
   readonly mayFollow: NonNullable<ReplicationProtocolDeps['mayFollow']>;
+  readonly onVoted: NonNullable<ReplicationProtocolDeps['onVoted']>;
   /** Called when all batches up to this one are committed, so that their writes can be acknowledged. */
   onCommitted(batch: number): void;
   /** Called when this node loses leadership. Unacknowledged writes in batches after `above` may be rolled back. */
@@ -367,6 +368,7 @@ export class ReplicationHost {
       flushSoon: (): void => this.wake(),
       attemptMerge: (merge: () => void): boolean => this.peerWork.attempt('merges', merge),
       mayFollow: this.#deps.mayFollow,
+      onVoted: this.#deps.onVoted,
       busy: peers.busy,
       tables: this.transfers,
       store: this.store,

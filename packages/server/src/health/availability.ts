@@ -44,13 +44,24 @@ export function dataLossProblems(node: string, status: NodeStatus): string[] {
     ...(replicas === undefined ? [] : [`${replicas}: restore a backup if you have one, and ${confirm}`]),
     ...(writes === undefined
       ? []
-      : [`${writes}: review the file, load what you need with torc import, and ${confirm}`]),
+      : [`${writes}: review the file, load what you need with torc import --replace, and ${confirm}`]),
   ];
 }
 
 export function dataLossText(node: string, status: NodeStatus): string | undefined {
   const texts = [lostReplicasText(node, status), lostWritesText(node, status)].filter((text) => text !== undefined);
   return texts.length === 0 ? undefined : texts.join('. ');
+}
+
+export function uncertainWritesText(node: string, { ring }: NodeStatus): string | undefined {
+  if (ring?.uncertainWrites === undefined) return undefined;
+  const { keys, file, isFull } = ring.uncertainWrites;
+  return `${node} has saved its last writes of ${countWithNounText(keys, 'key')} in ${file} in its data directory${isFull ? ', which is full and may lack some' : ''}. No acknowledged write is lost, unless a member was started on an old copy of its disk`;
+}
+
+export function uncertainWritesWarnings(node: string, status: NodeStatus): string[] {
+  const text = uncertainWritesText(node, status);
+  return text === undefined ? [] : [`${text}: if so, review the file. Clear this with torc recover --accept-loss`];
 }
 
 function lostWritesText(node: string, { ring }: NodeStatus): string | undefined {

@@ -2,7 +2,12 @@
 import { countWithNounText, durationText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
-import { dataLossProblems, unmetLevelProblems, unreadablePartitionProblems } from './availability.ts';
+import {
+  dataLossProblems,
+  uncertainWritesWarnings,
+  unmetLevelProblems,
+  unreadablePartitionProblems,
+} from './availability.ts';
 import { brokenLinkProblems, brokenLinkWarnings } from './broken-links.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
@@ -118,7 +123,12 @@ export function standaloneWarnings(status: NodeStatus): string[] {
 }
 
 function nodeWarnings(node: string, status: NodeStatus): string[] {
-  return [...syncWarnings(node, status), ...diskSpaceWarnings(node, status), ...saveWarnings(node, status)];
+  return [
+    ...syncWarnings(node, status),
+    ...diskSpaceWarnings(node, status),
+    ...saveWarnings(node, status),
+    ...uncertainWritesWarnings(node, status),
+  ];
 }
 
 function standingProblems(node: string, { standing }: ReportedRingStatus): string[] {

@@ -530,6 +530,11 @@ export const EVENTS = {
     text: 'the ring has lost acknowledged writes that this member had: review the file, and run torc recover',
     fields: { keys: 'keys in the file', file: 'path in the data directory' },
   },
+  'uncertain-writes-saved': {
+    level: 'warn',
+    text: 'saved writes that the ring may lack: review the file if a member was started on an old copy of its disk',
+    fields: { keys: 'keys in the file', file: 'path in the data directory' },
+  },
   'damage-found': {
     level: 'error',
     text: 'found damaged key ranges in table files: commands on those keys fail with DAMAGED',

@@ -57,7 +57,7 @@ export interface NodeStatsSource {
 
 export type RingStateSource = Pick<
   RingApi,
-  'figures' | 'isIdle' | 'isJoined' | 'actor' | 'recoveryStatus' | 'lostWrites'
+  'figures' | 'isIdle' | 'isJoined' | 'actor' | 'recoveryStatus' | 'lostWrites' | 'uncertainWrites'
 >;
 
 export class NodeStateLogger {
@@ -71,7 +71,7 @@ export class NodeStateLogger {
   /** The number of consecutive polls that found the ring idle. */
   #idlePolls = 0;
   #hasWarnedNotJoined = false;
-  #lostKeys = 0;
+  #savedKeys = { lost: 0, uncertain: 0 };
   #recoveryStatus: RingStats['recoveryStatus'] | undefined;
   readonly #rebuilding = new DebouncedCondition();
   readonly #leaderless = new DebouncedCondition();
@@ -172,9 +172,7 @@ export class NodeStateLogger {
       this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
     }
     this.#recoveryStatus = recoveryStatus;
-    const { keys = 0, file = '' } = ring.lostWrites.saved ?? {};
-    if (keys > this.#lostKeys) this.#log.emit('lost-writes-saved', { keys, file });
-    this.#lostKeys = keys;
+    this.#pollSavedWrites(ring);
     this.#pollLeaders(leaders.leaderless);
     this.#pollSloppy(leaders);
     this.#pollComparisons(comparisons, members);
@@ -212,6 +210,14 @@ export class NodeStateLogger {
     const transition = this.#leaderless.update(isLasting, nowMs);
     if (transition === 'began') this.#log.emit('no-leader', { partitions });
     else if (transition !== undefined) this.#log.emit('leaders-found', { tookMs: transition });
+  }
+
+  #pollSavedWrites({ lostWrites: { saved: lost }, uncertainWrites: { saved: uncertain } }: RingStateSource): void {
+    if (lost !== undefined && lost.keys > this.#savedKeys.lost)
+      this.#log.emit('lost-writes-saved', { keys: lost.keys, file: lost.file });
+    if (uncertain !== undefined && uncertain.keys > this.#savedKeys.uncertain)
+      this.#log.emit('uncertain-writes-saved', { keys: uncertain.keys, file: uncertain.file });
+    this.#savedKeys = { lost: lost?.keys ?? 0, uncertain: uncertain?.keys ?? 0 };
   }
 
   /** Logs when a peer goes down or comes back. A peer that has never been reached is not logged as down. */

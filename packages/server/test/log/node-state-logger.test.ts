@@ -205,6 +205,7 @@ class FakeRing implements RingStateSource {
   fillingSeats = 0;
   recoveryStatus: RingStateSource['recoveryStatus'] = 'new';
   lostWrites: RingStateSource['lostWrites'] = { saved: undefined, accept: () => {} };
+  uncertainWrites: RingStateSource['uncertainWrites'] = { saved: undefined, accept: () => {} };
   leaders = { leaderless: 0, hints: 0, sloppyCommands: 0 };
 
   figures(): RingStats {

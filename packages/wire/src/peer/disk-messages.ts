@@ -51,12 +51,21 @@ export interface CheckedWrite {
 export interface CheckWritesRequest extends Request {
   readonly kind: 'check-writes';
   readonly writes: readonly CheckedWrite[];
+  /** Whether the receiver may also answer while it is only a candidate. */
+  readonly asCandidate: boolean;
+}
+
+export interface MemberBoot {
+  readonly actor: number;
+  readonly bootId: number;
 }
 
 export interface CheckWritesReply extends Reply {
   readonly kind: 'writes-checked';
   /** The indexes of the missing writes in the request. */
   readonly missing: readonly number[];
+  /** The latest boots that the sender knows of the partition's replicas. Empty if no write is missing. */
+  readonly boots: readonly MemberBoot[];
 }
 
 export type DiskMessage =

@@ -17,7 +17,7 @@ import {
   u32,
   u53,
 } from './fields.ts';
-import type { CheckedWrite, LogProgress } from './disk-messages.ts';
+import type { CheckedWrite, LogProgress, MemberBoot } from './disk-messages.ts';
 import type { LoadMetricsReply, AssignLeadersMessage } from './load-messages.ts';
 import {
   PEER_REFUSAL_CODES,
@@ -45,6 +45,7 @@ const document = blob('documentBytes');
 const start = { boot: u53, bootId: u32 };
 const otherStart = optional(struct<NodeBootCountAndBootId>(start));
 const boots = list(struct<NodeBootCountAndBootId>(start), 'pageEntries');
+const memberBoots = list(struct<MemberBoot>({ actor: u32, bootId: u32 }), 'pageEntries');
 const logProgress = { bootId: u32, connection: u53, frame: u53 };
 const checkedWrites = list(
   struct<CheckedWrite>({ key: blob('engineKeyBytes'), actor: u32, dotStamp: u53, isValue: booleanField }),
@@ -169,8 +170,8 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
     232,
     struct({ ...reply, boots, horizon: u53, wallMs: u53, progress: optional(struct<LogProgress>(logProgress)) }),
   ],
-  'check-writes': [233, struct({ ...request, writes: checkedWrites })],
-  'writes-checked': [234, struct({ ...reply, missing: list(u16, 'pageEntries') })],
+  'check-writes': [233, struct({ ...request, writes: checkedWrites, asCandidate: booleanField })],
+  'writes-checked': [234, struct({ ...reply, missing: list(u16, 'pageEntries'), boots: memberBoots })],
   'change-replicas': [16, struct({ ...request, change, replicas })],
   'replicas-changed': [17, struct({ ...reply, document })],
   lead: [18, opaqueMessageBodyCodec],

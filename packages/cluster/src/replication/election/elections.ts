@@ -173,6 +173,7 @@ export class Elections {
     if (replica !== undefined && reason === undefined) {
       if (!isPreVote) this.#promiseVote(replica, term);
       outbox.vote(from, this.#voteFor(replica, request));
+      if (!isPreVote) this.#context.onVoted(replica, term);
       return;
     }
     const refusal: VoteRefusal = {

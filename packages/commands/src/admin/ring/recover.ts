@@ -28,6 +28,7 @@ export const torcRecover: AdminCommandRow = {
     if (args.count === 2 && call.isWord(1, 'accept-loss')) {
       try {
         host?.ring.lostWrites.accept();
+        host?.ring.uncertainWrites.accept();
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
         return reply.error(`IOERR ${error.message}`);
