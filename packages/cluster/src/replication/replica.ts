@@ -131,6 +131,11 @@ export class Replica {
   /** The last term whose candidate had this replica's log position, or a later one in the same term. */
   continuedIn: Term = NO_TERM;
   /**
+   * The leader that this replica last accepted. It is not checked again while its stream lasts, because the probe that
+   * begins a repair makes the replica stop following, and a rejection would then end the repair.
+   */
+  trusted: { readonly incoming: IncomingStream; readonly term: Term } | undefined;
+  /**
    * Identifies the leader to which this replica granted a lease, by that leader's replication stream. It stays set
    * after the replica stops following the leader, because the replica must not vote for another node until the lease
    * expires (invariant I5).

@@ -422,7 +422,7 @@ export class Follower {
       isCurrent &&
       isReady &&
       (flaws.lowerTermsTaken || compareTerms(term, replica.promised) >= 0) &&
-      this.#trusts(replica, term)
+      this.#trusts(replica, incoming, term)
     )
       return replica;
     if (!isCurrent) outbox.notify({ type: 'placement', partition, node: incoming.from });
@@ -431,10 +431,12 @@ export class Follower {
   }
 
   /** Whether the leader of `term` is known to have the replica's committed writes, or they no longer matter. */
-  #trusts(replica: Replica, term: Term): boolean {
-    const { copy, role } = replica;
-    if (copy.state !== 'whole' || (role.kind === 'follower' && compareTerms(role.term, term) === 0)) return true;
-    return this.#context.mayFollow(replica, term);
+  #trusts(replica: Replica, incoming: IncomingStream, term: Term): boolean {
+    const { copy, trusted } = replica;
+    if (trusted?.incoming === incoming && compareTerms(trusted.term, term) === 0) return true;
+    if (copy.state === 'whole' && !this.#context.mayFollow(replica, term)) return false;
+    replica.trusted = { incoming, term };
+    return true;
   }
 
   #follows({ role }: Replica, incoming: IncomingStream): boolean {
