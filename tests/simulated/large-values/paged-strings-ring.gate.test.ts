@@ -26,7 +26,7 @@ async function start(options: SimRingOptions = {}) {
     return [replies.at(-1), Math.max(...logBytes().map((bytes, at) => bytes - (before[at] as number)))];
   };
   const count = (branch: string): number => ring.probe.counts.get(branch) ?? 0;
-  return { ring, leader, follower, ask, logged, count };
+  return { ring, leader, follower, ask, logBytes, logged, count };
 }
 
 test('each partial change of 12 MB logs under 4 kB on every member, even as the first in a memtable', async () => {
@@ -72,11 +72,15 @@ test('each partial change of 12 MB logs under 4 kB on every member, even as the 
 });
 
 test('zeros are not stored, and the pages of a replaced string are freed', async () => {
-  const { ring, ask, logged } = await start();
+  const { ring, ask, logBytes } = await start();
   await ask('SETRANGE first 99999 x', 'DEL first');
   await ring.world.pass(1000);
-  const [length, bytes] = await logged('SETRANGE k 16777215 x');
-  assert.equal(length, 16 * MIB);
+  const before = logBytes();
+  const grown = (): number[] => logBytes().map((bytes, at) => bytes - (before[at] as number));
+  assert.deepEqual(await ask('SETRANGE k 16777215 x'), [16 * MIB]);
+  // Measure the write alone: the leader logs its commit position soon afterwards.
+  await ring.world.until(() => Math.min(...grown()) > 0);
+  const bytes = Math.max(...grown());
   assert.ok(bytes < 600, `${bytes} bytes`);
   assert.match(String(await ask('APPEND k y')), /value too long/);
   assert.deepEqual(await ask('BITCOUNT k', 'GETRANGE k -2 -1', 'SET k small'), [4, '\0x', 'OK']);
