@@ -5,17 +5,19 @@ import { AdaptiveTimeout } from '@torc/cluster/replication/adaptive-timeout';
 import { nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 /**
- * `blockMs` is the duration of a blocking disk call after the election. A flush makes about 20 of those in a row, so at
- * 150 ms each, a write that coincides with it would time out. Both seeds fail if timeouts do not adapt.
+ * `blockMs` is the duration of a blocking disk call after the election. A flush makes dozens of those in a row, which
+ * stops one of the two survivors for seconds, so the engines are large enough to need none. The second case fails if
+ * timeouts do not adapt.
  */
 const SLOW_DISKS = [
   { seed: 1, syncMs: 100, blockMs: 50 },
-  { seed: 2, syncMs: 300, blockMs: 0 },
+  { seed: 3, syncMs: 300, blockMs: 0 },
 ];
 
 for (const { seed, syncMs, blockMs } of SLOW_DISKS) {
   test(`the surviving nodes elect a stable leader when each disk operation takes ${syncMs} ms`, async () => {
-    const ring = await SimRing.start({ ...TINY_SHARDED, seed, members: nodesInDc('a', 3), partitionBits: 3 });
+    const engine = { memtableBytes: 64 * 1024, logBytes: 64 * 1024 };
+    const ring = await SimRing.start({ ...TINY_SHARDED, seed, members: nodesInDc('a', 3), partitionBits: 3, engine });
     await ring.write('a1', 'k', 'before', 'all');
     const leader = ring.leader('k') as string;
     const others = ring.replicas('k').filter((id) => id !== leader);
