@@ -344,7 +344,7 @@ export class ClusterRun {
       const calls = this.#finalFaults.callsToCheck(all);
       const [first] =
         use === 'mixed'
-          ? checkMixedConsistencyLevels(calls, (read, write) => this.#faults.losses.mayMiss(read, write))
+          ? checkMixedConsistencyLevels(calls, this.#faults.losses)
           : use === 'counter'
             ? checkCounterIncrementHistory(calls)
             : this.#checkRegister(calls);

@@ -25,14 +25,15 @@ import {
   FINAL_READ_CLIENT_NAME,
   type CompletedCall,
 } from './call-log.ts';
+import type { DataLossInjector } from './episodes/data-loss.ts';
 
 /**
- * Checks the calls on one key against the rules in the file header, and returns the violations. `mayMiss` says
- * whether a lost or restored disk allows a read to miss a write.
+ * Checks the calls on one key against the rules in the file header, and returns the violations. `losses` says what
+ * a lost or restored disk allows.
  */
 export function checkMixedConsistencyLevels(
   calls: readonly CompletedCall[],
-  mayMiss: (read: CompletedCall, write: CompletedCall) => boolean = () => false,
+  losses?: Pick<DataLossInjector, 'mayMiss' | 'mayHaveNewDot'>,
 ): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
@@ -45,8 +46,17 @@ export function checkMixedConsistencyLevels(
     const shown = begun.filter((write) => shows(read, write.value));
     if (shown.length < (wasServedByLeader(read) ? values.length : new Set(values).size))
       return [`${describeCall(read)} returns a value twice, or one that was never written`];
+    const isBeside = (write: CompletedCall, other: CompletedCall): boolean =>
+      write.db === SIBLING_VALUES_DB && saw(write, other) && losses?.mayHaveNewDot(other) === true;
+    const isReflected = (write: CompletedCall): boolean =>
+      reflects(
+        read,
+        shown.filter((other) => !isBeside(write, other)),
+        write,
+        begun,
+      );
     const missed = writes.find(
-      (write) => mustSee(read, write) && !reflects(read, shown, write, begun) && !mayMiss(read, write),
+      (write) => mustSee(read, write) && !isReflected(write) && losses?.mayMiss(read, write) !== true,
     );
     if (missed !== undefined) return [`${describeCall(read)} misses ${describeCall(missed)}`];
     return wasServedByLeader(read) ? values.flatMap((value) => cameBack(value, read, strongReads)) : [];

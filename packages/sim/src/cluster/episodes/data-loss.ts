@@ -81,6 +81,17 @@ export class DataLossInjector {
     );
   }
 
+  /** Whether an old copy accepted the write as a hint. If it gets a new dot, earlier contexts do not cover it. */
+  mayHaveNewDot(write: CompletedCall): boolean {
+    const { atMs } = write.invoked;
+    return (
+      !wasServedByLeader(write) &&
+      this.#oldCopies.some(
+        ({ member, fromMs, untilMs }) => member.id === write.node && fromMs <= atMs && atMs <= untilMs,
+      )
+    );
+  }
+
   /** Call when the ring has healed. An old copy that meets a new member first may take itself for a false ring. */
   checkReports(): string[] {
     // A removed member saves its hints just before it stops.
