@@ -252,7 +252,7 @@ export const DATA_INDEPENDENT_COMMANDS: readonly string[] = names(`
   torc.replicas torc.budgets torc.quiesce torc.status torc.topology torc.voters unwatch wait
   client|caching client|getredir client|trackinginfo
   sentinel|ckquorum sentinel|get-master-addr-by-name sentinel|master sentinel|masters sentinel|myid sentinel|replicas
-  sentinel|sentinels sentinel|slaves torc.slots
+  sentinel|sentinels sentinel|slaves torc.slots torc.backup|restoring
 `);
 
 /** Commands that start paced background work, or read one page of it, and wait for the result. */
