@@ -152,13 +152,20 @@ export class Leadership {
       this.#leader.stepDown(known, this.#successorUnder(partition, placement));
       this.#context.stopFollowing(known, this.#context.options.leaseMs);
     }
+    const create = (): Replica =>
+      new Replica(partition, placement, this.#context.stamp(), new Backlog(store, ZERO_POSITION));
     if (!placement.replicas.some((replica) => replica.node === node)) {
+      if (known !== undefined) this.#context.onDropped(known, placement);
+      else if (typeof found === 'object') {
+        const stored = create();
+        stored.restore(found.mark, found.backlog, found.quiet, found.history);
+        this.#context.onDropped(stored, placement);
+      }
       if (known !== undefined) store.drop(partition);
       replicas.delete(partition);
       return;
     }
-    const replica =
-      known ?? new Replica(partition, placement, this.#context.stamp(), new Backlog(store, ZERO_POSITION));
+    const replica = known ?? create();
     replica.placement = placement;
     replicas.set(partition, replica);
     if (known === undefined) this.#initReplica(replica, found);

@@ -22,7 +22,9 @@ import { GossipedNodeStatusSource } from './gossiped-node-status-source.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
 import { DiskHistoryCheck } from './lost-writes/disk-history-check.ts';
+import { DroppedReplicaCheck } from './lost-writes/dropped-replica-check.ts';
 import { FencedReplicaCheck } from './lost-writes/fenced-replica-check.ts';
+import { ForkReporter } from './lost-writes/fork-reporter.ts';
 import { LeaderHistoryCheck } from './lost-writes/leader-history-check.ts';
 import { LostWritesFile } from './lost-writes/lost-writes-file.ts';
 import { PeerRestarts } from './lost-writes/peer-restarts.ts';
@@ -77,7 +79,7 @@ export interface ComposedRing {
 
 /** The parts that know the other members, and are needed by nearly all others. */
 interface MembershipParts
-  extends Pick<RingParts, 'ring' | 'peers' | 'changes' | 'recoveryStatus' | 'falseRing' | 'lostWrites'> {
+  extends Pick<RingParts, 'ring' | 'peers' | 'changes' | 'recoveryStatus' | 'falseRing' | 'lostWrites' | 'forks'> {
   readonly uncertainWrites: LostWritesFile;
   readonly progress: LogProgressExchange;
   readonly transport: Transport;
@@ -138,7 +140,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
   const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, scans, transactions };
   const disk = { lostWrites, uncertainWrites, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
-  const state = { slowMembers, falseRing, ...disk };
+  const state = { slowMembers, falseRing, forks: membership.forks, ...disk };
   return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
 }
 
@@ -168,6 +170,7 @@ function membershipOf(opened: OpenedMember, options: RingOptions): MembershipPar
     vote,
   });
   const requests = new ReplicaStateChangeRequester({ clock, ring, peers, changes });
+  const forks = new ForkReporter({ clock, probe, peers, ring, requests });
   const { engine } = parts;
   const progress = new LogProgressExchange({ peers, engine, stamps, peerBoots: files.peerBoots, bootId: start.bootId });
   const saved = {
@@ -176,7 +179,7 @@ function membershipOf(opened: OpenedMember, options: RingOptions): MembershipPar
   };
   const falseRing = falseRingCheckOf(opened, { ring, peers, recoveryStatus }, options.diskListener);
   exchangeTopologies({ clock, ring, peers, stamps }, falseRing);
-  return { ring, peers, changes, recoveryStatus, falseRing, transport, deadlines, requests, progress, ...saved };
+  return { ring, peers, changes, recoveryStatus, falseRing, transport, deadlines, requests, forks, progress, ...saved };
 }
 
 function falseRingCheckOf(
@@ -201,7 +204,7 @@ function falseRingCheckOf(
 
 function startCheckOf(
   { node, parts, files: { peerBoots, ownBoots, marker }, start, listener, random }: OpenedMember,
-  { ring, peers, recoveryStatus, falseRing, requests, progress, lostWrites }: MembershipParts,
+  { ring, peers, recoveryStatus, falseRing, requests, forks, progress, lostWrites }: MembershipParts,
   leaders: () => ReplicationHost,
   diskListener: DiskHistoryListener | undefined,
 ): StaleDiskCheck {
@@ -209,12 +212,13 @@ function startCheckOf(
   const shared = { clock, probe, peers, recoveryStatus, start, ownBoots, peerBoots, progress, lostWrites, leaders };
   return new StaleDiskCheck({
     clock,
-    history: new DiskHistoryCheck({ ...shared, node: parts, random: random.fork('restamping') }),
+    history: new DiskHistoryCheck({ ...shared, ring, node: parts, random: random.fork('restamping') }),
     node,
     ring,
     peers,
     recoveryStatus,
     requests,
+    forks,
     falseRing,
     peerBoots,
     ownBoots,
@@ -232,7 +236,7 @@ function startCheckOf(
 
 function replicationOf(
   { node, parts, listener, random, files, start }: OpenedMember,
-  { ring, peers, recoveryStatus, requests, progress, lostWrites, uncertainWrites }: MembershipParts,
+  { ring, peers, recoveryStatus, requests, forks, progress, lostWrites, uncertainWrites }: MembershipParts,
 ): ReplicationHost {
   const { broker, workMemory } = parts;
   const { clock, probe } = parts.ports;
@@ -248,6 +252,7 @@ function replicationOf(
     progress,
     mayFollow: (replica, term) => check.mayFollow(replica, term),
     onVoted: (replica, term) => check.onVoted(replica, term),
+    onDropped: (replica, next) => dropped.onDropped(replica, next),
     // The outcome of log batches goes first to the keyspace events that wait for them, and then to the replies.
     onCommitted: (batch) => {
       workMemory.committed(batch);
@@ -261,11 +266,13 @@ function replicationOf(
     },
   });
   const restarts = new PeerRestarts(files.peerBoots, parts.stamps, ring.actor, start);
-  const saving = { file: lostWrites, uncertainFile: uncertainWrites, restarts };
-  const check: LeaderHistoryCheck = new LeaderHistoryCheck({ clock, probe, peers, node, leaders, ...saving });
+  const saving = { file: lostWrites, uncertainFile: uncertainWrites, restarts, forks };
+  const check: LeaderHistoryCheck = new LeaderHistoryCheck({ clock, probe, peers, ring, node, leaders, ...saving });
   leaders.store.merger.transactionMergerOf = (partition) =>
     new TransactionRecordMerger(parts, partition, () => leaders.partitions.rangesOf(partition));
-  leaders.store.dropped.check = new FencedReplicaCheck({ clock, probe, peers, ring, leaders, history: check });
+  const fenced = new FencedReplicaCheck({ clock, probe, peers, ring, leaders, history: check });
+  const dropped: DroppedReplicaCheck = new DroppedReplicaCheck({ clock, probe, history: check, fenced });
+  leaders.store.dropped.check = dropped;
   ring.beforeRemoval = () => saveUndeliveredHints({ leaders, lostWrites });
   return leaders;
 }

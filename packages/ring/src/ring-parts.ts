@@ -9,6 +9,7 @@ import type { EvictionPeers } from './eviction/eviction-peers.ts';
 import type { SharedDocumentExchange } from './documents/shared-document-exchange.ts';
 import type { HintPolicy } from './hints/hint-policy.ts';
 import { RingLevels } from './documents/ring-levels.ts';
+import type { ForkReporter } from './lost-writes/fork-reporter.ts';
 import type { LostWritesFile } from './lost-writes/lost-writes-file.ts';
 import type { FalseRingCheck } from './membership/false-ring.ts';
 import { GossipHost } from './membership/gossip-host.ts';
@@ -81,6 +82,7 @@ export interface RingParts {
   readonly peerBoots: PeerBootIds;
   readonly lostWrites: LostWritesFile;
   readonly uncertainWrites: LostWritesFile;
+  readonly forks: ForkReporter;
   /** This is the first start of a directory that was restored from a backup. */
   readonly isRestored: boolean;
   readonly leaders: ReplicationHost;

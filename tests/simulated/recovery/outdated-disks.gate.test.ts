@@ -3,6 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Text } from '@torc/base/bytes';
 import { stampFromWallMs } from '@torc/base/record/dot';
+import { advanceTopologyEpochBy, changeMember } from '@torc/cluster/topology/edits';
+import { changeReplicas } from '@torc/cluster/topology/replica-edits';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { ringStatus } from '@torc/control/status/ring-status';
 import { readSmallFile } from '@torc/node/documents/small-file';
 import type { ReplyBody } from '@torc/ring/peers/peer-request';
 import { convergenceProblems } from '@torc/sim/cluster/convergence';
@@ -27,6 +31,10 @@ for (const seed of [0, 1, 2, 3, 4, 5, 6, 7]) {
     assert.deepEqual(await new OutdatedDiskRun(seed).restoreWithoutWitness(), []);
   });
 }
+
+test('replicas become equal after a fork that has lost no write', async () => {
+  assert.deepEqual(await new OutdatedDiskRun(0).forkWithoutLoss(), []);
+});
 
 function savedLines(ring: SimRing, id: string, kind = 'lost'): unknown[] {
   const bytes = readSmallFile(ring.sim(id).disk, `cluster/${kind}-writes.jsonl`, Infinity);
@@ -76,6 +84,75 @@ test('lost values of every type are saved, and reported across restarts until th
   assert.equal(ring.node('n1').lostWrites.saved?.keys, 7);
   assert.deepEqual(await ring.pipeline('n1')('TORC.RECOVER ACCEPT-LOSS'), ['OK']);
   assert.equal(ring.node('n1').lostWrites.saved, undefined);
+});
+
+/** Runs `first` on n1 and n2, and then `second` on n3 and an earlier snapshot of n2, while n1 is stopped. */
+async function fork(ring: SimRing, first: () => Promise<unknown>, second: () => Promise<unknown>): Promise<void> {
+  const { world } = ring;
+  await ring.stopNode('n3');
+  await world.pass(1500);
+  const image = ring.sim('n2').copyDisk();
+  await first();
+  await world.pass(500);
+  await ring.stopNode('n1');
+  ring.sim('n2').restoreDisk(image);
+  await start(ring, 'n2', 'n3');
+  await world.pass(3000);
+  await second();
+  await start(ring, 'n1');
+  await world.pass(3000);
+  await world.until(() => isCaughtUp(ring));
+}
+
+for (const laterEdits of [1, 3]) {
+  test(`two topologies of one epoch are joined and reported (${laterEdits} later edits)`, async () => {
+    const ring = await SimRing.start();
+    const { world } = ring;
+    const reweigh = async (id: string, edits: number): Promise<void> => {
+      const { actor, clock, running } = ring.sim(id);
+      for (let weight = 2; weight < 2 + edits; weight += 1) {
+        const proposal = running.changes.propose(
+          (now) => changeMember(now, actor, { weight }),
+          clock.monotonicMs() + 5000,
+        );
+        assert.ok(await world.settle(proposal));
+      }
+    };
+    await ring.pipeline('n1')('SET kept 1');
+    world.epochs.allowsForks = true;
+    await fork(
+      ring,
+      () => reweigh('n1', 1),
+      () => reweigh('n3', laterEdits),
+    );
+    assert.ok(world.epochs.forks.length > 0);
+    for (const { running } of world.members) {
+      const { epoch, members } = running.ring.topology;
+      assert.deepEqual([ringStatus(running).joinedEpoch, members.map(({ weight }) => weight)], [epoch, [2, 100, 100]]);
+    }
+    assert.deepEqual(await ring.pipeline('n3')('GET kept'), ['1']);
+  });
+}
+
+test('a replica that was replaced in its absence saves its lost writes before they are deleted', async () => {
+  const ring = await SimRing.start();
+  const { world } = ring;
+  const dropN1 = async (): Promise<void> => {
+    const { clock, running } = ring.sim('n3');
+    const drop = (now: Topology): Topology =>
+      changeReplicas(
+        now,
+        now.classes.flatMap(({ name: placementClass, placements }) =>
+          placements.map((_, partition) => ({ kind: 'drop', placementClass, partition, from: 1 }) as const),
+        ),
+      );
+    // The jump stands for the steps of a move, which n1 has missed.
+    const change = (now: Topology): Topology => drop(advanceTopologyEpochBy(now, 2));
+    assert.ok(await world.settle(running.changes.propose(change, clock.monotonicMs() + 5000)));
+  };
+  await fork(ring, () => ring.pipeline('n1')('SET lost 1'), dropN1);
+  await world.until(() => ring.node('n1').leaders.store.dropped.isEmpty);
+  assert.deepEqual(savedLines(ring, 'n1'), [{ db: 0, key: 'lost', type: 'string', value: '1' }]);
 });
 
 test('an uncommitted tail that is overwritten after a power failure is no loss', async () => {

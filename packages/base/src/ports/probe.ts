@@ -99,6 +99,7 @@ export const PLANTED_BUGS = [
   'delivered-hints-restamped',
   'running-snapshot-trusted',
   'committed-tail-overwritten',
+  'forked-positions-trusted',
   'string-keeps-collection-type',
   'tree-of-keys-only',
   'trees-at-different-positions',

@@ -103,6 +103,8 @@ export interface ReplicationProtocolDeps {
   readonly mayFollow?: (replica: Replica, term: Term) => boolean;
   /** Called when the replica has voted for another node, for which `mayFollow` will probably be called soon. */
   readonly onVoted?: (replica: Replica, term: Term) => void;
+  /** Called when the configuration `next` has taken the replica from this node. Its records are still stored. */
+  readonly onDropped?: (replica: Replica, next: ReplicaConfiguration) => void;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
   readonly tables?: SstableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
@@ -164,6 +166,7 @@ export class ReplicationProtocolContext {
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   readonly mayFollow: (replica: Replica, term: Term) => boolean;
   readonly onVoted: (replica: Replica, term: Term) => void;
+  readonly onDropped: (replica: Replica, next: ReplicaConfiguration) => void;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;
   readonly hasClients: () => boolean;
@@ -228,6 +231,7 @@ export class ReplicationProtocolContext {
     this.compare = compare ?? (() => COMPARISON_WITH_ALL_RANGES_DIFFERING);
     this.mayFollow = deps.mayFollow ?? (() => true);
     this.onVoted = deps.onVoted ?? (() => {});
+    this.onDropped = deps.onDropped ?? (() => {});
     this.tables = deps.tables ?? NO_TABLES;
     this.pace = deps.pace ?? atOnce;
     this.holdsCommands = deps.holdsCommands ?? (() => false);

@@ -144,6 +144,8 @@ export interface RingStatus {
   readonly lostWrites?: SavedWrites;
   /** The same for writes that may never have been acknowledged, or may not be lost. */
   readonly uncertainWrites?: SavedWrites;
+  /** The epoch that has replaced two different topologies of one epoch. Present for a day. */
+  readonly joinedEpoch?: number;
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -197,6 +199,7 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(restored && { restored: { ...restored, allowsCrossSlot: leaders.partitions.allowsTransactions } }),
     ...(member.lostWrites.saved && { lostWrites: member.lostWrites.saved }),
     ...(member.uncertainWrites.saved && { uncertainWrites: member.uncertainWrites.saved }),
+    ...(member.forks.joinedEpoch !== undefined && { joinedEpoch: member.forks.joinedEpoch }),
   };
 }
 

@@ -10,6 +10,7 @@
  *    found a connection closed that was still open in the snapshot.
  * 4. A hint below the horizon that may be either is saved as a lost write.
  */
+import { readU32 } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
 import type { Random } from '@torc/base/ports/random';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
@@ -38,7 +39,8 @@ const ASK_WITHIN_MS = 2000;
 /** An outdated disk's new hints are also restamped above the horizon, if its clock is behind by more than this. */
 const MAX_BEHIND_MS = 5000;
 
-export interface DiskHistoryCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'recoveryStatus'> {
+export interface DiskHistoryCheckDeps
+  extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'recoveryStatus' | 'ring'> {
   readonly node: Pick<NodeParts, 'engine' | 'identity' | 'stamps'>;
   readonly random: Random;
   readonly start: NodeBootCountAndBootId;
@@ -74,11 +76,13 @@ export class DiskHistoryCheck implements DiskHistory {
   }
 
   async ask(peer: number): Promise<DiskVerdict> {
-    const { clock, ownBoots, peers, progress } = this.#deps;
+    const { clock, node, ownBoots, peers, progress, ring } = this.#deps;
     const request = { kind: 'ask-history', boots: ownBoots.all.slice(-BOOTS_PER_PEER) } as const;
     const history = await peers.ask(peer, request, clock.monotonicMs() + ASK_WITHIN_MS);
     if (typeof history === 'string' || history.kind !== 'history') return 'unknown';
     this.#knowsNoBoot.set(peer, !history.boots.some((boot) => ownBoots.knows(boot)));
+    if (history.epoch === ring.epoch && history.topologyCrc !== this.#topologyCrc())
+      peers.send(peer, { kind: 'want-topology', stamp: node.stamps.last, epoch: 0 });
     const verdict = this.#verdictOf(peer, history);
     if (!this.#keepsStamps && !(await this.#rescueHints(peer, history, verdict))) return 'unknown';
     if (verdict !== 'reverted-with-memory') progress.resume(peer);
@@ -104,8 +108,16 @@ export class DiskHistoryCheck implements DiskHistory {
       boots: peerBoots.allOf(from),
       horizon: this.#deps.leaders().store.highestHorizon,
       wallMs: Math.floor(clock.wallMs()),
+      epoch: this.#deps.ring.epoch,
+      topologyCrc: this.#topologyCrc(),
       ...(progress && { progress }),
     };
+  }
+
+  #topologyCrc(): number {
+    const { bytes } = this.#deps.ring;
+    // The encoding ends with its own checksum.
+    return readU32(bytes, bytes.length - 4);
   }
 
   #verdictOf(peer: number, { progress: seen }: DiskHistoryReply): DiskVerdict {

@@ -13,15 +13,18 @@
  * 4. An ordinary failover skips the check: the winner's log position continued the replica's, and both were connected.
  *    Positions alone do not suffice, because an old copy of a disk can lead the same term a second time.
  * 5. In other elections a voter asks the candidate as it votes, so that the answer arrives before the first append.
+ * 6. After a fork, witnesses and log positions can agree while records differ. So a proof is reported to the voters,
+ *    which start a new generation. A replica of an earlier generation always takes step 2.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
-import type { Sibling, TorcRecord } from '@torc/base/record/record';
+import type { TorcRecord } from '@torc/base/record/record';
 import { highestStamp, vectorCoversDot } from '@torc/base/record/version-vector';
-import { tombstonePurgeHorizonOf } from '@torc/cluster/replication/persisted-state';
-import type { Replica } from '@torc/cluster/replication/replica';
+import { logPositionOf, tombstonePurgeHorizonOf } from '@torc/cluster/replication/persisted-state';
+import type { Replica, ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { compareTerms, type Term } from '@torc/cluster/replication/term';
+import { generationOf } from '@torc/cluster/topology/forks';
 import { runInBackground } from '@torc/storage/background-errors';
 import { EngineKey, FIRST_COLLECTION_PAGE_BUCKET, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
@@ -33,8 +36,9 @@ import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import { ChangeListReader, decodeDistinctKeys, keyBytesToString } from '../replication/replica-store/change-list.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
+import type { ForkReporter } from './fork-reporter.ts';
 import { keyLineOf } from './key-lines.ts';
-import type { LostWritesFile } from './lost-writes-file.ts';
+import type { LineSource, LostWritesFile } from './lost-writes-file.ts';
 import type { PeerRestarts } from './peer-restarts.ts';
 
 const WITNESS_COUNT = 8;
@@ -47,14 +51,17 @@ const GIVE_UP_MS = 1000;
 const RETRY_MS = 1000;
 /** A peer that has been connected for this long has met this node's leaders, and shares their history. */
 const SETTLED_MS = 5000;
+/** How long the deletion of a replaced replica waits for a leader. */
+const REPLACED_WAIT_MS = 60_000;
 const TAILS = { keptMs: 60_000, keyBytes: 64 * 1024, totalBytes: 1024 * 1024 };
 
-export interface LeaderHistoryCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'peers'> {
+export interface LeaderHistoryCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'ring'> {
   readonly node: TorcNode;
   readonly leaders: ReplicationHost;
   readonly file: LostWritesFile;
   readonly uncertainFile: LostWritesFile;
   readonly restarts: PeerRestarts;
+  readonly forks: Pick<ForkReporter, 'report'>;
 }
 
 interface Answer {
@@ -73,6 +80,17 @@ interface Check {
   isRunning: boolean;
   hasProof: boolean;
   retryAtMs: number;
+  /** It outlasts the term, because a leader steps down while it waits for this replica. */
+  scan: Scan | undefined;
+}
+
+/** The check of all records of a replica against one leader. */
+interface Scan {
+  readonly leader: number;
+  /** The next page. */
+  from?: Uint8Array;
+  /** The keys whose missing writes are only uncertain. */
+  readonly tail?: ReadonlySet<string>;
 }
 
 export class LeaderHistoryCheck {
@@ -82,6 +100,8 @@ export class LeaderHistoryCheck {
   readonly #isSkipped: boolean;
   #tailLines: string[] = [];
   #tailsUntilMs = 0;
+  /** The horizon from before the latest reconnects. An outdated leader raises its own as soon as gossip resumes. */
+  #earlierHorizon = { stamp: 0, untilMs: Number.NEGATIVE_INFINITY };
   #provedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(deps: LeaderHistoryCheckDeps) {
@@ -89,20 +109,21 @@ export class LeaderHistoryCheck {
     // With periodic syncs, the operator has accepted that a power failure loses committed writes.
     this.#isSkipped =
       deps.probe.planted('committed-tail-overwritten') || deps.node.engine.parts.tables.options.syncEveryMs > 0;
-    deps.peers.handlers.on('reached', (peer) => this.#reachedMs.set(peer, deps.clock.monotonicMs()));
+    deps.peers.handlers.on('reached', (peer) => this.#onReached(peer));
     deps.peers.handlers.onRequest('check-writes', (_from, request) => this.#serve(request));
   }
 
   /** See `ReplicationProtocolDeps.mayFollow`. */
   mayFollow(replica: Replica, term: Term): boolean {
     if (!this.#isNeeded(replica, term)) return true;
-    return this.#begin(replica, (check, likely) => this.#run(check, term, likely));
+    return this.#begin(replica, term, (check, likely) => this.#run(check, term, likely));
   }
 
   /** See `ReplicationProtocolDeps.onVoted`. */
   onVoted(replica: Replica, term: Term): void {
-    if (replica.copy.state !== 'whole' || !this.#isNeeded(replica, term)) return;
-    this.#begin(replica, async (check, likely) => {
+    if (replica.copy.state !== 'whole' || isOfEarlierGeneration(replica, term) || !this.#isNeeded(replica, term))
+      return;
+    this.#begin(replica, term, async (check, likely) => {
       const { writes } = await this.#newestWritesOf(replica, likely);
       const answer = await this.#ask(term.node, tombstonePurgeHorizonOf(replica.copy), writes, true);
       // A candidate that lacks a write proves nothing, because it may lose the election.
@@ -118,11 +139,53 @@ export class LeaderHistoryCheck {
     const { bits } = leaders.partitions;
     const isCurrent = (): boolean => !peers.isClosed && leaders.partitions.bits === bits;
     try {
-      return await this.#saveAllMissing(partition, leader, 0, isCurrent);
+      return await this.#saveAllMissing(partition, { leader }, 0, isCurrent);
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       return true;
     }
+  }
+
+  /** Checks a dropped replica against whichever replica of `next` leads. Its records must stay until this resolves. */
+  async checkReplaced(replica: Replica, next: ReplicaConfiguration): Promise<void> {
+    if (this.#isSkipped) return;
+    const { clock, forks, leaders, node, peers } = this.#deps;
+    const { partition } = replica;
+    const [{ witnesses, tail }, { bits }] = [this.#recentKeysOf(replica), leaders.partitions];
+    const [horizon, untilMs] = [tombstonePurgeHorizonOf(replica.copy), clock.monotonicMs() + REPLACED_WAIT_MS];
+    const isCurrent = (): boolean =>
+      !peers.isClosed && leaders.partitions.bits === bits && !leaders.store.holds(partition);
+    try {
+      await Promise.resolve();
+      await node.load([...witnesses, ...tail].map(engineKeyOf));
+      const writes = this.#writesOf([...witnesses, ...tail]);
+      for (; writes.length > 0 && isCurrent(); await sleep(clock, RETRY_MS)) {
+        const others = leaders.partitions.countedOf(partition);
+        for (const leader of others.filter((actor) => peers.protocols.has(actor, 6))) {
+          const answer = await this.#ask(leader, horizon, writes);
+          if (answer === undefined || !isCurrent()) continue;
+          if (!provesLoss(answer, witnesses, horizon)) return await this.#keepTail(replica, leader, answer);
+          forks.report([...replica.placement.replicas, ...next.replicas].map((one) => one.node));
+          await this.#saveKeptTails(true);
+          if (await this.#saveAllMissing(partition, { leader }, horizon, isCurrent)) return;
+        }
+        if (others.some((actor) => peers.isConnected(actor) && !peers.protocols.has(actor, 6))) return;
+        if (clock.monotonicMs() >= untilMs && isCurrent())
+          return await this.#saveUncertain(replica, 0, writes, undefined);
+      }
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+    }
+  }
+
+  #onReached(peer: number): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    const { stamp, untilMs } = this.#earlierHorizon;
+    this.#reachedMs.set(peer, nowMs);
+    this.#earlierHorizon = {
+      stamp: nowMs < untilMs ? stamp : this.#deps.leaders.store.highestHorizon,
+      untilMs: nowMs + TAILS.keptMs,
+    };
   }
 
   #isNeeded(replica: Replica, term: Term): boolean {
@@ -131,17 +194,18 @@ export class LeaderHistoryCheck {
     const nowMs = clock.monotonicMs();
     const isSettled = nowMs - (this.#reachedMs.get(term.node) ?? nowMs) >= SETTLED_MS;
     const check = this.#checkOf(replica);
-    if (isSettled && !check.hasProof && compareTerms(replica.continuedIn, term) === 0) return false;
+    const mayHaveForked = check.hasProof || isOfEarlierGeneration(replica, term);
+    if (isSettled && !mayHaveForked && compareTerms(replica.continuedIn, term) === 0) return false;
     return check.passed === undefined || compareTerms(check.passed, term) !== 0;
   }
 
   /** Starts `work`, unless the check is running or waits for a retry. Returns true if there is nothing to check. */
-  #begin(replica: Replica, work: (check: Check, likely: readonly Uint8Array[]) => Promise<void>): boolean {
+  #begin(replica: Replica, term: Term, work: (check: Check, likely: readonly Uint8Array[]) => Promise<void>): boolean {
     const { clock } = this.#deps;
     const check = this.#checkOf(replica);
     if (check.isRunning || clock.monotonicMs() < check.retryAtMs) return false;
     const { witnesses, tail } = this.#recentKeysOf(replica);
-    if (witnesses.length + tail.length === 0) return true;
+    if (witnesses.length + tail.length === 0 && !isOfEarlierGeneration(replica, term)) return true;
     const run = async (): Promise<void> => {
       let hasFailed = true;
       try {
@@ -161,7 +225,7 @@ export class LeaderHistoryCheck {
     const { leaderChanges } = replica;
     const known = this.#checks.get(replica);
     if (known?.leaderChanges === leaderChanges) return known;
-    const flags = { isRunning: false, hasProof: false };
+    const flags = { isRunning: false, hasProof: false, scan: undefined };
     const check = { replica, leaderChanges, unanswered: undefined, passed: undefined, retryAtMs: 0, ...flags };
     this.#checks.set(replica, check);
     return check;
@@ -169,7 +233,6 @@ export class LeaderHistoryCheck {
 
   #recentKeysOf(replica: Replica): { witnesses: Uint8Array[]; tail: Uint8Array[] } {
     const isOwn = (key: Uint8Array): boolean => this.#isClientKeyOf(replica.partition, key);
-    const textOf = (key: Uint8Array): string => keyBytesToString(key, 0, key.length);
     const tail = decodeDistinctKeys(replica.tail()).filter(isOwn);
     const seen = new Set(tail.map(textOf));
     const witnesses: Uint8Array[] = [];
@@ -203,7 +266,7 @@ export class LeaderHistoryCheck {
       if (!this.#isCurrent(this.#checkOf(replica))) return { witnesses: [], writes: [] };
       // The replica may still get entries from its previous leader, so the keys are chosen as their records are read.
       const { witnesses, tail } = this.#recentKeysOf(replica);
-      return { witnesses, writes: [...witnesses, ...tail].flatMap((key) => checkedWriteOf(key, this.#recordOf(key))) };
+      return { witnesses, writes: this.#writesOf([...witnesses, ...tail]) };
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       return { witnesses: [], writes: [] };
@@ -211,21 +274,26 @@ export class LeaderHistoryCheck {
   }
 
   async #run(check: Check, term: Term, likely: readonly Uint8Array[]): Promise<void> {
-    const { clock, leaders, probe } = this.#deps;
+    const { clock, forks, leaders, probe } = this.#deps;
     const { replica } = check;
+    const hasForked = isOfEarlierGeneration(replica, term);
     try {
       const { witnesses, writes } = await this.#newestWritesOf(replica, likely);
       if (!this.#isCurrent(check)) return;
       const askedMs = clock.monotonicMs();
-      const answer = await this.#ask(term.node, tombstonePurgeHorizonOf(replica.copy), writes);
+      const horizon = tombstonePurgeHorizonOf(replica.copy);
+      const answer = await this.#ask(term.node, horizon, writes);
       if (!this.#isCurrent(check)) return;
-      check.hasProof ||= answer?.missing.some(({ key }) => witnesses.includes(key)) === true;
-      if (answer === undefined) {
-        if (!this.#givesUp(check, term, askedMs)) return;
-        await this.#saveUncertain(replica, term.node, writes, undefined);
-      } else if (!check.hasProof) await this.#keepTail(replica, term.node, answer);
-      else {
+      if (answer !== undefined && !check.hasProof && provesLoss(answer, witnesses, horizon)) {
         probe.reached('lost writes: a leader lacks a committed write');
+        if (!hasForked) forks.report(this.#othersOf(replica));
+        check.hasProof = true;
+      }
+      if (answer === undefined) {
+        if (hasForked || !this.#givesUp(check, term, askedMs)) return;
+        await this.#saveUncertain(replica, term.node, writes, undefined);
+      } else if (!check.hasProof && !hasForked) await this.#keepTail(replica, term.node, answer);
+      else {
         if (!(await this.#saveMissing(check, term.node))) return;
         leaders.leadership?.maintenance.discard(replica.partition);
         leaders.wake();
@@ -244,21 +312,25 @@ export class LeaderHistoryCheck {
     return false;
   }
 
+  #othersOf({ placement }: Replica): number[] {
+    return placement.replicas.map(({ node }) => node).filter((actor) => actor !== this.#deps.ring.actor);
+  }
+
   /** Saves the writes that another replica may have acknowledged and forgotten. `boots` are those of the answer. */
   #saveUncertain(
-    { placement }: Replica,
+    replica: Replica,
     leader: number,
     writes: readonly CheckedWrite[],
     boots: readonly MemberBoot[] | undefined,
   ): Promise<void> {
-    const { node, peers, restarts, uncertainFile } = this.#deps;
-    const others = placement.replicas.map((one) => one.node).filter((actor) => actor !== node.identity.actor);
+    const { peers, restarts, uncertainFile } = this.#deps;
+    const others = this.#othersOf(replica);
     const isUnknown = boots === undefined && others.some((actor) => actor !== leader && !peers.isConnected(actor));
     const uncertain = writes.filter(
       ({ dotStamp }) => isUnknown || others.some((actor) => restarts.hasRestarted(actor, dotStamp, boots ?? [])),
     );
     if (uncertain.length === 0) return Promise.resolve();
-    return uncertainFile.save(uncertain.map((write) => (maxBytes) => this.#lineOf(write.key, maxBytes)));
+    return uncertainFile.save(this.#linesOf(uncertain));
   }
 
   /** Whether the replica still has the records that it had when the check began. */
@@ -269,15 +341,14 @@ export class LeaderHistoryCheck {
 
   async #keepTail(replica: Replica, leader: number, { missing, boots }: Answer): Promise<void> {
     const { clock, file } = this.#deps;
-    const keys = missing.map(({ key }) => key);
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#provedMs < TAILS.keptMs) return file.save(keys.map((key) => (max) => this.#lineOf(key, max)));
-    if (keys.length === 0) return;
+    if (nowMs - this.#provedMs < TAILS.keptMs) return file.save(this.#linesOf(missing));
+    if (missing.length === 0) return;
     if (nowMs >= this.#tailsUntilMs) this.#tailLines = [];
     this.#tailsUntilMs = nowMs + TAILS.keptMs;
     let leftBytes = this.#tailLines.reduce((left, { length }) => left - length, TAILS.totalBytes);
-    for (const key of keys) {
-      const line = leftBytes > 0 ? this.#lineOf(key, TAILS.keyBytes) : '';
+    for (const write of missing) {
+      const line = leftBytes > 0 ? this.#lineOf(write, TAILS.keyBytes) : '';
       leftBytes -= line.length;
       if (line !== '') this.#tailLines.push(line);
     }
@@ -286,34 +357,52 @@ export class LeaderHistoryCheck {
 
   /** Returns false if it must be repeated, because the leader did not answer. */
   async #saveMissing(check: Check, leader: number): Promise<boolean> {
-    const { clock, file } = this.#deps;
-    const { partition, copy } = check.replica;
-    this.#provedMs = clock.monotonicMs();
-    const tailLines = this.#provedMs < this.#tailsUntilMs ? this.#tailLines : [];
-    this.#tailLines = [];
-    await file.save(tailLines.map((line) => () => line));
-    return this.#saveAllMissing(partition, leader, tombstonePurgeHorizonOf(copy), () => this.#isCurrent(check));
+    const { replica, hasProof } = check;
+    await this.#saveKeptTails(hasProof);
+    if (check.scan?.leader !== leader)
+      check.scan = { leader, tail: new Set(hasProof ? [] : decodeDistinctKeys(replica.tail()).map(textOf)) };
+    const horizon = tombstonePurgeHorizonOf(replica.copy);
+    return this.#saveAllMissing(replica.partition, check.scan, horizon, () => this.#isCurrent(check));
   }
 
-  async #saveAllMissing(
-    partition: number,
-    leader: number,
-    horizon: number,
-    isCurrent: () => boolean,
-  ): Promise<boolean> {
-    const { clock, file, leaders } = this.#deps;
-    for (let from: Uint8Array | undefined; isCurrent(); await sleep(clock, 0)) {
-      const page = leaders.store.page(partition, from);
+  #saveKeptTails(hasProof: boolean): Promise<void> {
+    const { clock, file, uncertainFile } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    const lines = nowMs < this.#tailsUntilMs ? this.#tailLines : [];
+    this.#tailLines = [];
+    if (hasProof) this.#provedMs = nowMs;
+    return (hasProof ? file : uncertainFile).save(lines.map((line) => () => line));
+  }
+
+  async #saveAllMissing(partition: number, scan: Scan, horizon: number, isCurrent: () => boolean): Promise<boolean> {
+    const { clock, file, leaders, uncertainFile } = this.#deps;
+    const isUncertain = ({ key, dotStamp }: CheckedWrite): boolean =>
+      dotStamp < horizon || scan.tail?.has(textOf(key)) === true;
+    for (; isCurrent(); await sleep(clock, 0)) {
+      const page = leaders.store.page(partition, scan.from);
       if (page === undefined) await sleep(clock, 1);
       else {
-        const answer = await this.#ask(leader, horizon, this.#writesIn(partition, page.changes));
+        const answer = await this.#ask(scan.leader, horizon, this.#writesIn(partition, page.changes));
         if (answer === undefined || !isCurrent()) return false;
-        await file.save(answer.missing.map((write) => (maxBytes) => this.#lineOf(write.key, maxBytes)));
+        await file.save(this.#linesOf(answer.missing.filter((write) => !isUncertain(write))));
+        await uncertainFile.save(this.#linesOf(answer.missing.filter(isUncertain)));
         if (page.next === undefined) return isCurrent();
-        from = page.next;
+        scan.from = page.next;
       }
     }
     return false;
+  }
+
+  #writesOf(keys: readonly Uint8Array[]): CheckedWrite[] {
+    return keys.flatMap((key) => this.#visibleWritesOf(key, this.#recordOf(key)));
+  }
+
+  #visibleWritesOf(key: Uint8Array, record: TorcRecord | undefined): CheckedWrite[] {
+    if (record === undefined || isAbsentRecord(record)) return [];
+    const bucket = this.#deps.ring.topology.buckets.find(({ db }) => db === readBucketFromKeyPrefix(key, 0));
+    return record.siblings
+      .slice(0, bucket?.conflict === 'siblings' ? undefined : 1)
+      .map(({ dot, tombstone }) => ({ key, actor: dot.actor, dotStamp: dot.stamp, isValue: tombstone !== true }));
   }
 
   #writesIn(partition: number, changes: Uint8Array): CheckedWrite[] {
@@ -321,7 +410,7 @@ export class LeaderHistoryCheck {
     for (const reader = new ChangeListReader(changes); reader.next(); ) {
       const key = changes.slice(reader.keyStart, reader.keyEnd);
       if (reader.isRange || reader.isAbsent || !this.#isClientKeyOf(partition, key)) continue;
-      writes.push(...checkedWriteOf(key, decodeRecord(changes, reader.keyEnd, reader.end)));
+      writes.push(...this.#visibleWritesOf(key, decodeRecord(changes, reader.keyEnd, reader.end)));
     }
     return writes;
   }
@@ -334,8 +423,9 @@ export class LeaderHistoryCheck {
     asCandidate = false,
   ): Promise<Answer | undefined> {
     const { clock, peers } = this.#deps;
-    // A write below this replica's horizon has reached all others, which may have purged it.
-    const all = stored.filter(({ dotStamp }) => dotStamp >= horizon);
+    const { stamp, untilMs } = this.#earlierHorizon;
+    const lowest = clock.monotonicMs() < untilMs ? Math.min(stamp, horizon) : horizon;
+    const all = stored.filter(({ dotStamp }) => dotStamp >= lowest);
     const missing: CheckedWrite[] = [];
     let boots: readonly MemberBoot[] = [];
     for (let at = 0; at < all.length; at += WRITES_PER_REQUEST) {
@@ -349,10 +439,15 @@ export class LeaderHistoryCheck {
     return { missing, boots };
   }
 
-  #lineOf(encoded: Uint8Array, maxBytes: number): string {
+  #linesOf(writes: readonly CheckedWrite[]): LineSource[] {
+    return writes.map((write) => (maxBytes) => this.#lineOf(write, maxBytes));
+  }
+
+  #lineOf({ key: encoded, actor, dotStamp }: CheckedWrite, maxBytes: number): string {
     const { engine, keyspace } = this.#deps.node;
     const key = engineKeyOf(encoded);
-    const version = this.#recordOf(encoded)?.siblings[0];
+    const siblings = this.#recordOf(encoded)?.siblings ?? [];
+    const version = siblings.find(({ dot }) => dot.actor === actor && dot.stamp === dotStamp) ?? siblings[0];
     if (version === undefined) return '';
     return engine.withLoaded(() => {
       const collection =
@@ -420,8 +515,16 @@ function isAbsentRecord({ siblings }: TorcRecord): boolean {
   return siblings[0]?.dot.actor === 0;
 }
 
-function checkedWriteOf(key: Uint8Array, record: TorcRecord | undefined): CheckedWrite[] {
-  if (record === undefined || isAbsentRecord(record)) return [];
-  const { dot, tombstone } = record.siblings[0] as Sibling;
-  return [{ key, actor: dot.actor, dotStamp: dot.stamp, isValue: tombstone !== true }];
+/** A write below the replica's horizon proves nothing, because the leader may have purged it. */
+function provesLoss({ missing }: Answer, witnesses: readonly Uint8Array[], horizon: number): boolean {
+  return missing.some(({ key, dotStamp }) => dotStamp >= horizon && witnesses.includes(key));
+}
+
+function textOf(key: Uint8Array): string {
+  return keyBytesToString(key, 0, key.length);
+}
+
+function isOfEarlierGeneration({ copy }: Replica, term: Term): boolean {
+  const { placement } = logPositionOf(copy).term;
+  return placement > 0 && generationOf(placement) < generationOf(term.placement);
 }

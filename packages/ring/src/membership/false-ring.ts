@@ -112,7 +112,7 @@ export class FalseRingCheck {
 
   /** Adopts a peer's encoded topology if it is newer. Malformed bytes are ignored. Rejects with a `DiskError`. */
   async receiveTopology(from: number, bytes: Uint8Array): Promise<void> {
-    const { ring } = this.#deps;
+    const { recoveryStatus, ring } = this.#deps;
     const topology = tryDecode(() => decodeTopology(bytes));
     if (topology?.clusterId !== ring.topology.clusterId) return;
     const isProof = this.#provesFalse(from, topology);
@@ -125,7 +125,8 @@ export class FalseRingCheck {
     }
     if (isFromWitness) await this.#stopServing(from);
     else if (this.isPending) return;
-    if ((await ring.adopt(topology)) && isFromWitness) this.#hasRealTopology = true;
+    const isStranger = this.#mayBeFalse() && !this.#metBefore.has(from) && !recoveryStatus.isAcceptedBy(from);
+    if ((await ring.adopt(topology, isFromWitness || isStranger)) && isFromWitness) this.#hasRealTopology = true;
   }
 
   #isOwnTopology(bytes: Uint8Array): boolean {

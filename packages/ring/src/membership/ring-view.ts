@@ -5,6 +5,7 @@ import { ringPositionOf } from '@torc/base/position';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { type VoteCounts, votesByReplicas } from '@torc/cluster/quorum/ring-majority';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
+import { joinForkedTopologies } from '@torc/cluster/topology/forks';
 import {
   placementClassNamed,
   holdsReplicas,
@@ -156,10 +157,14 @@ export class RingView {
    * The topology is saved to disk before it is used. Otherwise a crash could revert the node to older replica
    * assignments, under which it would accept requests that it had already rejected. If saving fails, the node keeps its
    * current topology, and gossip later delivers the new one again.
+   *
+   * If the two topologies have forked, the node switches to their join instead, unless its own `mayBeFalse`.
    */
-  adopt(topology: Topology): Promise<boolean> {
+  adopt(topology: Topology, mayBeFalse = false): Promise<boolean> {
     if (topology.clusterId !== this.#topology.clusterId) return Promise.resolve(false);
-    const turn = this.#queue.then(() => this.#adopt(topology));
+    const turn = this.#queue.then(() =>
+      this.#adopt((mayBeFalse ? undefined : joinForkedTopologies(this.#topology, topology)) ?? topology),
+    );
     this.#queue = turn;
     return turn;
   }

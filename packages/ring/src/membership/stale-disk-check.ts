@@ -72,6 +72,8 @@ export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring
   readonly ownBoots: OwnBootHistory;
   readonly history: DiskHistory;
   readonly requests: ReplicaStateChangeRequester;
+  /** See `lost-writes/fork-reporter.ts`. */
+  readonly forks: { report(suspects: readonly number[]): void; send(): Promise<void> };
   /**
    * A file whose existence records that this disk may have lost data. It is removed once this node's replicas have been
    * marked as rebuilding.
@@ -205,7 +207,7 @@ export class StaleDiskCheck {
         // Add the boot only if it is not listed yet. The handshake is repeated for as long as most of the members that
         // vote on the topology are down, which may be days, and reports the same boot each time.
         if (!this.#forgotten.some((start) => isSameBoot(start, knows))) this.#forgotten.push(knows);
-        recoveryStatus.suspect('forgot');
+        this.#suspect('forgot');
         // Record the data loss in a marker file. After a restart, this node may be unable to reach the peers that
         // detected the loss.
         if (marker.read() === undefined) await marker.save(MARKER_FILE_PLACEHOLDER_CONTENT);
@@ -217,16 +219,23 @@ export class StaleDiskCheck {
 
   /** Returns whether the greeting may follow. */
   async #checkHistory(actor: number): Promise<boolean> {
-    const { history, marker, recoveryStatus, ring } = this.#deps;
+    const { history, marker, ring } = this.#deps;
     const verdict = await history.ask(actor);
     if (this.#isClosed || verdict === 'unknown') return false;
     if (verdict === 'current') return true;
-    recoveryStatus.suspect(verdict);
+    this.#suspect(verdict);
     if (marker.read() === undefined) await marker.save(MARKER_FILE_PLACEHOLDER_CONTENT);
     if (verdict === 'outdated' || this.#isClosed) return !this.#isClosed;
     this.close();
     this.#deps.onSuperseded(new ProcessRevertedError(`${ring.nameOf(actor)} has seen a later state of this process`));
     return false;
+  }
+
+  /** A disk that has served with a peer before it is found outdated may have formed a second majority. */
+  #suspect(why: string): void {
+    const { forks, recoveryStatus, ring } = this.#deps;
+    if (recoveryStatus.state === 'sound' && this.#acceptedBy.size > 0) forks.report([ring.actor]);
+    recoveryStatus.suspect(why);
   }
 
   #isForeign(start: NodeBootCountAndBootId): boolean {
@@ -280,6 +289,7 @@ export class StaleDiskCheck {
     // replicas must be based on that topology.
     if (ring.epoch < this.#epoch || this.#deps.falseRing.isPending) return;
     const forgotten = this.#forgotten;
+    await this.#deps.forks.send();
     this.#isLossRecorded ||= await requests.make('rebuilding', []);
     if (!this.#isLossRecorded || this.#isClosed || !this.#deps.skipLostStamps() || !this.#deps.markReplicasEmpty())
       return;

@@ -13,6 +13,7 @@ import { Voter } from '@torc/cluster/agreement/voter';
 import type { VoterRecoveryPlan } from '@torc/cluster/agreement/voter-recovery';
 import { isBlockedByPossibleFence } from '@torc/cluster/quorum/possible-fence';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
+import { classesInGeneration, generationOf } from '@torc/cluster/topology/forks';
 import { withHistoryEntry } from '@torc/cluster/topology/history';
 import { changeReplicas, outgoingReplicaOf, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import { usesTopologyVoting, TopologyError, type Topology } from '@torc/cluster/topology/topology';
@@ -109,6 +110,7 @@ export class TopologyEditor implements TopologyChangeProposer {
   async serve(from: number, request: ReplicasRequest, deadlineMs: number): Promise<ReplyBody> {
     const { ring } = this.#deps;
     const change: TopologyChange = (now) => {
+      if (request.change === 'forked') return inNextGeneration(now, request.replicas);
       const edits = requestedEdits(now, from, request);
       return edits.length === 0 && !isLoss(request) ? undefined : changeReplicas(now, edits);
     };
@@ -178,6 +180,18 @@ type ReplicasRequest = Pick<ChangeReplicaStateRequest, 'change' | 'replicas'>;
  */
 function isLoss({ change, replicas }: ReplicasRequest): boolean {
   return change === 'rebuilding' && replicas.length === 0;
+}
+
+/** Returns `undefined` if all these partitions have left the generation in which they have forked. */
+function inNextGeneration(topology: Topology, forked: readonly PartitionReplicaReference[]): Topology | undefined {
+  const next = new Map(
+    forked.map((one) => [`${one.placementClass} ${one.partition}`, generationOf(one.placement) + 1]),
+  );
+  const classes = classesInGeneration(topology, (name, partition) => next.get(`${name} ${partition}`) ?? 0);
+  const isChanged = classes.some(({ placements }, at) =>
+    placements.some((placement, partition) => placement !== topology.classes[at]?.placements[partition]),
+  );
+  return isChanged ? withNextEpoch(topology, { classes }) : undefined;
 }
 
 function requestedEdits(topology: Topology, from: number, request: ReplicasRequest): readonly ReplicaEdit[] {

@@ -221,14 +221,14 @@ export class ReplicaPlacementApplier {
         continue;
       }
       const own = replicas.find((replica) => replica.actor === actor);
-      // Delete a replica that moved to another node while this node was down.
-      if (own === undefined && store.holds(partition)) store.drop(partition);
       const isHeld = own?.rebuilding === false;
       const found = store.found(partition) ?? (isHeld ? UNMARKED : undefined);
       // Treat the replica as usable if it is marked as empty but is the partition's only voting replica. There is no
       // other replica to rebuild it from, so the node serves whatever data is left after a start with `--salvage`.
       const isAll = replicas.every((one) => one.counted === (one === own)) && found?.mark.copy.state === 'empty';
       leadership.place(partition, next, this.#withLegacyHash(partition, isAll ? UNMARKED : found), clock.monotonicMs());
+      // Delete a replica that moved to another node while this node was down.
+      if (own === undefined && store.holds(partition)) store.drop(partition);
     }
     this.#legacy = undefined;
     this.#removeStrayKeys(leadership, store);

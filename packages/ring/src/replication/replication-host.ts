@@ -68,6 +68,7 @@ export interface ReplicationHostDeps
   readonly progress: Pick<LogProgressExchange, 'beforeMessage'>;
   readonly mayFollow: NonNullable<ReplicationProtocolDeps['mayFollow']>;
   readonly onVoted: NonNullable<ReplicationProtocolDeps['onVoted']>;
+  readonly onDropped: NonNullable<ReplicationProtocolDeps['onDropped']>;
   /** Called when all batches up to this one are committed, so that their writes can be acknowledged. */
   onCommitted(batch: number): void;
   /** Called when this node loses leadership. Unacknowledged writes in batches after `above` may be rolled back. */
@@ -369,6 +370,7 @@ export class ReplicationHost {
       attemptMerge: (merge: () => void): boolean => this.peerWork.attempt('merges', merge),
       mayFollow: this.#deps.mayFollow,
       onVoted: this.#deps.onVoted,
+      onDropped: this.#deps.onDropped,
       busy: peers.busy,
       tables: this.transfers,
       store: this.store,

@@ -1,4 +1,5 @@
-/** Reports nodes that serve, or have served, in place of a member that has lost its disk. */
+/** Reports nodes that serve, or have served, in place of a member that has lost its disk, and forked topologies. */
+import { AskError } from '../net/ask-server.ts';
 import { addressText } from '../settings/node-address.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -15,4 +16,13 @@ export function falseRingProblems(node: string, { ring }: NodeStatus): string[] 
     (path) =>
       `${node} has acknowledged writes that this ring lacks, while it served without the ring after a lost disk: they are in ${path} of its data directory; move that folder away, and run torc start --data on it to read them`,
   );
+}
+
+/** One warning for the whole ring, because every member adopts the same join. */
+export function joinedTopologyWarnings({ answers }: ClusterView): string[] {
+  const epochs = [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : (one.ring?.joinedEpoch ?? [])));
+  if (epochs.length === 0) return [];
+  return [
+    `two majorities have changed the topology separately, and epoch ${Math.max(...epochs)} has discarded the changes of one: see torc topology history, and repeat any that are missing`,
+  ];
 }

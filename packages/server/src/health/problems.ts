@@ -18,7 +18,7 @@ import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems }
 import { differingFlagWarnings } from './differing-flags.ts';
 import { diskSpaceWarnings, fullDiskRemedy } from './disk-space-text.ts';
 import { domainOutages, domainOutageText } from './failure-domains.ts';
-import { falseRingProblems, otherStoreProblem } from './false-rings.ts';
+import { falseRingProblems, joinedTopologyWarnings, otherStoreProblem } from './false-rings.ts';
 import { pendingSettingsProblems } from './pending-settings.ts';
 import { refusedReleaseProblems, refuseEachOther } from './refused-releases.ts';
 import { restoreLossProblems, restoreWarnings, unfinishedRestoreProblems } from './restore-findings.ts';
@@ -113,6 +113,7 @@ export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = ()
     ...differingFlagWarnings(view),
     ...crossSlotWarnings(view),
     ...restoreWarnings(view),
+    ...joinedTopologyWarnings(view),
     ...contentionWarnings(view.answers.values(), showsPrefixes),
     ...sharedMachineWarnings(view),
   ];

@@ -429,6 +429,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'delivered-hints-restamped': outdatedDisk('a reverted machine: deletes hold', 'revertMachine'),
   'running-snapshot-trusted': outdatedDisk('a snapshot beside a running peer: no loss', 'restoreBesideWitness'),
   'committed-tail-overwritten': outdatedDisk('a snapshot has lost writes: they are saved', 'restoreWithoutWitness'),
+  'forked-positions-trusted': outdatedDisk('a fork without a loss: replicas become equal', 'forkWithoutLoss'),
   'ring-replies-not-counted': {
     name: 'a deposed leader answers every command',
     cost: 20,

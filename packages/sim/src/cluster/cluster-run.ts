@@ -282,7 +282,7 @@ export class ClusterRun {
       const left = await this.#untilHealed(keys);
       if (left.length > 0) return void this.#violations.push(...left.map((what) => `after ${fault.kind}: ${what}`));
       await this.#world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
-      this.#finalFaults.collectReports();
+      this.#violations.push(...this.#finalFaults.collectReports());
     }
     for (const fault of this.#plan.faults.filter(({ kind }) => kind === 'most-disks-lost')) {
       const [member] = this.#faults.aimFinalFault(fault);

@@ -106,7 +106,7 @@ export class ClusterWorld {
   readonly clock: SimClock;
   readonly #options: ClusterWorldOptions;
   readonly #topology: Topology;
-  readonly #epochs: TopologyEpochChecker;
+  readonly epochs: TopologyEpochChecker;
   /** The newest topology that any member has used. */
   #newest: Topology;
   /** The numeric ids of the nodes that were removed as dead. */
@@ -118,7 +118,7 @@ export class ClusterWorld {
     this.#options = options;
     this.#topology = topology;
     this.#newest = topology;
-    this.#epochs = new TopologyEpochChecker((what) => options.reportViolation(what));
+    this.epochs = new TopologyEpochChecker((what) => options.reportViolation(what));
     this.trace = new Trace(() => this.scheduler.nowMs(), print);
     this.clock = new SimClock(this.scheduler);
     this.network = new SimNetwork(
@@ -281,7 +281,7 @@ export class ClusterWorld {
       spareAfterMs: this.#options.spareAfterMs,
       partitionsPerMember: this.#options.partitionsPerMember ?? 0,
       adopted: (topology) => {
-        this.#epochs.used(place.id, topology);
+        if (!this.epochs.used(place.id, topology)) return;
         this.placements.checkTopology(topology);
         this.#follow(place.actor, topology);
       },

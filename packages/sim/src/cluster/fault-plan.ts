@@ -243,7 +243,6 @@ interface EpisodeOptions {
   readonly withinMs: number;
   readonly takesDisks: boolean;
   readonly hasEviction: boolean;
-  readonly hasOutdatedMajority: boolean;
 }
 
 /**
@@ -254,7 +253,7 @@ export function generateEpisodes(
   random: SimRandom,
   faults: readonly Fault[],
   count: number,
-  { hasEviction, hasOutdatedMajority, nodes, takesDisks, withinMs }: EpisodeOptions,
+  { hasEviction, nodes, takesDisks, withinMs }: EpisodeOptions,
 ): Fault[] {
   if (faults.length === 0) return [];
   const fits = (kind: EpisodeKind): boolean =>
@@ -271,10 +270,8 @@ export function generateEpisodes(
     return { ...other, kind, atMs, lastsMs, node, side: [(node + 1 + random.below(nodes - 1)) % nodes] };
   };
   const episodes = Array.from({ length: count }, () => draw(random.pick(kinds)));
-  const last = FINAL_FAULT_KINDS.map((kind) => ({ ...draw(kind), atMs: Math.ceil(withinMs) })).filter(({ kind }) =>
-    kind === 'most-disks-lost' ? takesDisks : hasOutdatedMajority,
-  );
-  return [...episodes, ...last];
+  const last = FINAL_FAULT_KINDS.map((kind) => ({ ...draw(kind), atMs: Math.ceil(withinMs) }));
+  return takesDisks ? [...episodes, ...last] : episodes;
 }
 
 /** A link or a node is impaired for longer than the ring may take to react, and sometimes long enough to flap. */

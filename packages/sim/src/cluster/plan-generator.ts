@@ -71,8 +71,6 @@ export interface GeneratePlanOptions {
   readonly changesReplicas?: boolean;
   /** Whether the faults include episodes, such as broken links and snapshots. Default: true, except in format 1. */
   readonly hasEpisodes?: boolean;
-  /** Whether the episodes include `snapshot-in-majority`. Default: false. */
-  readonly hasOutdatedMajority?: boolean;
   /** Whether the faults include overloads. Default: false. */
   readonly hasOverload?: boolean;
   /** Whether the ring has enough partitions for replica groups, which slows the run. Default: false. */
@@ -208,11 +206,11 @@ function episodesOf(
     takesDisks,
     withinMs,
   }: { count: number; shape: ClusterShapePlan; takesDisks: boolean; withinMs: number },
-  { format, hasEpisodes = format !== 1, hasEviction = false, hasOutdatedMajority = false }: GeneratePlanOptions,
+  { format, hasEpisodes = format !== 1, hasEviction = false }: GeneratePlanOptions,
 ): Fault[] {
   if (!hasEpisodes) return [];
   const episodes = Math.ceil(Math.min(count / FAULTS_PER_EPISODE, 1 + withinMs / MS_PER_EPISODE));
-  const options = { nodes: shape.members.length, withinMs, takesDisks, hasEviction, hasOutdatedMajority };
+  const options = { nodes: shape.members.length, withinMs, takesDisks, hasEviction };
   return generateEpisodes(random.fork('episodes'), faults, episodes, options);
 }
 

@@ -136,6 +136,48 @@ export class OutdatedDiskRun {
     return this.#violations;
   }
 
+  /**
+   * Only the second majority writes, at log positions that the witness has passed in its own history. No write is lost,
+   * and the witness must get them all.
+   */
+  async forkWithoutLoss(): Promise<readonly string[]> {
+    const [world, reverted, witness] = [this.#world, this.#reverted, this.#witness];
+    await this.#start();
+    for (const key of KEYS) await this.#write(witness, key, 'before the copy', 'all');
+    const lag = world.network.isolate([this.#third.host]);
+    await world.pass(1500);
+    const image = reverted.copyDisk();
+    await this.#holdElections(3, witness);
+    const cut = world.network.isolate([witness.host]);
+    reverted.restoreDisk(image);
+    lag.heal();
+    await this.#restart(reverted);
+    await world.pass(3000);
+    for (const key of KEYS) await this.#write(reverted, key, 'written later', 'strict');
+    await this.#holdElections(8, this.#third);
+    cut.heal();
+    await this.#converge();
+    for (const key of KEYS) await this.#expect(key, 'written later');
+    this.#expectNoReport();
+    return this.#violations;
+  }
+
+  /** Raises the terms of the majority that `partner` forms with the reverted member. */
+  async #holdElections(count: number, partner: SimMember): Promise<void> {
+    const world = this.#world;
+    const read = (): void => {
+      for (const key of KEYS) void partner.ask({ kind: 'read', db: this.#db, key, level: 'strict', isPlain: true });
+    };
+    for (let round = 0; round < count; round += 1) {
+      const cut = world.network.isolate([partner.host]);
+      read();
+      await world.pass(2500);
+      cut.heal();
+      read();
+      await world.pass(2500);
+    }
+  }
+
   /** Leaves the witness running, and the other two down without the last writes. */
   async #loseWrites(restarts = false): Promise<void> {
     await this.#start();

@@ -34,6 +34,9 @@ export interface DiskHistoryReply extends Reply {
   /** The highest tombstone horizon of the sender's replicas: u53. */
   readonly horizon: number;
   readonly wallMs: number;
+  /** The sender's topology. Its checksum reveals two topologies of one epoch. */
+  readonly epoch: number;
+  readonly topologyCrc: number;
   readonly progress?: LogProgress;
 }
 

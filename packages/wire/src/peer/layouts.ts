@@ -51,7 +51,7 @@ const checkedWrites = list(
   struct<CheckedWrite>({ key: blob('engineKeyBytes'), actor: u32, dotStamp: u53, isValue: booleanField }),
   'pageEntries',
 );
-const change = oneOf(['rebuilding', 'filled'] as const, 'replica change');
+const change = oneOf(['rebuilding', 'filled', 'forked'] as const, 'replica change');
 const replicas = list(
   struct<PartitionReplicaReference>({ placementClass: asciiIdentifier, partition: u16, placement: u32 }),
   'replicas',
@@ -168,7 +168,15 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   'ask-history': [231, struct({ ...request, boots })],
   history: [
     232,
-    struct({ ...reply, boots, horizon: u53, wallMs: u53, progress: optional(struct<LogProgress>(logProgress)) }),
+    struct({
+      ...reply,
+      boots,
+      horizon: u53,
+      wallMs: u53,
+      epoch: u53,
+      topologyCrc: u32,
+      progress: optional(struct<LogProgress>(logProgress)),
+    }),
   ],
   'check-writes': [233, struct({ ...request, writes: checkedWrites, asCandidate: booleanField })],
   'writes-checked': [234, struct({ ...reply, missing: list(u16, 'pageEntries'), boots: memberBoots })],

@@ -255,9 +255,10 @@ export interface ChangeReplicaStateRequest extends Request {
   /**
    * The new state of the replicas listed in `replicas`. `rebuilding` means that they may be missing data, and `filled`
    * means that they have all their data again. If the state is `rebuilding` and the list is empty, the change applies
-   * to all of the sender's replicas.
+   * to all of the sender's replicas. `forked` needs protocol 6, and moves the listed partitions past the generation of
+   * their listed placement numbers. The sender need not hold them.
    */
-  readonly change: 'rebuilding' | 'filled';
+  readonly change: 'rebuilding' | 'filled' | 'forked';
   readonly replicas: readonly PartitionReplicaReference[];
 }
 

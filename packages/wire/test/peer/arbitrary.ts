@@ -226,7 +226,15 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   progress: fields({ kind: only('progress'), stamp: u53, bootId: u32, connection: u53, frame: u53 }),
   'ask-history': fields({ kind: only('ask-history'), ...request, boots: fc.array(fields({ boot: u53, bootId: u32 })) }),
   history: fields(
-    { kind: only('history'), ...reply, boots: fc.array(fields({ boot: u53, bootId: u32 })), horizon: u53, wallMs: u53 },
+    {
+      kind: only('history'),
+      ...reply,
+      boots: fc.array(fields({ boot: u53, bootId: u32 })),
+      horizon: u53,
+      wallMs: u53,
+      epoch: u53,
+      topologyCrc: u32,
+    },
     { progress: fields({ bootId: u32, connection: u53, frame: u53 }) },
   ),
   'check-writes': fields({

@@ -154,7 +154,15 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'functions-merged': { kind: 'functions-merged', ...reply },
   progress: { kind: 'progress', stamp: reply.stamp, bootId: 7, connection: 1, frame: 300 },
   'ask-history': { kind: 'ask-history', ...request, boots: [{ boot: 3, bootId: 7 }] },
-  history: { kind: 'history', ...reply, boots: [{ boot: 2, bootId: 9 }], horizon: 4096, wallMs: 1_800_000_000_000 },
+  history: {
+    kind: 'history',
+    ...reply,
+    boots: [{ boot: 2, bootId: 9 }],
+    horizon: 4096,
+    wallMs: 1_800_000_000_000,
+    epoch: 5,
+    topologyCrc: 7,
+  },
   'check-writes': {
     kind: 'check-writes',
     ...request,

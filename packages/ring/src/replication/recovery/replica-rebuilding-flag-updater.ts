@@ -33,7 +33,7 @@ export class ReplicaRebuildingFlagUpdater {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
     const { clock, ring } = this.#deps;
-    const wrong: Record<ChangeReplicaStateRequest['change'], PartitionReplicaReference[]> = {
+    const wrong: Record<'rebuilding' | 'filled', PartitionReplicaReference[]> = {
       rebuilding: [],
       filled: [],
     };

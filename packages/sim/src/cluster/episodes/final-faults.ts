@@ -2,9 +2,11 @@
  * The faults that exceed what a ring can survive. They follow the final reads of a run, when nothing has been lost.
  *
  * 1. A restored snapshot may form a majority that lacks acknowledged writes. Its reads are then stale. Once the ring
- *    has healed, every key must either have a correct history, or be reported as lost.
+ *    has healed, every key must either have a correct history, or be reported as lost or uncertain. If both
+ *    majorities have changed the topology, the members must report that, and agree on one again.
  * 2. A partition that has lost most of its disks may refuse to serve, but no reply may contradict the history.
  */
+import { ringStatus } from '@torc/control/status/ring-status';
 import { readSmallFile } from '@torc/node/documents/small-file';
 import { bytesToText, type DbAndKey, formatDbAndKey } from '../buckets.ts';
 import type { CompletedCall } from '../call-log.ts';
@@ -17,8 +19,6 @@ import { couldFoundRing, replicaSetsOf } from './data-loss.ts';
 const MAX_STEP_MS = 6000;
 /** The time for the replicas to meet after the cut. */
 const RECONNECT_MS = 5000;
-/** A follower can prove the loss of a write only once it has stored the write's commit. */
-const COMMIT_STORED_MS = 300;
 
 type ClientRunner = (targets: readonly SimMember[], isOver: () => boolean) => Promise<unknown>;
 
@@ -38,15 +38,22 @@ export class FinalFaults {
   async restoreIntoMajority(fault: Fault, member: SimMember, laggard: SimMember): Promise<boolean> {
     const { members, network, scheduler, topology, trace } = this.#world;
     if (member === laggard || replicaSetsOf(topology).some(({ length }) => length < 3)) return false;
+    // A flipped bit may have damaged the only other copy of a write.
+    if (this.#world.hasCorruptedMember) return false;
     trace.note(() => `fault: ${fault.kind} ${member.id} with ${laggard.id}`);
     const copy = member.copyDisk();
     this.#copiedMs = scheduler.nowMs();
     const lag = network.isolate([laggard.host]);
     await this.#serve(fault, members);
-    await this.#passAwake(COMMIT_STORED_MS);
     const cut = network.isolate([member.host, laggard.host]);
     const fromMs = scheduler.nowMs();
+    this.#world.epochs.allowsForks = true;
     member.restoreDisk(copy);
+    // A restart destroys the evidence that the other members have in memory.
+    for (const other of fault.ms > 200 ? members.filter((one) => one !== member && one !== laggard) : []) {
+      other.crash(fault.loss);
+      void other.start();
+    }
     lag.heal();
     void member.start();
     await this.#serve(fault, [member, laggard]);
@@ -56,16 +63,24 @@ export class FinalFaults {
     return true;
   }
 
-  /** Call when the ring has healed again. */
-  collectReports(): void {
-    for (const { disk, running } of this.#world.members) {
-      const path = running.lostWrites.saved?.file;
-      if (path === undefined) continue;
-      const file = readSmallFile(disk, path, Number.MAX_SAFE_INTEGER) ?? new Uint8Array(0);
-      for (const line of bytesToText(file).split('\n').slice(0, -1))
-        this.#reportedKeys.add(formatDbAndKey(JSON.parse(line) as DbAndKey));
+  /** Call when the ring has healed again. Returns the violations. */
+  collectReports(): string[] {
+    const { epochs, members, probe, topology } = this.#world;
+    for (const { disk, running } of members) {
+      for (const { saved } of [running.lostWrites, running.uncertainWrites]) {
+        const file = (saved && readSmallFile(disk, saved.file, Number.MAX_SAFE_INTEGER)) ?? new Uint8Array(0);
+        for (const line of bytesToText(file).split('\n').slice(0, -1))
+          this.#reportedKeys.add(formatDbAndKey(JSON.parse(line) as DbAndKey));
+      }
     }
-    if (this.#reportedKeys.size > 0) this.#world.probe.reached('judged: reports of lost writes');
+    if (this.#reportedKeys.size > 0) probe.reached('judged: reports of lost writes');
+    epochs.allowsForks = false;
+    const [fork] = epochs.forks;
+    if (fork === undefined) return [];
+    probe.reached('judged: reports of two topologies');
+    const isJoined = ({ running }: SimMember): boolean =>
+      ringStatus(running).joinedEpoch !== undefined && running.ring.epoch === topology.epoch;
+    return members.every(isJoined) ? [] : [`${fork}, and not every member reports their join`];
   }
 
   /** Wipes a majority of the replicas of one of the member's partitions. Returns false if it has fewer than three. */
