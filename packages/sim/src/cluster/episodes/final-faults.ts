@@ -6,6 +6,7 @@
  *    majorities have changed the topology, the members must report that, and agree on one again.
  * 2. A partition that has lost most of its disks may refuse to serve, but no reply may contradict the history.
  */
+import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { ringStatus } from '@torc/control/status/ring-status';
 import { readSmallFile } from '@torc/node/documents/small-file';
 import { bytesToText, type DbAndKey, formatDbAndKey } from '../buckets.ts';
@@ -19,6 +20,7 @@ import { couldFoundRing, replicaSetsOf } from './data-loss.ts';
 const MAX_STEP_MS = 6000;
 /** The time for the replicas to meet after the cut. */
 const RECONNECT_MS = 5000;
+const CHANGE_MS = 1500;
 
 type ClientRunner = (targets: readonly SimMember[], isOver: () => boolean) => Promise<unknown>;
 
@@ -41,10 +43,12 @@ export class FinalFaults {
     // A flipped bit may have damaged the only other copy of a write.
     if (this.#world.hasCorruptedMember) return false;
     trace.note(() => `fault: ${fault.kind} ${member.id} with ${laggard.id}`);
+    const changesTopology = fault.lastsMs % 2 === 0;
     const copy = member.copyDisk();
     this.#copiedMs = scheduler.nowMs();
     const lag = network.isolate([laggard.host]);
     await this.#serve(fault, members);
+    if (changesTopology) await this.#changeTopology(member);
     const cut = network.isolate([member.host, laggard.host]);
     const fromMs = scheduler.nowMs();
     this.#world.epochs.allowsForks = true;
@@ -57,6 +61,7 @@ export class FinalFaults {
     lag.heal();
     void member.start();
     await this.#serve(fault, [member, laggard]);
+    if (changesTopology) await this.#changeTopology(laggard);
     cut.heal();
     this.#outdated = { fromMs, untilMs: scheduler.nowMs() };
     await this.#passAwake(RECONNECT_MS);
@@ -108,6 +113,12 @@ export class FinalFaults {
       const hasWritten = kind !== 'read' && answer.outcome !== 'rejected';
       return hasWritten || invoked.atMs < fromMs || invoked.atMs > untilMs;
     });
+  }
+
+  /** Issues an epoch, if the member reaches a majority of the voters. */
+  async #changeTopology({ clock, member }: SimMember): Promise<void> {
+    void member?.changes.propose((now) => withNextEpoch(now, {}), clock.monotonicMs() + CHANGE_MS);
+    await this.#passAwake(CHANGE_MS);
   }
 
   #passAwake(ms: number): Promise<void> {
