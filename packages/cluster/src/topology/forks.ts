@@ -7,8 +7,8 @@
  * 2. Two topologies have forked if their histories differ in the entry of one epoch. They are *joined* without a vote:
  *    every node derives the same successor from them. Different successors are a fork again.
  */
-import { withHistoryEntry } from './history.ts';
-import { allowsMembershipChanges, type Topology, type TopologyHistoryEntry } from './topology.ts';
+import { HAND_OVER_TEXT, withHistoryEntry } from './history.ts';
+import { allowsMembershipChanges, memberOf, type Topology, type TopologyHistoryEntry } from './topology.ts';
 
 const NUMBERS_PER_GENERATION: number = 2 ** 16;
 
@@ -38,7 +38,7 @@ export function classesInGeneration(
 
 /**
  * Returns the successor of two topologies that have forked, and otherwise `undefined`. The side that changed first is
- * kept, because the old copy was restored later. One-way steps take precedence.
+ * kept, because the old copy was restored later. One-way steps take precedence, and then removals of members.
  */
 export function joinForkedTopologies(a: Topology, b: Topology): Topology | undefined {
   // A topology that has skipped epochs supersedes both sides.
@@ -47,7 +47,10 @@ export function joinForkedTopologies(a: Topology, b: Topology): Topology | undef
     const ofB = b.history?.find(({ epoch }) => epoch === ofA.epoch);
     const order = ofB === undefined ? 0 : compareEntries(ofA, ofB);
     if (order === 0) continue;
-    const keepsA = (b.partitionBits - a.partitionBits || b.formatNumber - a.formatNumber || order) < 0;
+    // Founders that have lost their disks repeat the hand-over. Their false ring must not outrank the real one.
+    if ([ofA, ofB].some((entry) => entry?.text.startsWith(HAND_OVER_TEXT) === true)) return undefined;
+    const byRemoval = Number(hasRemovedMemberOf(b, a)) - Number(hasRemovedMemberOf(a, b));
+    const keepsA = (b.partitionBits - a.partitionBits || b.formatNumber - a.formatNumber || byRemoval || order) < 0;
     return keepsA ? join(a, b, ofA.epoch) : join(b, a, ofA.epoch);
   }
   return undefined;
@@ -56,6 +59,10 @@ export function joinForkedTopologies(a: Topology, b: Topology): Topology | undef
 /** The history entry of the latest join. */
 export function lastJoinOf({ history }: Topology): TopologyHistoryEntry | undefined {
   return history?.findLast(({ text }) => text.startsWith(JOIN_TEXT));
+}
+
+function hasRemovedMemberOf(topology: Topology, other: Topology): boolean {
+  return other.members.some(({ actor }) => actor < topology.nextActor && memberOf(topology, actor) === undefined);
 }
 
 function compareEntries(a: TopologyHistoryEntry, b: TopologyHistoryEntry): number {

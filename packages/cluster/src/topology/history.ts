@@ -12,6 +12,8 @@ import {
   type Topology,
 } from './topology.ts';
 
+export const HAND_OVER_TEXT = 'the voters take over';
+
 export interface TopologyChangeAuthor extends Pick<TopologyHistoryEntry, 'by' | 'wallMs'> {
   /** Text to put at the start of the history entry, before the description of what changed. */
   readonly reason?: string | undefined;
@@ -47,7 +49,7 @@ export function withHistoryEntry(
 }
 
 function formatChanges(last: Topology, next: Topology): string[] {
-  if (!usesTopologyVoting(last)) return ['the voters take over'];
+  if (!usesTopologyVoting(last)) return [HAND_OVER_TEXT];
   return [
     ...(last.formatNumber === next.formatNumber ? [] : [`format number ${next.formatNumber}`]),
     ...(last.allowsCollections === next.allowsCollections ? [] : ['collections allowed']),
