@@ -38,12 +38,17 @@ const PARTIAL_FAILURES = planOf(3, [
 it('a ring serves through a broken link, and replaces a starved leader', () =>
   runEpisodes(PARTIAL_FAILURES, ['calls beside a broken link', 'leaders, link-silent', 'leaders, starved']));
 
-it('the checkers notice a broken link that is not relayed, and a starved leader that stays', async () => {
-  const { violations } = await new ClusterRun({
-    plan: PARTIAL_FAILURES,
-    planted: ['broken-link-not-relayed', 'slow-leader-stays'],
-  }).run();
+it('the checkers notice a broken link that is not relayed', async () => {
+  // In many runs an election happens to move the leaders to the third member, and every node then serves.
+  const plan = planOf(3, [['link-silent', 6000]]);
+  let violations: readonly string[] = [];
+  for (let seed = 1; seed <= 20 && violations.length === 0; seed += 1)
+    ({ violations } = await new ClusterRun({ plan: { ...plan, seed }, planted: ['broken-link-not-relayed'] }).run());
   assert.match(violations.join('\n'), /although .* were reachable/);
+});
+
+it('the checkers notice a starved leader that stays', async () => {
+  const { violations } = await new ClusterRun({ plan: PARTIAL_FAILURES, planted: ['slow-leader-stays'] }).run();
   assert.match(violations.join('\n'), /still leads partition/);
 });
 
