@@ -99,7 +99,10 @@ describe('operating a ring', { timeout: 480_000 }, () => {
     await Promise.all([first.wipe(), second.wipe()]);
     await Promise.all([first.restart(), second.restart()]);
     const said = await run('while torc recover; [ $? != 1 ]; do sleep 0.5; done', 0);
-    assert.match(said, /Slots 0-16383\n {2}Lost on n1, n2\. Intact on n3\..*\nA command across slots .*\nNothing was changed/);
+    assert.match(
+      said,
+      /Slots 0-16383\n {2}Lost on n1, n2\. Intact on n3\..*\nA command across slots .*\nNothing was changed/,
+    );
     await run('torc get greeting --level strict', 1);
 
     const { partitions, recovered, stuck } = JSON.parse(await run('torc recover --accept-loss --json', 0)) as {

@@ -23,7 +23,9 @@ async function execAfter(node: TorcProcess, purge: () => Promise<unknown>): Prom
 }
 
 test('EXEC returns nil on a standalone node and on a ring', { timeout: 120_000 }, async () => {
-  await using ring = await TorcRing.start({ flags: [...FEW_PARTITIONS, '--tombstone-grace', '1s', '--metrics-port', '0'] });
+  await using ring = await TorcRing.start({
+    flags: [...FEW_PARTITIONS, '--tombstone-grace', '1s', '--metrics-port', '0'],
+  });
   const purgeRing = async (): Promise<void> => {
     const deletedMs = Date.now();
     for (const node of ring.nodes) {
