@@ -271,7 +271,8 @@ function replicationOf(
   leaders.store.merger.transactionMergerOf = (partition) =>
     new TransactionRecordMerger(parts, partition, () => leaders.partitions.rangesOf(partition));
   const fenced = new FencedReplicaCheck({ clock, probe, peers, ring, leaders, history: check });
-  const dropped: DroppedReplicaCheck = new DroppedReplicaCheck({ clock, probe, history: check, fenced });
+  const hasDropped = !leaders.store.dropped.isEmpty;
+  const dropped = new DroppedReplicaCheck({ clock, probe, ring, history: check, fenced, hasDropped });
   leaders.store.dropped.check = dropped;
   ring.beforeRemoval = () => saveUndeliveredHints({ leaders, lostWrites });
   return leaders;

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { generationOf } from '@torc/cluster/topology/forks';
+import { decodeTopologyFile, TOPOLOGY_FILE } from '@torc/ring/membership/topology-file';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -42,6 +44,20 @@ async function restoreSnapshot(node: TorcProcess): Promise<void> {
   rmSync(`${node.folder}-snapshot`, { recursive: true });
 }
 
+function generationAt({ folder }: TorcProcess): number {
+  const { classes } = decodeTopologyFile(readFileSync(join(folder, TOPOLOGY_FILE))) ?? assert.fail('no topology');
+  return Math.max(...classes.flatMap(({ placements }) => placements.map(({ number }) => generationOf(number))));
+}
+
+/**
+ * A proved loss is reported in the background, so the replicas first catch up in the old generation. Until they have
+ * been compared in the new one, stopping a node can leave a partition without a complete replica.
+ */
+async function waitUntilCompared({ nodes }: TorcRing, forked: number): Promise<void> {
+  await until('a new generation', LIMIT_MS, () => nodes.every((node) => generationAt(node) > forked));
+  await waitUntilReplicasCaughtUp(nodes);
+}
+
 describe('a ring with an outdated disk', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
 
@@ -62,7 +78,7 @@ describe('a ring with an outdated disk', { skip: skipUnlessTorc }, () => {
     await expect(n2, 'strict', 'EXISTS lost', '0');
     await n1.restart();
     await n1.waitForOutput(/"event":"lost-writes-saved"/);
-    await waitUntilReplicasCaughtUp(ring.nodes);
+    await waitUntilCompared(ring, 0);
     assert.match((await ring.run('torc status', 1, n3)).text, /n1 had acknowledged writes of 1 key/);
     const file = join(n1.folder, 'cluster/lost-writes.jsonl');
     assert.equal(readFileSync(file, 'utf8'), '{"db":0,"key":"lost","type":"string","value":"acknowledged"}\n');
@@ -81,10 +97,12 @@ describe('a ring with an outdated disk', { skip: skipUnlessTorc }, () => {
     await restoreSnapshot(n2);
     await Promise.all([n2.restart(), n3.restart()]);
     await expect(n2, 'strict', 'EXISTS last', '0');
+    const generation = generationAt(n2);
     await n1.restart();
     await waitUntilReplicasCaughtUp(ring.nodes);
     // The write is uncertain, unless n1 had just enough time to store its commit.
     const { lostWrites, uncertainWrites } = (await fetchTorcProcessStatus(n1)).ring ?? {};
+    if (lostWrites !== undefined) await waitUntilCompared(ring, generation);
     const file = (lostWrites ?? uncertainWrites)?.file ?? assert.fail('nothing is saved');
     await n1.waitForOutput(new RegExp(`"event":"${lostWrites === undefined ? 'uncertain' : 'lost'}-writes-saved"`));
     assert.ok((await ring.run('torc status', lostWrites === undefined ? 0 : 1, n3)).text.includes(file));

@@ -134,25 +134,82 @@ for (const laterEdits of [1, 3]) {
   });
 }
 
+/** Has the node `id` propose that `actor` loses all its replicas. */
+async function dropReplicas(ring: SimRing, id: string, actor: number): Promise<void> {
+  const { clock, running } = ring.sim(id);
+  const drop = (now: Topology): Topology =>
+    changeReplicas(
+      now,
+      now.classes.flatMap(({ name: placementClass, placements }) =>
+        placements.map((_, partition) => ({ kind: 'drop', placementClass, partition, from: actor }) as const),
+      ),
+    );
+  // The jump stands for the steps of a move, which the member has missed.
+  const change = (now: Topology): Topology => drop(advanceTopologyEpochBy(now, 2));
+  assert.ok(await ring.world.settle(running.changes.propose(change, clock.monotonicMs() + 5000)));
+}
+
 test('a replica that was replaced in its absence saves its lost writes before they are deleted', async () => {
   const ring = await SimRing.start();
-  const { world } = ring;
-  const dropN1 = async (): Promise<void> => {
-    const { clock, running } = ring.sim('n3');
-    const drop = (now: Topology): Topology =>
-      changeReplicas(
-        now,
-        now.classes.flatMap(({ name: placementClass, placements }) =>
-          placements.map((_, partition) => ({ kind: 'drop', placementClass, partition, from: 1 }) as const),
-        ),
-      );
-    // The jump stands for the steps of a move, which n1 has missed.
-    const change = (now: Topology): Topology => drop(advanceTopologyEpochBy(now, 2));
-    assert.ok(await world.settle(running.changes.propose(change, clock.monotonicMs() + 5000)));
-  };
-  await fork(ring, () => ring.pipeline('n1')('SET lost 1'), dropN1);
-  await world.until(() => ring.node('n1').leaders.store.dropped.isEmpty);
+  await fork(
+    ring,
+    () => ring.pipeline('n1')('SET lost 1'),
+    () => dropReplicas(ring, 'n3', 1),
+  );
+  await ring.world.until(() => ring.node('n1').leaders.store.dropped.isEmpty);
   assert.deepEqual(savedLines(ring, 'n1'), [{ db: 0, key: 'lost', type: 'string', value: '1' }]);
+});
+
+for (const restarts of [false, true]) {
+  test(`a replica that a join drops is kept until a leader answers${restarts ? ', across a restart' : ''}`, async () => {
+    const ring = await SimRing.start();
+    const { world } = ring;
+    const leaders = { refuse: true };
+    const refusal = { kind: 'refused', code: 'placement-unknown', text: 'no leader' } as const;
+    const keys = Array.from({ length: 20 }, (_, n) => `{lost}${n}`);
+    world.epochs.allowsForks = true;
+    await ring.stopNode('n3');
+    await world.pass(1500);
+    const image = ring.sim('n2').copyDisk();
+    const { clock, running } = ring.sim('n1');
+    await ring.pipeline('n1')(...keys.map((key) => `SET ${key} 1`));
+    await world.pass(500);
+    // Of two changes, a join keeps the earlier one.
+    clock.jumpWall(20_000);
+    const reweigh = (now: Topology): Topology => changeMember(advanceTopologyEpochBy(now, 2), 1, { weight: 2 });
+    assert.ok(await world.settle(running.changes.propose(reweigh, clock.monotonicMs() + 5000)));
+    await ring.stopNode('n1');
+    clock.jumpWall(-20_000);
+    ring.sim('n2').restoreDisk(image);
+    await start(ring, 'n2', 'n3');
+    await world.pass(3000);
+    await dropReplicas(ring, 'n3', 1);
+    interceptChecks(ring, (reply) => Promise.resolve(leaders.refuse ? refusal : reply));
+    await start(ring, 'n1');
+    await world.pass(restarts ? 3000 : 65_000);
+    assert.notEqual(ringStatus(ring.node('n1')).joinedEpoch, undefined);
+    if (restarts) {
+      await ring.stopNode('n1');
+      await start(ring, 'n1');
+      await world.pass(8000);
+    }
+    assert.equal(ring.node('n1').leaders.store.dropped.isEmpty, false);
+    leaders.refuse = false;
+    await world.until(() => ring.node('n1').leaders.store.dropped.isEmpty);
+    const saved = savedLines(ring, 'n1').map((line) => (line as { key: string }).key);
+    assert.deepEqual(saved.toSorted(), keys.toSorted());
+  });
+}
+
+test('a repeated check saves no line twice, and the last line of a key stays its newest', async () => {
+  const ring = await SimRing.start();
+  const file = ring.node('n1').lostWrites;
+  const counts: unknown[] = [];
+  for (const value of ['a', 'a', 'b', 'a']) {
+    await ring.world.settle(file.save([() => `{"db":0,"key":"k","type":"string","value":"${value}"}\n`]));
+    counts.push(file.saved?.keys);
+  }
+  assert.deepEqual(counts, [1, 1, 2, 3]);
 });
 
 test('an uncommitted tail that is overwritten after a power failure is no loss', async () => {

@@ -35,6 +35,11 @@ export class FencedReplicaCheck implements DeletionCheck {
     ring.onChange(look);
   }
 
+  /** Has all dropped replicas compared, until none is left. */
+  require(): void {
+    this.#requiredUntilMs ??= this.#deps.clock.monotonicMs();
+  }
+
   isPending(): boolean {
     const { clock, leaders } = this.#deps;
     if (this.#requiredUntilMs === undefined) return false;

@@ -51,8 +51,8 @@ const GIVE_UP_MS = 1000;
 const RETRY_MS = 1000;
 /** A peer that has been connected for this long has met this node's leaders, and shares their history. */
 const SETTLED_MS = 5000;
-/** How long the deletion of a replaced replica waits for a leader. */
-const REPLACED_WAIT_MS = 60_000;
+/** A replaced replica that has found no leader for this long saves its newest writes as uncertain, and waits on. */
+const REPLACED_REPORT_MS = 60_000;
 const TAILS = { keptMs: 60_000, keyBytes: 64 * 1024, totalBytes: 1024 * 1024 };
 
 export interface LeaderHistoryCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'ring'> {
@@ -146,36 +146,50 @@ export class LeaderHistoryCheck {
     }
   }
 
-  /** Checks a dropped replica against whichever replica of `next` leads. Its records must stay until this resolves. */
-  async checkReplaced(replica: Replica, next: ReplicaConfiguration): Promise<void> {
-    if (this.#isSkipped) return;
+  /**
+   * Checks a dropped replica against whichever replica of `next` leads, however long that takes. Its records must stay
+   * until this resolves. Resolves to false if a stop or a doubling has interrupted the check.
+   */
+  async checkReplaced(replica: Replica, next: ReplicaConfiguration): Promise<boolean> {
+    if (this.#isSkipped) return true;
     const { clock, forks, leaders, node, peers } = this.#deps;
     const { partition } = replica;
     const [{ witnesses, tail }, { bits }] = [this.#recentKeysOf(replica), leaders.partitions];
-    const [horizon, untilMs] = [tombstonePurgeHorizonOf(replica.copy), clock.monotonicMs() + REPLACED_WAIT_MS];
-    const isCurrent = (): boolean =>
-      !peers.isClosed && leaders.partitions.bits === bits && !leaders.store.holds(partition);
+    const horizon = tombstonePurgeHorizonOf(replica.copy);
+    const hasForked = isOfEarlierGeneration(replica, { placement: next.number });
+    const tailKeys = new Set(decodeDistinctKeys(replica.tail()).map(textOf));
+    const isInterrupted = (): boolean => peers.isClosed || leaders.partitions.bits !== bits;
+    const isCurrent = (): boolean => !isInterrupted() && !leaders.store.holds(partition);
+    let reportAtMs = clock.monotonicMs() + REPLACED_REPORT_MS;
     try {
       await Promise.resolve();
       await node.load([...witnesses, ...tail].map(engineKeyOf));
       const writes = this.#writesOf([...witnesses, ...tail]);
-      for (; writes.length > 0 && isCurrent(); await sleep(clock, RETRY_MS)) {
+      for (; (writes.length > 0 || hasForked) && isCurrent(); await sleep(clock, RETRY_MS)) {
         const others = leaders.partitions.countedOf(partition);
         for (const leader of others.filter((actor) => peers.protocols.has(actor, 6))) {
           const answer = await this.#ask(leader, horizon, writes);
           if (answer === undefined || !isCurrent()) continue;
-          if (!provesLoss(answer, witnesses, horizon)) return await this.#keepTail(replica, leader, answer);
-          forks.report([...replica.placement.replicas, ...next.replicas].map((one) => one.node));
-          await this.#saveKeptTails(true);
-          if (await this.#saveAllMissing(partition, { leader }, horizon, isCurrent)) return;
+          const hasProof = provesLoss(answer, witnesses, horizon);
+          if (hasProof) {
+            forks.report([...replica.placement.replicas, ...next.replicas].map((one) => one.node));
+            await this.#saveKeptTails(true);
+          } else if (!hasForked) {
+            await this.#keepTail(replica, leader, answer);
+            return true;
+          }
+          const scan = hasProof ? { leader } : { leader, tail: tailKeys };
+          if (await this.#saveAllMissing(partition, scan, horizon, isCurrent)) return true;
         }
-        if (others.some((actor) => peers.isConnected(actor) && !peers.protocols.has(actor, 6))) return;
-        if (clock.monotonicMs() >= untilMs && isCurrent())
-          return await this.#saveUncertain(replica, 0, writes, undefined);
+        if (others.some((actor) => peers.isConnected(actor) && !peers.protocols.has(actor, 6))) return true;
+        if (clock.monotonicMs() < reportAtMs || !isCurrent()) continue;
+        reportAtMs = Infinity;
+        await this.#saveUncertain(replica, 0, writes, undefined);
       }
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
     }
+    return !isInterrupted();
   }
 
   #onReached(peer: number): void {
@@ -524,7 +538,7 @@ function textOf(key: Uint8Array): string {
   return keyBytesToString(key, 0, key.length);
 }
 
-function isOfEarlierGeneration({ copy }: Replica, term: Term): boolean {
+function isOfEarlierGeneration({ copy }: Replica, term: Pick<Term, 'placement'>): boolean {
   const { placement } = logPositionOf(copy).term;
   return placement > 0 && generationOf(placement) < generationOf(term.placement);
 }

@@ -3,7 +3,7 @@
  * Lines, and reported until the operator accepts the loss. The file is the only state. A second file keeps the
  * *uncertain* writes, whose loss cannot be proved.
  */
-import { asciiBytes, concatBytes } from '@torc/base/bytes';
+import { asciiBytes, concatBytes, latin1Text } from '@torc/base/bytes';
 import type { Disk } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -57,7 +57,10 @@ export class LostWritesFile {
     return this.#saved;
   }
 
-  /** Appends the lines, and resolves when they are durable. Rejects with a `DiskError`. */
+  /**
+   * Appends the lines, and resolves when they are durable. Rejects with a `DiskError`. A line that equals the last one
+   * of its key is left out, because a check that a new leader or a restart interrupts is repeated.
+   */
   save(sources: readonly LineSource[]): Promise<void> {
     const saving = this.#last.then(() => this.#append(sources));
     this.#last = Promise.allSettled([saving]);
@@ -77,10 +80,14 @@ export class LostWritesFile {
     if (sources.length === 0) return;
     const { path, maxValuesBytes, maxFileBytes } = this.#kind;
     const before = this.#read();
+    const lines = latin1Text(before).split(/(?<=\n)/);
+    const lastLines = new Map(lines.map((line) => [keyPartOf(line), line]));
     let text = '';
     for (const source of sources) {
       const sizeBytes = before.length + text.length;
-      if (sizeBytes < maxFileBytes) text += source(Math.max(maxValuesBytes - sizeBytes, 0));
+      const line = sizeBytes < maxFileBytes ? source(Math.max(maxValuesBytes - sizeBytes, 0)) : '';
+      if (lastLines.get(keyPartOf(line)) !== line) text += line;
+      lastLines.set(keyPartOf(line), line);
     }
     if (text === '') return;
     const bytes = concatBytes([before, asciiBytes(text)]);
@@ -92,6 +99,11 @@ export class LostWritesFile {
   #read(): Uint8Array {
     return readSmallFile(this.#disk, this.#kind.path, 2 * this.#kind.maxFileBytes) ?? new Uint8Array(0);
   }
+}
+
+/** The database and the key, with which a line begins. */
+function keyPartOf(line: string): string {
+  return line.slice(0, line.indexOf(',"type":'));
 }
 
 function summaryOf(bytes: Uint8Array, { path, maxValuesBytes }: FileKind): SavedWrites | undefined {
