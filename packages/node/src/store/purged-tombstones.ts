@@ -33,7 +33,7 @@ interface PurgedTombstonesDeps {
 }
 
 export class PurgedTombstones {
-  /** Set when the node becomes a member. */
+  /** The source of other members' purges and clocks. Undefined on a standalone node. */
   ring: RingPurges | undefined;
   readonly #deps: PurgedTombstonesDeps;
   readonly #forgetsPurges: boolean;

@@ -250,7 +250,7 @@ export class PeerNetwork {
   #noteStoreAge({ clock, disk, probe }: NodePorts): void {
     if (manifestNumbers(disk.list('')).length > 0) return;
     const [policy, createdAtMs] = [new RingCallPolicy(probe), clock.monotonicMs()];
-    // Whoever is accepted on a member's peer port can also remove the member.
+    // A caller that a member's peer port accepts can also remove the member.
     this.#stopsOnCall = () => policy.stops({ ageMs: clock.monotonicMs() - createdAtMs, trustsCaller: true });
   }
 

@@ -27,7 +27,7 @@ export class WitnessKeys {
     return value === undefined ? [] : [value.slice()];
   }
 
-  /** `newest` has the keys of each partition's last changes, newest first. */
+  /** Stores the witnesses of each partition. `newest` lists its recently changed keys, newest first. */
   write(newest: ReadonlyMap<number, readonly EncodedKeys[]>): void {
     for (const [partition, lists] of newest) {
       const keys = encodeKeyList(firstClientKeysOf(lists));
