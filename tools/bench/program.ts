@@ -21,6 +21,8 @@ import { benchLibrary } from './library/library.ts';
 import { LIBRARY_COMMAND } from './library/options.ts';
 import { OVERLOAD_COMMAND } from './overload/options.ts';
 import { benchOverload } from './overload/overload.ts';
+import { PATH_COMMAND } from './path/options.ts';
+import { benchPath } from './path/path.ts';
 import { benchProfile } from './profile/profile.ts';
 import { PROFILE_COMMAND } from './profile/options.ts';
 import { benchPubSub } from './pubsub/pubsub.ts';
@@ -55,6 +57,7 @@ export function benchProgram(): Command {
     CACHE_COMMAND.create(benchCache),
     IMPORT_COMMAND.create(benchImport),
     PROFILE_COMMAND.create(benchProfile),
+    PATH_COMMAND.create(benchPath),
     ENGINE_COMMAND.create(benchEngine),
     SIZE_COMMAND.create(benchSize),
     FAILOVER_COMMAND.create(benchFailover),
