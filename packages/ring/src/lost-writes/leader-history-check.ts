@@ -3,47 +3,36 @@
  * guarantees this only if no disk forgets. A majority that includes an undetected old copy of a disk may lack them.
  *
  * 1. A history that lacks any committed write of the replica also lacks its newest one. So the replica asks the leader
- *    only about its newest committed keys, the *witnesses*. A write is missing if the leader's version vector of the
- *    key does not cover it, and no purge, flush or eviction explains that.
+ *    only about its newest committed keys, the *witnesses*.
  * 2. If a witness is missing, the replica asks about all its keys, saves the missing ones, and is then compared with
  *    the leader. It rejects the leader until they are on disk.
- * 3. A missing write of the tail proves nothing, because it may never have been committed. It is remembered for a
- *    minute, and saved as lost if some partition proves a loss. If another replica has restarted since the write, it is
- *    also saved as *uncertain*. So are the witnesses, if the leader does not answer.
+ * 3. A missing write of the tail may never have been committed, so `TailSaver` decides whether to save it. If the leader
+ *    does not answer, the witnesses are treated alike.
  * 4. An ordinary failover skips the check: the winner's log position continued the replica's, and both were connected.
  *    Positions alone do not suffice, because an old copy of a disk can lead the same term a second time.
  * 5. In other elections a voter asks the candidate as it votes, so that the answer arrives before the first append.
  * 6. After a fork, witnesses and log positions can agree while records differ. So a proof is reported to the voters,
  *    which start a new generation. A replica of an earlier generation always takes step 2.
  */
-import { DamageError, DiskError } from '@torc/base/errors';
-import { decodeRecord } from '@torc/base/record/codec';
-import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
-import type { TorcRecord } from '@torc/base/record/record';
-import { highestStamp, vectorCoversDot } from '@torc/base/record/version-vector';
+import { DamageError } from '@torc/base/errors';
 import { logPositionOf, tombstonePurgeHorizonOf } from '@torc/cluster/replication/persisted-state';
 import type { Replica, ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { compareTerms, type Term } from '@torc/cluster/replication/term';
 import { generationOf } from '@torc/cluster/topology/forks';
 import { runInBackground } from '@torc/storage/background-errors';
-import { EngineKey, FIRST_COLLECTION_PAGE_BUCKET, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
-import { RecordView } from '@torc/storage/read/record-view';
-import type { CheckedWrite, CheckWritesRequest, MemberBoot } from '@torc/wire/peer/disk-messages';
+import type { CheckedWrite, MemberBoot } from '@torc/wire/peer/disk-messages';
 import type { TorcNode } from '@torc/node/node';
-import { KeyReadResultView } from '@torc/node/store/views';
 import { sleep } from '@torc/node/time/sleep';
-import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
-import { ChangeListReader, decodeDistinctKeys, keyBytesToString } from '../replication/replica-store/change-list.ts';
+import { decodeDistinctKeys } from '../replication/replica-store/change-list.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { ForkReporter } from './fork-reporter.ts';
-import { keyLineOf } from './key-lines.ts';
-import type { LineSource, LostWritesFile } from './lost-writes-file.ts';
+import type { LostWritesFile } from './lost-writes-file.ts';
 import type { PeerRestarts } from './peer-restarts.ts';
+import { StoredWrites, textOf } from './stored-writes.ts';
+import { type LeaderAnswer, otherReplicasOf, TAILS, TailSaver } from './tail-saver.ts';
+import { WriteCheckServer } from './write-check-server.ts';
 
-const WITNESS_COUNT = 8;
-const SEARCHED_CHANGES = 1024;
-const TAIL_COUNT = 248;
 const WRITES_PER_REQUEST = 256;
 const ASK_WITHIN_MS = 3000;
 /** Without an answer for this long and to two requests, a replica saves its newest writes as uncertain, and follows. */
@@ -53,7 +42,6 @@ const RETRY_MS = 1000;
 const SETTLED_MS = 5000;
 /** A replaced replica that has found no leader for this long saves its newest writes as uncertain, and waits on. */
 const REPLACED_REPORT_MS = 60_000;
-const TAILS = { keptMs: 60_000, keyBytes: 64 * 1024, totalBytes: 1024 * 1024 };
 
 export interface LeaderHistoryCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'ring'> {
   readonly node: TorcNode;
@@ -62,11 +50,6 @@ export interface LeaderHistoryCheckDeps extends PickNodeDependencies<'clock' | '
   readonly uncertainFile: LostWritesFile;
   readonly restarts: PeerRestarts;
   readonly forks: Pick<ForkReporter, 'report'>;
-}
-
-interface Answer {
-  readonly missing: readonly CheckedWrite[];
-  readonly boots: readonly MemberBoot[];
 }
 
 /** The check of one replica, from the moment that it stopped following until it follows or leads again. */
@@ -95,22 +78,25 @@ interface Scan {
 
 export class LeaderHistoryCheck {
   readonly #deps: LeaderHistoryCheckDeps;
+  readonly #stored: StoredWrites;
+  readonly #tails: TailSaver;
   readonly #checks = new WeakMap<Replica, Check>();
   readonly #reachedMs = new Map<number, number>();
   readonly #isSkipped: boolean;
-  #tailLines: string[] = [];
-  #tailsUntilMs = 0;
   /** The horizon from before the latest reconnects. An outdated leader raises its own as soon as gossip resumes. */
   #earlierHorizon = { stamp: 0, untilMs: Number.NEGATIVE_INFINITY };
-  #provedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(deps: LeaderHistoryCheckDeps) {
+    const stored = new StoredWrites(deps);
+    const server = new WriteCheckServer({ ...deps, stored });
     this.#deps = deps;
+    this.#stored = stored;
+    this.#tails = new TailSaver({ ...deps, stored });
     // With periodic syncs, the operator has accepted that a power failure loses committed writes.
     this.#isSkipped =
       deps.probe.planted('committed-tail-overwritten') || deps.node.engine.parts.tables.options.syncEveryMs > 0;
     deps.peers.handlers.on('reached', (peer) => this.#onReached(peer));
-    deps.peers.handlers.onRequest('check-writes', (_from, request) => this.#serve(request));
+    deps.peers.handlers.onRequest('check-writes', (_from, request) => server.serve(request));
   }
 
   /** See `ReplicationProtocolDeps.mayFollow`. */
@@ -152,9 +138,9 @@ export class LeaderHistoryCheck {
    */
   async checkReplaced(replica: Replica, next: ReplicaConfiguration): Promise<boolean> {
     if (this.#isSkipped) return true;
-    const { clock, forks, leaders, node, peers } = this.#deps;
+    const { clock, forks, leaders, peers } = this.#deps;
     const { partition } = replica;
-    const [{ witnesses, tail }, { bits }] = [this.#recentKeysOf(replica), leaders.partitions];
+    const [{ witnesses, tail }, { bits }] = [this.#stored.recentKeysOf(replica), leaders.partitions];
     const horizon = tombstonePurgeHorizonOf(replica.copy);
     const hasForked = isOfEarlierGeneration(replica, { placement: next.number });
     const tailKeys = new Set(decodeDistinctKeys(replica.tail()).map(textOf));
@@ -163,8 +149,8 @@ export class LeaderHistoryCheck {
     let reportAtMs = clock.monotonicMs() + REPLACED_REPORT_MS;
     try {
       await Promise.resolve();
-      await node.load([...witnesses, ...tail].map(engineKeyOf));
-      const writes = this.#writesOf([...witnesses, ...tail]);
+      await this.#stored.load([...witnesses, ...tail]);
+      const writes = this.#stored.writesOf([...witnesses, ...tail]);
       for (; (writes.length > 0 || hasForked) && isCurrent(); await sleep(clock, RETRY_MS)) {
         const others = leaders.partitions.countedOf(partition);
         for (const leader of others.filter((actor) => peers.protocols.has(actor, 6))) {
@@ -173,9 +159,9 @@ export class LeaderHistoryCheck {
           const hasProof = provesLoss(answer, witnesses, horizon);
           if (hasProof) {
             forks.report([...replica.placement.replicas, ...next.replicas].map((one) => one.node));
-            await this.#saveKeptTails(true);
+            await this.#tails.saveKeptTails(true);
           } else if (!hasForked) {
-            await this.#keepTail(replica, leader, answer);
+            await this.#tails.keepTail(replica, leader, answer);
             return true;
           }
           const scan = hasProof ? { leader } : { leader, tail: tailKeys };
@@ -184,7 +170,7 @@ export class LeaderHistoryCheck {
         if (others.some((actor) => peers.isConnected(actor) && !peers.protocols.has(actor, 6))) return true;
         if (clock.monotonicMs() < reportAtMs || !isCurrent()) continue;
         reportAtMs = Infinity;
-        await this.#saveUncertain(replica, 0, writes, undefined);
+        await this.#tails.saveUncertain(replica, 0, writes, undefined);
       }
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
@@ -218,7 +204,7 @@ export class LeaderHistoryCheck {
     const { clock } = this.#deps;
     const check = this.#checkOf(replica);
     if (check.isRunning || clock.monotonicMs() < check.retryAtMs) return false;
-    const { witnesses, tail } = this.#recentKeysOf(replica);
+    const { witnesses, tail } = this.#stored.recentKeysOf(replica);
     if (witnesses.length + tail.length === 0 && !isOfEarlierGeneration(replica, term)) return true;
     const run = async (): Promise<void> => {
       let hasFailed = true;
@@ -245,29 +231,6 @@ export class LeaderHistoryCheck {
     return check;
   }
 
-  #recentKeysOf(replica: Replica): { witnesses: Uint8Array[]; tail: Uint8Array[] } {
-    const isOwn = (key: Uint8Array): boolean => this.#isClientKeyOf(replica.partition, key);
-    const tail = decodeDistinctKeys(replica.tail()).filter(isOwn);
-    const seen = new Set(tail.map(textOf));
-    const witnesses: Uint8Array[] = [];
-    for (const keys of [
-      ...replica.backlog.newest(SEARCHED_CHANGES),
-      ...this.#deps.leaders.store.witnesses.of(replica.partition),
-    ]) {
-      for (const key of decodeDistinctKeys([keys]).reverse()) {
-        if (witnesses.length < WITNESS_COUNT && isOwn(key) && !seen.has(textOf(key))) witnesses.push(key.slice());
-        seen.add(textOf(key));
-      }
-      if (witnesses.length === WITNESS_COUNT) break;
-    }
-    return { witnesses, tail: tail.slice(0, TAIL_COUNT).map((key) => key.slice()) };
-  }
-
-  #isClientKeyOf(partition: number, key: Uint8Array): boolean {
-    const isClientKey = readBucketFromKeyPrefix(key, 0) < FIRST_COLLECTION_PAGE_BUCKET;
-    return isClientKey && this.#deps.leaders.partitions.ofKey(key, 0) === partition;
-  }
-
   /** A damaged replica has no writes to check. It is repaired from its leader, whatever it held. */
   async #newestWritesOf(
     replica: Replica,
@@ -276,11 +239,11 @@ export class LeaderHistoryCheck {
     try {
       // The first wait also moves the reads out of the protocol's call.
       await Promise.resolve();
-      await this.#deps.node.load(likely.map(engineKeyOf));
+      await this.#stored.load(likely);
       if (!this.#isCurrent(this.#checkOf(replica))) return { witnesses: [], writes: [] };
       // The replica may still get entries from its previous leader, so the keys are chosen as their records are read.
-      const { witnesses, tail } = this.#recentKeysOf(replica);
-      return { witnesses, writes: this.#writesOf([...witnesses, ...tail]) };
+      const { witnesses, tail } = this.#stored.recentKeysOf(replica);
+      return { witnesses, writes: this.#stored.writesOf([...witnesses, ...tail]) };
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       return { witnesses: [], writes: [] };
@@ -300,13 +263,13 @@ export class LeaderHistoryCheck {
       if (!this.#isCurrent(check)) return;
       if (answer !== undefined && !check.hasProof && provesLoss(answer, witnesses, horizon)) {
         probe.reached('lost writes: a leader lacks a committed write');
-        if (!hasForked) forks.report(this.#othersOf(replica));
+        if (!hasForked) forks.report(otherReplicasOf(replica, this.#deps.ring.actor));
         check.hasProof = true;
       }
       if (answer === undefined) {
         if (hasForked || !this.#givesUp(check, term, askedMs)) return;
-        await this.#saveUncertain(replica, term.node, writes, undefined);
-      } else if (!check.hasProof && !hasForked) await this.#keepTail(replica, term.node, answer);
+        await this.#tails.saveUncertain(replica, term.node, writes, undefined);
+      } else if (!check.hasProof && !hasForked) await this.#tails.keepTail(replica, term.node, answer);
       else {
         if (!(await this.#saveMissing(check, term.node))) return;
         leaders.leadership?.maintenance.discard(replica.partition);
@@ -326,66 +289,20 @@ export class LeaderHistoryCheck {
     return false;
   }
 
-  #othersOf({ placement }: Replica): number[] {
-    return placement.replicas.map(({ node }) => node).filter((actor) => actor !== this.#deps.ring.actor);
-  }
-
-  /** Saves the writes that another replica may have acknowledged and forgotten. `boots` are those of the answer. */
-  #saveUncertain(
-    replica: Replica,
-    leader: number,
-    writes: readonly CheckedWrite[],
-    boots: readonly MemberBoot[] | undefined,
-  ): Promise<void> {
-    const { peers, restarts, uncertainFile } = this.#deps;
-    const others = this.#othersOf(replica);
-    const isUnknown = boots === undefined && others.some((actor) => actor !== leader && !peers.isConnected(actor));
-    const uncertain = writes.filter(
-      ({ dotStamp }) => isUnknown || others.some((actor) => restarts.hasRestarted(actor, dotStamp, boots ?? [])),
-    );
-    if (uncertain.length === 0) return Promise.resolve();
-    return uncertainFile.save(this.#linesOf(uncertain));
-  }
-
   /** Whether the replica still has the records that it had when the check began. */
   #isCurrent({ replica, leaderChanges }: Check): boolean {
     const isHeld = this.#deps.leaders.trusted?.maintenance.isCurrent(replica) === true;
     return isHeld && replica.leaderChanges === leaderChanges && replica.copy.state === 'whole';
   }
 
-  async #keepTail(replica: Replica, leader: number, { missing, boots }: Answer): Promise<void> {
-    const { clock, file } = this.#deps;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - this.#provedMs < TAILS.keptMs) return file.save(this.#linesOf(missing));
-    if (missing.length === 0) return;
-    if (nowMs >= this.#tailsUntilMs) this.#tailLines = [];
-    this.#tailsUntilMs = nowMs + TAILS.keptMs;
-    let leftBytes = this.#tailLines.reduce((left, { length }) => left - length, TAILS.totalBytes);
-    for (const write of missing) {
-      const line = leftBytes > 0 ? this.#lineOf(write, TAILS.keyBytes) : '';
-      leftBytes -= line.length;
-      if (line !== '') this.#tailLines.push(line);
-    }
-    await this.#saveUncertain(replica, leader, missing, boots);
-  }
-
   /** Returns false if it must be repeated, because the leader did not answer. */
   async #saveMissing(check: Check, leader: number): Promise<boolean> {
     const { replica, hasProof } = check;
-    await this.#saveKeptTails(hasProof);
+    await this.#tails.saveKeptTails(hasProof);
     if (check.scan?.leader !== leader)
       check.scan = { leader, tail: new Set(hasProof ? [] : decodeDistinctKeys(replica.tail()).map(textOf)) };
     const horizon = tombstonePurgeHorizonOf(replica.copy);
     return this.#saveAllMissing(replica.partition, check.scan, horizon, () => this.#isCurrent(check));
-  }
-
-  #saveKeptTails(hasProof: boolean): Promise<void> {
-    const { clock, file, uncertainFile } = this.#deps;
-    const nowMs = clock.monotonicMs();
-    const lines = nowMs < this.#tailsUntilMs ? this.#tailLines : [];
-    this.#tailLines = [];
-    if (hasProof) this.#provedMs = nowMs;
-    return (hasProof ? file : uncertainFile).save(lines.map((line) => () => line));
   }
 
   async #saveAllMissing(partition: number, scan: Scan, horizon: number, isCurrent: () => boolean): Promise<boolean> {
@@ -396,37 +313,15 @@ export class LeaderHistoryCheck {
       const page = leaders.store.page(partition, scan.from);
       if (page === undefined) await sleep(clock, 1);
       else {
-        const answer = await this.#ask(scan.leader, horizon, this.#writesIn(partition, page.changes));
+        const answer = await this.#ask(scan.leader, horizon, this.#stored.writesIn(partition, page.changes));
         if (answer === undefined || !isCurrent()) return false;
-        await file.save(this.#linesOf(answer.missing.filter((write) => !isUncertain(write))));
-        await uncertainFile.save(this.#linesOf(answer.missing.filter(isUncertain)));
+        await file.save(this.#stored.linesOf(answer.missing.filter((write) => !isUncertain(write))));
+        await uncertainFile.save(this.#stored.linesOf(answer.missing.filter(isUncertain)));
         if (page.next === undefined) return isCurrent();
         scan.from = page.next;
       }
     }
     return false;
-  }
-
-  #writesOf(keys: readonly Uint8Array[]): CheckedWrite[] {
-    return keys.flatMap((key) => this.#visibleWritesOf(key, this.#recordOf(key)));
-  }
-
-  #visibleWritesOf(key: Uint8Array, record: TorcRecord | undefined): CheckedWrite[] {
-    if (record === undefined || isAbsentRecord(record)) return [];
-    const bucket = this.#deps.ring.topology.buckets.find(({ db }) => db === readBucketFromKeyPrefix(key, 0));
-    return record.siblings
-      .slice(0, bucket?.conflict === 'siblings' ? undefined : 1)
-      .map(({ dot, tombstone }) => ({ key, actor: dot.actor, dotStamp: dot.stamp, isValue: tombstone !== true }));
-  }
-
-  #writesIn(partition: number, changes: Uint8Array): CheckedWrite[] {
-    const writes: CheckedWrite[] = [];
-    for (const reader = new ChangeListReader(changes); reader.next(); ) {
-      const key = changes.slice(reader.keyStart, reader.keyEnd);
-      if (reader.isRange || reader.isAbsent || !this.#isClientKeyOf(partition, key)) continue;
-      writes.push(...this.#visibleWritesOf(key, decodeRecord(changes, reader.keyEnd, reader.end)));
-    }
-    return writes;
   }
 
   /** Returns the writes that the leader lacks, or `undefined` if it did not answer. */
@@ -435,7 +330,7 @@ export class LeaderHistoryCheck {
     horizon: number,
     stored: readonly CheckedWrite[],
     asCandidate = false,
-  ): Promise<Answer | undefined> {
+  ): Promise<LeaderAnswer | undefined> {
     const { clock, peers } = this.#deps;
     const { stamp, untilMs } = this.#earlierHorizon;
     const lowest = clock.monotonicMs() < untilMs ? Math.min(stamp, horizon) : horizon;
@@ -452,90 +347,11 @@ export class LeaderHistoryCheck {
     }
     return { missing, boots };
   }
-
-  #linesOf(writes: readonly CheckedWrite[]): LineSource[] {
-    return writes.map((write) => (maxBytes) => this.#lineOf(write, maxBytes));
-  }
-
-  #lineOf({ key: encoded, actor, dotStamp }: CheckedWrite, maxBytes: number): string {
-    const { engine, keyspace } = this.#deps.node;
-    const key = engineKeyOf(encoded);
-    const siblings = this.#recordOf(encoded)?.siblings ?? [];
-    const version = siblings.find(({ dot }) => dot.actor === actor && dot.stamp === dotStamp) ?? siblings[0];
-    if (version === undefined) return '';
-    return engine.withLoaded(() => {
-      const collection =
-        version.type === undefined
-          ? undefined
-          : keyspace.openCollection(key.bucket, key.bytes, key.start, key.end, new KeyReadResultView());
-      return keyLineOf({ key, version, collection }, maxBytes);
-    });
-  }
-
-  #recordOf(key: Uint8Array): TorcRecord | undefined {
-    const { engine } = this.#deps.node;
-    const view = new RecordView();
-    const isFound = engine.withLoaded(() => engine.read(engineKeyOf(key), view));
-    return isFound ? decodeRecord(view.bytes, view.start, view.end) : undefined;
-  }
-
-  async #serve({ writes: received, asCandidate }: CheckWritesRequest): Promise<ReplyBody> {
-    const { leaders, node, restarts } = this.#deps;
-    const writes = received.map((write) => ({ ...write, key: write.key.slice() }));
-    if (writes.some(({ key }) => key.length < KEY_PREFIX_BYTES)) return refusalReply('bad-message', 'invalid key');
-    try {
-      await node.load(writes.map(({ key }) => engineKeyOf(key)));
-      const missing: number[] = [];
-      let replicas: readonly number[] = [];
-      for (const [index, write] of writes.entries()) {
-        const [leadership, partition] = [leaders.trusted, leaders.partitions.ofKey(write.key, 0)];
-        const mayAnswer =
-          partition !== undefined &&
-          (leadership?.leaderOf(partition) === node.identity.actor ||
-            (asCandidate && leadership?.maintenance.isCandidate(partition) === true));
-        if (!mayAnswer) return refusalReply('placement-unknown', 'this node does not lead the partition');
-        if (!this.#lacks(write)) continue;
-        if (missing.push(index) === 1) replicas = leaders.partitions.countedOf(partition);
-      }
-      return { kind: 'writes-checked', missing, boots: restarts.bootsOf(replicas) };
-    } catch (error) {
-      if (error instanceof DamageError) return refusalReply('damaged', error.message);
-      if (error instanceof DiskError) return refusalReply('stopped', error.message);
-      throw error;
-    }
-  }
-
-  #lacks({ key, actor, dotStamp: stamp, isValue }: CheckedWrite): boolean {
-    const { engine, evictor } = this.#deps.node;
-    const engineKey = engineKeyOf(key);
-    if (evictor.horizons.purgingEarly().includes(engineKey.bucket)) return false;
-    if (stamp <= engine.flushMarks.stampOf(engineKey)) return false;
-    const record = this.#recordOf(key);
-    const isAbsent = record === undefined || isAbsentRecord(record);
-    // The asking replica may itself be an old copy, and have missed a delete whose tombstone has been purged.
-    const mayBePurged = stamp <= (engine.parts.compactor.purgedStamps.get(engineKey.bucket) ?? 0);
-    if (isAbsent) return isValue && !mayBePurged;
-    if (mayBePurged && highestStamp(record.vector) > stamp) return false;
-    // A long vector may have been pruned.
-    return record.vector.length < VECTOR_PRUNE_THRESHOLD_ENTRIES && !vectorCoversDot(record.vector, { actor, stamp });
-  }
-}
-
-function engineKeyOf(key: Uint8Array): EngineKey {
-  return new EngineKey().pointAtEncoded(key, 0, key.length);
-}
-
-function isAbsentRecord({ siblings }: TorcRecord): boolean {
-  return siblings[0]?.dot.actor === 0;
 }
 
 /** A write below the replica's horizon proves nothing, because the leader may have purged it. */
-function provesLoss({ missing }: Answer, witnesses: readonly Uint8Array[], horizon: number): boolean {
+function provesLoss({ missing }: LeaderAnswer, witnesses: readonly Uint8Array[], horizon: number): boolean {
   return missing.some(({ key, dotStamp }) => dotStamp >= horizon && witnesses.includes(key));
-}
-
-function textOf(key: Uint8Array): string {
-  return keyBytesToString(key, 0, key.length);
 }
 
 function isOfEarlierGeneration({ copy }: Replica, term: Pick<Term, 'placement'>): boolean {

@@ -1,0 +1,70 @@
+/**
+ * Tells a replica which of its writes this node lacks, as the leader of their partition or a candidate for that. A
+ * write is missing if the key's version vector does not cover it, and no purge, flush or eviction explains that.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
+import { highestStamp, vectorCoversDot } from '@torc/base/record/version-vector';
+import { KEY_PREFIX_BYTES } from '@torc/storage/key';
+import type { CheckedWrite, CheckWritesRequest } from '@torc/wire/peer/disk-messages';
+import type { TorcNode } from '@torc/node/node';
+import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
+import type { PeerRestarts } from './peer-restarts.ts';
+import { engineKeyOf, isAbsentRecord, type StoredWrites } from './stored-writes.ts';
+
+export interface WriteCheckServerDeps {
+  readonly node: TorcNode;
+  readonly leaders: ReplicationHost;
+  readonly stored: StoredWrites;
+  readonly restarts: PeerRestarts;
+}
+
+export class WriteCheckServer {
+  readonly #deps: WriteCheckServerDeps;
+
+  constructor(deps: WriteCheckServerDeps) {
+    this.#deps = deps;
+  }
+
+  async serve({ writes: received, asCandidate }: CheckWritesRequest): Promise<ReplyBody> {
+    const { leaders, node, restarts, stored } = this.#deps;
+    const writes = received.map((write) => ({ ...write, key: write.key.slice() }));
+    if (writes.some(({ key }) => key.length < KEY_PREFIX_BYTES)) return refusalReply('bad-message', 'invalid key');
+    try {
+      await stored.load(writes.map(({ key }) => key));
+      const missing: number[] = [];
+      let replicas: readonly number[] = [];
+      for (const [index, write] of writes.entries()) {
+        const [leadership, partition] = [leaders.trusted, leaders.partitions.ofKey(write.key, 0)];
+        const mayAnswer =
+          partition !== undefined &&
+          (leadership?.leaderOf(partition) === node.identity.actor ||
+            (asCandidate && leadership?.maintenance.isCandidate(partition) === true));
+        if (!mayAnswer) return refusalReply('placement-unknown', 'this node does not lead the partition');
+        if (!this.#lacks(write)) continue;
+        if (missing.push(index) === 1) replicas = leaders.partitions.countedOf(partition);
+      }
+      return { kind: 'writes-checked', missing, boots: restarts.bootsOf(replicas) };
+    } catch (error) {
+      if (error instanceof DamageError) return refusalReply('damaged', error.message);
+      if (error instanceof DiskError) return refusalReply('stopped', error.message);
+      throw error;
+    }
+  }
+
+  #lacks({ key, actor, dotStamp: stamp, isValue }: CheckedWrite): boolean {
+    const { engine, evictor } = this.#deps.node;
+    const engineKey = engineKeyOf(key);
+    if (evictor.horizons.purgingEarly().includes(engineKey.bucket)) return false;
+    if (stamp <= engine.flushMarks.stampOf(engineKey)) return false;
+    const record = this.#deps.stored.recordOf(key);
+    const isAbsent = record === undefined || isAbsentRecord(record);
+    // The asking replica may itself be an old copy, and have missed a delete whose tombstone has been purged.
+    const mayBePurged = stamp <= (engine.parts.compactor.purgedStamps.get(engineKey.bucket) ?? 0);
+    if (isAbsent) return isValue && !mayBePurged;
+    if (mayBePurged && highestStamp(record.vector) > stamp) return false;
+    // A long vector may have been pruned.
+    return record.vector.length < VECTOR_PRUNE_THRESHOLD_ENTRIES && !vectorCoversDot(record.vector, { actor, stamp });
+  }
+}
