@@ -101,7 +101,10 @@ export interface ReplicationProtocolDeps {
    * leader is rejected, and probes again. Default: always.
    */
   readonly mayFollow?: (replica: Replica, term: Term) => boolean;
-  /** Called when the replica has voted for another node, for which `mayFollow` will probably be called soon. */
+  /**
+   * Called when the replica has voted for another node, or has granted its pre-vote while it has no leader.
+   * `mayFollow` will probably be called for that node soon.
+   */
   readonly onVoted?: (replica: Replica, term: Term) => void;
   /** Called when the configuration `next` has taken the replica from this node. Its records are still stored. */
   readonly onDropped?: (replica: Replica, next: ReplicaConfiguration) => void;

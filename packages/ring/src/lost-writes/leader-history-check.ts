@@ -6,11 +6,11 @@
  *    only about its newest committed keys, the *witnesses*.
  * 2. If a witness is missing, the replica asks about all its keys, saves the missing ones, and is then compared with
  *    the leader. It rejects the leader until they are on disk.
- * 3. A missing write of the tail may never have been committed, so `TailSaver` decides whether to save it. If the leader
- *    does not answer, the witnesses are treated alike.
+ * 3. A missing write of the tail may never have been committed, so `TailSaver` decides whether to save it. If the
+ *    leader does not answer, the witnesses are treated alike.
  * 4. An ordinary failover skips the check: the winner's log position continued the replica's, and both were connected.
  *    Positions alone do not suffice, because an old copy of a disk can lead the same term a second time.
- * 5. In other elections a voter asks the candidate as it votes, so that the answer arrives before the first append.
+ * 5. In other elections a voter asks the candidate with its pre-vote, so that the answer precedes the first append.
  * 6. After a fork, witnesses and log positions can agree while records differ. So a proof is reported to the voters,
  *    which start a new generation. A replica of an earlier generation always takes step 2.
  */
@@ -30,7 +30,7 @@ import type { ForkReporter } from './fork-reporter.ts';
 import type { LostWritesFile } from './lost-writes-file.ts';
 import type { PeerRestarts } from './peer-restarts.ts';
 import { StoredWrites, textOf } from './stored-writes.ts';
-import { type LeaderAnswer, otherReplicasOf, TAILS, TailSaver } from './tail-saver.ts';
+import { type LeaderAnswer, otherReplicasOf, TAILS_KEPT_MS, TailSaver } from './tail-saver.ts';
 import { WriteCheckServer } from './write-check-server.ts';
 
 const WRITES_PER_REQUEST = 256;
@@ -99,13 +99,13 @@ export class LeaderHistoryCheck {
     deps.peers.handlers.onRequest('check-writes', (_from, request) => server.serve(request));
   }
 
-  /** See `ReplicationProtocolDeps.mayFollow`. */
+  /** Whether the leader of `term` may overwrite the replica. If that is unknown, this starts the check. */
   mayFollow(replica: Replica, term: Term): boolean {
     if (!this.#isNeeded(replica, term)) return true;
     return this.#begin(replica, term, (check, likely) => this.#run(check, term, likely));
   }
 
-  /** See `ReplicationProtocolDeps.onVoted`. */
+  /** Checks a candidate in advance. A rejected first append would delay the failover by a probe. */
   onVoted(replica: Replica, term: Term): void {
     if (replica.copy.state !== 'whole' || isOfEarlierGeneration(replica, term) || !this.#isNeeded(replica, term))
       return;
@@ -184,7 +184,7 @@ export class LeaderHistoryCheck {
     this.#reachedMs.set(peer, nowMs);
     this.#earlierHorizon = {
       stamp: nowMs < untilMs ? stamp : this.#deps.leaders.store.highestHorizon,
-      untilMs: nowMs + TAILS.keptMs,
+      untilMs: nowMs + TAILS_KEPT_MS,
     };
   }
 

@@ -10,7 +10,9 @@ import type { LostWritesFile } from './lost-writes-file.ts';
 import type { PeerRestarts } from './peer-restarts.ts';
 import type { StoredWrites } from './stored-writes.ts';
 
-export const TAILS = { keptMs: 60_000, keyBytes: 64 * 1024, totalBytes: 1024 * 1024 } as const;
+export const TAILS_KEPT_MS = 60_000;
+const MAX_LINE_BYTES = 64 * 1024;
+const MAX_KEPT_BYTES = 1024 * 1024;
 
 export interface LeaderAnswer {
   readonly missing: readonly CheckedWrite[];
@@ -37,13 +39,13 @@ export class TailSaver {
   async keepTail(replica: Replica, leader: number, { missing, boots }: LeaderAnswer): Promise<void> {
     const { clock, file } = this.#deps;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#provedMs < TAILS.keptMs) return file.save(this.#deps.stored.linesOf(missing));
+    if (nowMs - this.#provedMs < TAILS_KEPT_MS) return file.save(this.#deps.stored.linesOf(missing));
     if (missing.length === 0) return;
     if (nowMs >= this.#tailsUntilMs) this.#tailLines = [];
-    this.#tailsUntilMs = nowMs + TAILS.keptMs;
-    let leftBytes = this.#tailLines.reduce((left, { length }) => left - length, TAILS.totalBytes);
+    this.#tailsUntilMs = nowMs + TAILS_KEPT_MS;
+    let leftBytes = this.#tailLines.reduce((left, { length }) => left - length, MAX_KEPT_BYTES);
     for (const write of missing) {
-      const line = leftBytes > 0 ? this.#deps.stored.lineOf(write, TAILS.keyBytes) : '';
+      const line = leftBytes > 0 ? this.#deps.stored.lineOf(write, MAX_LINE_BYTES) : '';
       leftBytes -= line.length;
       if (line !== '') this.#tailLines.push(line);
     }

@@ -166,14 +166,15 @@ export class Elections {
     const { partition, term, isPreVote } = request;
     const replica = replicas.get(partition);
     if (!isPreVote) replica?.observeTerm(term);
-    if (!isPreVote && replica !== undefined && continues(request.position, logPositionOf(replica.copy)))
-      replica.continuedIn = term;
+    // A pre-vote says nothing about the next leader while this replica still has one.
+    const mayLead = replica !== undefined && (!isPreVote || replica.role.kind === 'leaderless');
+    if (mayLead && continues(request.position, logPositionOf(replica.copy))) replica.continuedIn = term;
     const stickyMs = isPreVote && replica?.placement.number === term.placement ? this.#stickinessMs(replica, from) : 0;
     const reason = stickyMs > 0 ? 'lease' : this.#refusalReason(from, request, replica);
     if (replica !== undefined && reason === undefined) {
       if (!isPreVote) this.#promiseVote(replica, term);
       outbox.vote(from, this.#voteFor(replica, request));
-      if (!isPreVote) this.#context.onVoted(replica, term);
+      if (mayLead) this.#context.onVoted(replica, term);
       return;
     }
     const refusal: VoteRefusal = {

@@ -104,7 +104,7 @@ export class FinalFaults {
     return true;
   }
 
-  /** Leaves out the calls on one key that rule 1 of the file header does not judge. */
+  /** Leaves out the reads from an outdated majority, and the later calls on a key that was reported as lost. */
   callsToCheck(calls: readonly CompletedCall[]): readonly CompletedCall[] {
     const { fromMs, untilMs } = this.#outdated;
     return calls.filter((call) => {

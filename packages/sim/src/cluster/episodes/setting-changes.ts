@@ -159,7 +159,7 @@ class SettingHistory {
     return isMade;
   }
 
-  /** Checks rule 1 of the file header. */
+  /** Checks that all members apply a change which is no longer reported as pending. */
   observe(): string | undefined {
     const { members, probe } = this.#world;
     const { document } = this.#setting;
@@ -176,7 +176,7 @@ class SettingHistory {
     return outdated && `a change of the ${document} was reported as complete, but ${outdated.id} does not apply it`;
   }
 
-  /** Checks rule 2 of the file header. */
+  /** Checks that the healed ring agrees on the last successful change, or on a later one. */
   finalProblem(): string | undefined {
     const { members } = this.#world;
     const [last, { document }] = [this.#lastSuccess, this.#setting];
