@@ -10,6 +10,8 @@ import type { WaitCondition } from '@torc/node/blocking/waiters';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import type { KeyHashes } from './key-hashes.ts';
 import type { RequestBatch } from './routing/request-chain.ts';
+import type { RequestDelay } from './routing/request-delay.ts';
+import type { RequestState } from './routing/request-state.ts';
 import type { RejectedOutcome } from './outcome.ts';
 import type { CrossSlotCommand } from './transactions/cross-slot-command.ts';
 
@@ -109,85 +111,49 @@ export abstract class RoutedRequest implements RoutedRequestInit {
 
   /** It becomes `cross-slot` if the leader finds that a script or a pattern leaves its slot. */
   role: RequestRole;
-  /** See `ForwardedCommand.hintedSlots`. */
-  hintedSlots: SlotRanges | undefined = undefined;
-  /** The deadline when the leader first returned the request because of `hintedSlots`. Only hints renew it. */
-  hintDeadlineMs: number | undefined = undefined;
-  /** Deadline on the monotonic clock. It is renewed whenever the request makes progress. */
-  deadlineMs: number;
-  /** Whether the deadline has been extended for a stall warning, which happens at most once. */
-  hasBusyExtension = false;
-  /** The partition of the command's keys. It is updated when partitions split. */
-  partition = 0;
+  state: RequestState = 'ready';
   /** Sequence number. Together with the node and its boot, it forms the request id. */
   count = 0;
-  /** The replicas that the consistency level requires. Set by the router when it accepts the request. */
+  /** The partition of the command's keys. It is updated when partitions split. */
+  partition = 0;
+  /** The replicas that the consistency level requires. */
   demand: QuorumRequirements = NO_DEMAND;
-  /**
-   * The request is not sent until this node's hints (writes stored while no leader was available) up to this serial
-   * number have reached the leader.
-   */
+  /** The request is not sent until this node's hints up to this serial number have reached the leader. */
   afterHint = 0;
-  /**
-   * The time at which the request arrived, or last made progress. Like `sentMs`, it is read from a clock that excludes
-   * this node's own stalls (`UnresponsiveLeaderDetector.awakeMs`).
-   */
-  progressMs = 0;
-  sentMs = 0;
-  /** The node that the request was sent to. Undefined while it is queued here or served without the leader. */
+  /** False once the request is known to require a leader. */
+  mayRunLeaderless = false;
+  /** Present from the state `leaderless` on. */
+  leaderless: LeaderlessRequestProgress | undefined = undefined;
+  delay: RequestDelay | undefined = undefined;
+
+  /** Deadline on the monotonic clock. Only `renewDeadline` changes it. */
+  deadlineMs: number;
+  /** The time that the request has left after it has made progress. */
+  timeoutMs = 0;
+  /** The time at which the request arrived, or at which its predecessor in the chain succeeded. */
+  waitingSinceMs = 0;
+
+  /** The node that has the request in the states `sent` and `answered`, or had it when it ended. */
   at: number | undefined = undefined;
   attempt = 0;
-  /** The number of attempts that a leader has returned because it could not start them in time. */
-  lateCount = 0;
-  /** Whether the current leader has reported the request as running. */
-  hasLeaderReported = false;
-  /** The number of successive leaders that have reported it as running. */
-  reportingLeaderCount = 0;
-  /**
-   * Set once the request has been sent to a leader that may have executed it. It is this node's hybrid logical clock
-   * timestamp at the first such send.
-   */
-  firstSentStamp = 0;
-  /**
-   * The receiving node must start the request within this many ms after it was sent. `beginByMs` is the same limit as a
-   * point in time.
-   */
+  /** The receiver must start the attempt within `withinMs` after `sentMs`. */
+  sentMs = 0;
   withinMs = 0;
-  beginByMs = 0;
-  /**
-   * An earlier attempt of this request may have got no reply, and still be on its way. This is the latest time at which
-   * its receiver might still start it.
-   */
-  inFlightUntilMs = 0;
-  /** Whether this is a retry, and a leader may already have executed an earlier attempt. */
+  /** The number of the attempt among all commands that were sent to its receiver. */
+  place = 0;
+  /** See `ForwardedCommand.gap`. */
+  gap = 0;
+  /** Whether a leader may already have executed an earlier attempt. */
   isRetry = false;
-  /** Whether the request may be served without a leader. False once it is known to require one. */
-  mayRunLeaderless = false;
-  leaderless: LeaderlessRequestProgress | undefined = undefined;
-  isFinished = false;
-  /** The monotonic time at which the request arrived, or at which its predecessor in the chain succeeded. */
-  waitingSinceMs = 0;
-  /** The reason of the last withdrawal that was sent for this attempt, unless the leader has reported since. */
-  withdrawal: WithdrawalReason | undefined = undefined;
-  /** Whether it has made way for newer requests, which happens at most once. */
-  wasDeferred = false;
-  /** Whether it waits for a leader, a lock or a follower, and so is no part of the ring's load. */
-  isStalled = false;
+  /** See `ForwardedCommand.firstSentStamp`. */
+  firstSentStamp = 0;
 
   /** The neighbours in the request's chain (`routing/request-chain.ts`). */
   previous: RoutedRequest | undefined = undefined;
   next: RoutedRequest | undefined = undefined;
   /** The keys that the request uses, or `undefined` if they are unknown. The caller sets them before `run`. */
   keys: KeyHashes | undefined = undefined;
-  /** The time that a request has left after it has made progress. */
-  timeoutMs = 0;
-  /** The number of the last attempt among all commands that were sent to its receiver. */
-  place = 0;
-  /** See `SentCommand.gap`. */
-  gap = 0;
   batch: RequestBatch | undefined = undefined;
-  /** The leader's result, while it waits for those of the earlier requests. */
-  earlyOutcome: RequestOutcome | undefined = undefined;
 
   constructor(init: RoutedRequestInit, deadlineMs: number) {
     const { rangeId, body, writes, level, client = 0, role = 'command', caller, budget } = init;
@@ -200,6 +166,14 @@ export abstract class RoutedRequest implements RoutedRequestInit {
     this.budget = budget;
     this.role = role;
     this.deadlineMs = deadlineMs;
+  }
+
+  get isFinished(): boolean {
+    return this.state === 'ended';
+  }
+
+  get hintedSlots(): SlotRanges | undefined {
+    return this.delay?.hintedSlots;
   }
 
   get mayHaveWritten(): boolean {

@@ -77,8 +77,8 @@ export class HintBarrier {
   }
 
   /** Whether a hint for which the request may be waiting was delivered between the last two ticks. */
-  hasAdvancedFor({ afterHint, hintDeadlineMs, partition }: RoutedRequest): boolean {
-    if (hintDeadlineMs !== undefined) return [...this.#delivered.values()].some((one) => one <= afterHint);
+  hasAdvancedFor({ afterHint, delay, partition }: RoutedRequest): boolean {
+    if (delay?.hintDeadlineMs !== undefined) return [...this.#delivered.values()].some((one) => one <= afterHint);
     const serial = this.#delivered.get(partition);
     return serial !== undefined && serial <= afterHint;
   }

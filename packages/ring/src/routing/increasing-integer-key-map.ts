@@ -41,7 +41,7 @@ export class IncreasingIntegerKeyMap<T> {
 
   /** Visits the values, oldest first. `visit` may call `add` and `take`. */
   forEach(visit: (value: T, serial: number) => void): void {
-    for (let serial = this.#first; serial < this.#base + this.#values.length; serial += 1) {
+    for (let serial = this.#first; this.size > 0 && serial < this.#base + this.#values.length; serial += 1) {
       const value = this.get(serial);
       if (value !== undefined) visit(value, serial);
     }

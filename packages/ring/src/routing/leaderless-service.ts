@@ -95,7 +95,7 @@ export class LeaderlessService {
     });
   }
 
-  /** See `CommandCoordinatorDeps.prepareLeaderless`. */
+  /** See `LeaderlessRequestsDeps.prepareLeaderless`. */
   prepare(request: RoutedRequest, onEnd: (outcome: RequestOutcome) => void): LeaderlessCommand | 'never' | 'later' {
     const demand = request.demand.leaderless;
     if (demand === undefined || (demand.isFallback && this.#deps.withoutMajority === 'refuse')) return 'never';

@@ -16,6 +16,12 @@ import type { RingView } from '../membership/ring-view.ts';
 /** How long a command waits for a leader, or for a majority to become reachable, before it runs without a leader. */
 export const LEADER_WAIT_MS = 1000;
 
+/**
+ * Maximum number of redirects that a command follows immediately. After that it waits for the next timer tick, because
+ * two nodes may be redirecting to each other.
+ */
+export const MAX_HOPS = 3;
+
 /** For this long after its return, a peer is the last guess for a leader: it is still starting, and leads nothing. */
 const RETURNING_MS = 3000;
 

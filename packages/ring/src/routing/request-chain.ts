@@ -11,6 +11,8 @@
 import { assert } from '@torc/base/assert';
 import { type KeyHashes, keyHashesOverlap } from '../key-hashes.ts';
 import type { RoutedRequest } from '../request.ts';
+import { delayOf } from './request-delay.ts';
+import { enterState } from './request-state.ts';
 
 /**
  * The maximum size of a batch is halved with each attempt of a request, between these limits. A chain whose commands
@@ -49,7 +51,8 @@ export class RequestBatch {
 
 /** Inserts a request into the chain of its predecessor. */
 export function insertIntoRequestChain(request: RoutedRequest, previous: RoutedRequest): void {
-  assert(request.next === undefined && request.at === undefined, 'a request joins a chain once, before it is sent');
+  assert(request.next === undefined && request.attempt === 0, 'a request joins a chain once, before it is sent');
+  enterState(request, 'following');
   request.next = previous.next;
   if (request.next !== undefined) request.next.previous = request;
   previous.next = request;
@@ -69,10 +72,27 @@ export function removeFromRequestChain(request: RoutedRequest): void {
 
 /** Notes that no leader has a request, nor the ones that were sent behind it. */
 export function markAsUnsent(request: RoutedRequest): void {
-  for (let sent: RoutedRequest | undefined = request; sent?.at !== undefined; sent = sent.next) {
+  for (let sent: RoutedRequest | undefined = request; isAtLeader(sent); sent = sent.next) {
+    enterState(sent, sent.previous === undefined ? 'ready' : 'following');
     sent.at = undefined;
-    sent.earlyOutcome = undefined;
+    if (sent.delay !== undefined) sent.delay.outcome = undefined;
   }
+}
+
+/**
+ * Notes that a request's attempt may have run, as may those that were sent behind it. These may also still start, and
+ * so may the request's own if `mayStillStart` is set.
+ */
+export function markAsRetry(request: RoutedRequest, mayStillStart: boolean): void {
+  delayOf(request).hasLeaderReported = false;
+  for (let sent: RoutedRequest | undefined = request; isAtLeader(sent); sent = sent.next) {
+    sent.isRetry = true;
+    if (sent.writes && (mayStillStart || sent !== request)) delayOf(sent).inFlightUntilMs = sent.sentMs + sent.withinMs;
+  }
+}
+
+function isAtLeader(request: RoutedRequest | undefined): request is RoutedRequest {
+  return request?.state === 'sent' || request?.state === 'answered';
 }
 
 /** The timestamp at which the first of the later writes that may have run was sent, or 0 if there is none. */

@@ -4,6 +4,7 @@
  */
 import type { ReplicaDistance } from '../hints/replica-selector.ts';
 import type { RejectionCode } from '../outcome.ts';
+import type { RequestOutcome } from '../request.ts';
 
 export type ReadOrWrite = 'read' | 'write';
 
@@ -69,10 +70,11 @@ export class RequestCounts {
     else routes['for-peer'] += 1;
   }
 
-  countOutcome(kind: ReadOrWrite, code: RequestOutcomeMetricLabel): void {
-    if (kind === 'read' && code === 'answered') this.#answered += 1;
-    else if (kind === 'write' && code === 'applied') this.#applied += 1;
-    else this.#add(kind, code, 1);
+  ended(writes: boolean, outcome: RequestOutcome): void {
+    if (outcome.outcome === 'rejected') this.#add(writes ? 'write' : 'read', outcome.code, 1);
+    else if (outcome.outcome === 'unknown') this.#add(writes ? 'write' : 'read', 'unknown', 1);
+    else if (writes) this.#applied += 1;
+    else this.#answered += 1;
   }
 
   #add(kind: ReadOrWrite, code: RequestOutcomeMetricLabel, times: number): void {

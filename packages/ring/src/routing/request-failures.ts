@@ -21,6 +21,11 @@ export function unavailable({ writes }: RoutedRequest, why: string): RequestOutc
   return rejectedOutcome('unavailable', writes ? `${why}; nothing was written` : why);
 }
 
+/** Like `unavailable`, but the outcome is unknown if an attempt may have written. */
+export function failure(request: RoutedRequest, why: string): RequestOutcome {
+  return request.mayHaveWritten ? unknownOutcome(why) : unavailable(request, why);
+}
+
 /** The outcome of a request that may have run at an earlier leader, and must not run again. */
 export function lostInFailover({ writes }: RoutedRequest): RequestOutcome {
   return writes ? unknownOutcome(LEADER_CHANGED) : rejectedOutcome('unavailable', LEADER_CHANGED);

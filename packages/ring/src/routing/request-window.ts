@@ -7,8 +7,9 @@
 /** A leader runs all requests that have arrived in one turn, which must end well before it is suspected. */
 const QUEUE_MS = 100;
 
-/** Published in `docs/reference/limits.md`. A load of fewer than `min` requests counts as light. */
-const SIZE = { min: 256, max: 8192 };
+/** Both are published in `docs/reference/limits.md`. A load below the minimum counts as light. */
+export const MIN_WINDOW_SIZE = 256;
+const MAX_WINDOW_SIZE = 8192;
 
 /** A longer latency is due to a failover or a long command, not to distance. */
 const MAX_LATENCY_MS = 500;
@@ -28,14 +29,14 @@ export class RequestWindow {
   #nowMs = 0;
 
   isFilledBy(requestCount: number): boolean {
-    return requestCount >= SIZE.min && requestCount >= Math.min(this.#completedCount, SIZE.max);
+    return requestCount >= MIN_WINDOW_SIZE && requestCount >= Math.min(this.#completedCount, MAX_WINDOW_SIZE);
   }
 
   /** Serial numbers must increase. `requestCount` includes this request. */
   onStarted(serial: number, requestCount: number): void {
-    if (requestCount < SIZE.min) return;
+    if (requestCount < MIN_WINDOW_SIZE) return;
     // A window at its minimum measures again, because the leader may have moved further away.
-    const isMinimal = this.#completedCount < SIZE.min && requestCount < 2 * SIZE.min;
+    const isMinimal = this.#completedCount < MIN_WINDOW_SIZE && requestCount < 2 * MIN_WINDOW_SIZE;
     this.#lastLightSerial = isMinimal ? serial : Math.min(this.#lastLightSerial, serial);
     this.#heavyAtMs = this.#nowMs;
   }

@@ -168,7 +168,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   /** The number of local clients' commands that are being routed, which excludes those on the fast path. */
   get open(): number {
-    return this.#coordinator.open;
+    return this.#coordinator.open.size;
   }
 
   isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
@@ -184,7 +184,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   get oldestSent(): number {
-    return this.#coordinator.oldestSent;
+    return this.#coordinator.open.oldestSent;
   }
 
   /** Creates the handler of commands across slots, which sends its own requests through this router. */
@@ -265,9 +265,9 @@ export class Router implements RouterApi, ReplicationObserver {
     return this.#executor.ledPartitions;
   }
 
-  /** See `CommandCoordinator.clientOf`. */
+  /** Returns the id of the connection that sent the open request with this sequence number, or 0. */
   clientOf(count: number): number {
-    return this.#coordinator.clientOf(count);
+    return this.#coordinator.open.get(count)?.client ?? 0;
   }
 
   onActivity(peer: number): void {

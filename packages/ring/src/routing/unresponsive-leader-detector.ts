@@ -9,7 +9,7 @@
  */
 
 /** Minimum time without a message from a leader before that leader is suspected to have failed. */
-const MIN_MS = 250;
+export const MIN_SILENCE_MS = 250;
 
 const MAX_MS = 2000;
 
@@ -28,50 +28,42 @@ export class UnresponsiveLeaderDetector {
   #slowestMs = 0;
   #awakeMs = 0;
 
-  /** A clock that excludes this node's own stalls. `isSilent` and `answered` expect times on this clock. */
+  /** A clock that excludes this node's own stalls. */
   get awakeMs(): number {
     return this.#awakeMs;
   }
 
   get limitMs(): number {
-    return Math.min(Math.max(2 * this.#slowestMs, MIN_MS), MAX_MS);
+    return Math.min(Math.max(2 * this.#slowestMs, MIN_SILENCE_MS), MAX_MS);
   }
 
   /** The part of `limitMs` that is due to slow replies. */
   get extraMs(): number {
-    return this.limitMs - MIN_MS;
+    return this.limitMs - MIN_SILENCE_MS;
   }
 
-  tick(nowMs: number): void {
+  /** Returns the time since the last tick, without this node's own stalls. */
+  tick(nowMs: number): number {
     const passedMs = nowMs - (this.#tickedMs ?? nowMs);
+    const awakeMs = Math.min(passedMs, LATE_MS);
     this.#tickedMs = nowMs;
-    this.#awakeMs += Math.min(passedMs, LATE_MS);
+    this.#awakeMs += awakeMs;
     this.#slowestMs *= 0.5 ** (passedMs / HALVED_MS);
+    return awakeMs;
   }
 
   onMessage(node: number): void {
     this.#lastMessageMs.set(node, this.#awakeMs);
   }
 
-  /**
-   * Records that a reply has arrived for a command that was sent at `sinceMs`. The slowest recent reply time determines
-   * the timeout.
-   */
-  answered(sinceMs: number): void {
-    this.#slowestMs = Math.max(this.#slowestMs, this.#awakeMs - sinceMs);
+  /** Records the time that a reply has taken. The slowest recent one determines the timeout. */
+  answered(waitedMs: number): void {
+    this.#slowestMs = Math.max(this.#slowestMs, waitedMs);
   }
 
-  /** Whether the minimum leader timeout has passed since `sinceMs`. */
-  exceedsMinimum(sinceMs: number): boolean {
-    return this.#awakeMs - sinceMs >= MIN_MS;
-  }
-
-  /**
-   * Whether a command that has waited since `sinceMs` has timed out. `node` is undefined if it is waiting for any
-   * leader.
-   */
-  isSilent(node: number | undefined, sinceMs: number): boolean {
+  /** Whether a command that has waited for this long has timed out. `node` is undefined if it waits for any leader. */
+  isSilent(node: number | undefined, waitedMs: number): boolean {
     const heardMs = node === undefined ? 0 : (this.#lastMessageMs.get(node) ?? 0);
-    return this.#awakeMs - Math.max(sinceMs, heardMs) >= this.limitMs;
+    return Math.min(waitedMs, this.#awakeMs - heardMs) >= this.limitMs;
   }
 }

@@ -162,7 +162,7 @@ test('a command above the size limit is rejected without being sent', () => {
     ring.ends.push('code' in end ? end.code : end.outcome),
   );
   ring.commands.run(request, 7);
-  assert.deepEqual([ring.ends, ring.sent, ring.commands.open], [['batch-too-large'], [], 0]);
+  assert.deepEqual([ring.ends, ring.sent, ring.commands.open.size], [['batch-too-large'], [], 0]);
 });
 
 test('a command is redirected to the new leader that the former leader names', () => {
@@ -173,7 +173,7 @@ test('a command is redirected to the new leader that the former leader names', (
   assert.deepEqual(bodies(ring.here), ['a']);
   ring.commands.onResult(1, { count: 1, attempt: 2, kind: 'answered', reply: REPLY, leader: 0 });
   assert.deepEqual(ring.ends, ['a answered']);
-  assert.equal(ring.commands.open, 0);
+  assert.equal(ring.commands.open.size, 0);
 });
 
 test('a forwarded write times out as "unknown outcome", and a read or unsent write as "unavailable"', async () => {
@@ -212,7 +212,7 @@ test('each request times out at its own deadline, whatever the order in which th
   await pass(200);
   assert.deepEqual(ring.ends.splice(0), ['500 unknown']);
   await pass(400);
-  assert.deepEqual([ring.ends, ring.commands.open], [['900 unknown'], 0]);
+  assert.deepEqual([ring.ends, ring.commands.open.size], [['900 unknown'], 0]);
 });
 
 test('the result of an earlier attempt is ignored once a command has been retried', () => {
@@ -285,7 +285,7 @@ test('a write that was late at its leader is sent again, with twice the time to 
 });
 
 test('a returned request is not sent again in every turn while another waits for hints', () => {
-  const ring = world({ ...NO_HINTS, isStuck: () => true, blocks: ({ count }) => count === 1 });
+  const ring = world({ ...NO_HINTS, serial: 1, isStuck: () => true, blocks: ({ count }) => count === 1 });
   ring.leader = 1;
   ring.ask('behind a hint');
   ring.ask('returned');

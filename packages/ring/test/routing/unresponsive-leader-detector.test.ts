@@ -12,32 +12,29 @@ function pass(timeout: UnresponsiveLeaderDetector, fromMs: number, ms: number): 
 test('a leader times out after 250 ms without a message, and any message resets the timeout', () => {
   const timeout = new UnresponsiveLeaderDetector();
   const nowMs = pass(timeout, 0, 1000);
-  const sinceMs = timeout.awakeMs;
   pass(timeout, nowMs, 240);
-  assert.equal(timeout.isSilent(2, sinceMs), false);
+  assert.equal(timeout.isSilent(2, 240), false);
   pass(timeout, nowMs + 240, 20);
-  assert.equal(timeout.isSilent(2, sinceMs), true);
+  assert.equal(timeout.isSilent(2, 260), true);
   timeout.onMessage(2);
-  assert.equal(timeout.isSilent(2, sinceMs), false, 'it spoke');
+  assert.equal(timeout.isSilent(2, 260), false, 'it spoke');
 });
 
 test('a stall of the local node does not count towards the leader timeout', () => {
   const timeout = new UnresponsiveLeaderDetector();
   pass(timeout, 0, 100);
-  const sinceMs = timeout.awakeMs;
-  timeout.tick(5000);
-  assert.equal(timeout.isSilent(2, sinceMs), false);
+  assert.equal(timeout.isSilent(2, timeout.tick(5000)), false);
 });
 
 test('slow replies raise the leader timeout up to 2 s, and it then decays back to 250 ms', () => {
   const timeout = new UnresponsiveLeaderDetector();
   let nowMs = pass(timeout, 0, 400);
-  timeout.answered(0);
+  timeout.answered(400);
   assert.equal(timeout.limitMs, 800);
   nowMs = pass(timeout, nowMs, 10_000);
   assert.ok(Math.abs(timeout.limitMs - 400) < 5, `${timeout.limitMs}`);
   pass(timeout, nowMs, 60_000);
   assert.equal(timeout.limitMs, 250);
-  timeout.answered(0);
+  timeout.answered(70_000);
   assert.equal(timeout.limitMs, 2000, 'and it has an end');
 });
