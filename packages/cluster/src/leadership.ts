@@ -332,7 +332,15 @@ export class Leadership {
     this.#leader.durable(batch);
     this.#follower.durable(batch);
     const { node, outbox } = this.#context;
-    for (const message of outbox.release(batch, node)) this.#dispatch(node, message);
+    if (outbox.holdsMessages) for (const message of outbox.release(batch, node)) this.#dispatch(node, message);
+  }
+
+  /**
+   * Whether a call of `durable` may wait for the next acknowledgement: one is expected, and until then a sync can
+   * neither commit an append nor release a message. This may be asked at any time, even during another call.
+   */
+  get mayPostponeDurable(): boolean {
+    return !this.#follower.owesAcks && !this.#context.outbox.holdsMessages && this.#leader.awaitsFollowers;
   }
 
   /**
@@ -483,12 +491,20 @@ export class Leadership {
     if (state !== undefined) this.#leader.handOver(state, successor);
   }
 
-  /** Builds the outgoing replication messages and acknowledgements. Call it at the end of each event-loop iteration. */
-  flush(nowMs: number): void {
+  /**
+   * Builds the outgoing replication messages and acknowledgements. Call it at the end of each event-loop iteration.
+   * Returns false if there was nothing to do: no message is ready, no leadership has ended, and `committed` is the
+   * same.
+   */
+  flush(nowMs: number): boolean {
+    const { options, outbox, store } = this.#context;
+    const { needsFlush } = this.#leader;
     this.#context.nowMs = nowMs;
-    this.#leader.flush();
-    this.#context.outbox.sendAcks(nowMs + this.#context.options.leaseMs / 2);
-    this.#context.outbox.seal(this.#context.store.batch);
+    if (needsFlush) this.#leader.flush();
+    if (!outbox.hasMessages) return needsFlush;
+    outbox.sendAcks(nowMs + options.leaseMs / 2);
+    outbox.seal(store.batch);
+    return true;
   }
 
   takeMessages(): readonly OutgoingMessage[] {

@@ -102,13 +102,13 @@ export class Outbox {
     for (let sent = this.#acks.shift(); sent !== undefined; sent = this.#acks.shift()) {
       const { to, message: ack } = sent;
       const isReceipt = ack.rejected.length + ack.inventories.length + ack.offers.length + ack.condition === 0;
-      const carrier = this.#carrierTo(to);
-      if (isReceipt && carrier !== undefined) {
+      const carrier = isReceipt && this.#sent.length > 0 ? this.#carrierTo(to) : undefined;
+      if (carrier !== undefined) {
         carrier.receipt = ack;
         this.#piggybacked.set(to, { ack, repeatMs: this.#piggybacked.get(to)?.repeatMs ?? repeatMs });
       } else {
         this.#sent.push(sent);
-        if (this.hasAckToResend) this.#piggybacked.delete(to);
+        this.#piggybacked.delete(to);
       }
     }
   }
@@ -169,6 +169,17 @@ export class Outbox {
     return hints;
   }
 
+  /** Whether there are messages for `sendAcks`, `seal` or `takeSent`. */
+  get hasMessages(): boolean {
+    const unsealed = this.#immediateBallots.size + this.#ballotsAfterSync.size + this.#hints.size;
+    return this.#sent.length + this.#acks.length + unsealed > 0;
+  }
+
+  /** Whether a message waits for a sync. */
+  get holdsMessages(): boolean {
+    return this.#held.length > 0;
+  }
+
   /** Ends the event-loop turn. `batch` is the number of the storage batch that contains the turn's writes. */
   seal(batch: number): void {
     if (this.#immediateBallots.size + this.#ballotsAfterSync.size + this.#hints.size === 0) return;
@@ -217,7 +228,7 @@ export class Outbox {
 }
 
 export function piggybackedAckToAckMessage({ stream, number, echoMs }: PiggybackedAck): Ack {
-  return { type: 'ack', stream, number, echoMs, rejected: [], inventories: [], offers: [], condition: 0 };
+  return { type: 'ack', stream, number, echoMs, rejected: NONE, inventories: NONE, offers: NONE, condition: 0 };
 }
 
 function ballotOf(ballots: Map<number, MutableBallot>, to: number): MutableBallot {

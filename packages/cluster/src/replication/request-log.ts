@@ -30,6 +30,9 @@ export const BYTES_PER_LOGGED_REQUEST: number = FIELDS * Float64Array.BYTES_PER_
 /** Bounds the ids that recent replies keep, as a multiple of the usual limit, because a lookup is a linear search. */
 const MAX_EXCESS = 16;
 
+/** Ids are dropped once they exceed their limit by this fraction, because each drop moves all the others. */
+const DROP_SHARE = 1 / 4;
+
 const MIN_SLACK_BYTES = 4096;
 const NO_ROWS = new Float64Array(0);
 
@@ -148,11 +151,13 @@ export class RequestLog {
 
   /** Evicts the oldest ids and replies that exceed the limits, up to the first reply from `recentStamp` or later. */
   trim(max: number, replyBytes: number, recentStamp: number = Number.POSITIVE_INFINITY): void {
+    // Ids are dropped in batches, so most calls have nothing to evict.
+    if (this.#count < max * (1 + DROP_SHARE) && this.#replies.end <= replyBytes) return;
     while (this.#firstRecent < this.#count && !this.#hasReplySince(this.#firstRecent, recentStamp)) {
       this.#firstRecent += 1;
     }
     const kept = Math.min(Math.max(max, this.#count - this.#firstRecent), MAX_EXCESS * max);
-    if (this.#count - kept >= kept / 4) this.#drop(this.#count - kept);
+    if (this.#count - kept >= kept * DROP_SHARE) this.#drop(this.#count - kept);
     this.#trimReplies(Math.max(replyBytes, this.#replies.end - this.#replyAt(this.#firstRecent)));
   }
 

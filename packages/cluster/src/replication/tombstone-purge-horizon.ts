@@ -7,6 +7,8 @@
  * one that was already delivered.
  */
 export class TombstonePurgeHorizon {
+  /** The horizon. Only this class changes it. */
+  stamp = 0;
   #own = 0;
   #others = 0;
 
@@ -15,16 +17,14 @@ export class TombstonePurgeHorizon {
     return this.#own;
   }
 
-  get stamp(): number {
-    return Math.min(this.#own, this.#others);
-  }
-
   announce(stamp: number): number {
     this.#own = Math.max(this.#own, stamp);
+    this.stamp = Math.min(this.#own, this.#others);
     return this.#own;
   }
 
   observe(stamp: number): void {
     this.#others = Math.max(this.#others, stamp);
+    this.stamp = Math.min(this.#own, this.#others);
   }
 }

@@ -116,6 +116,8 @@ export class EngineReplicaStore implements ReplicaStore {
   #tail: RecoveredUncommittedChanges | undefined;
   #histories: ReadonlyMap<number, ChangedKeyHistory> | undefined;
   #commitSavedMs: number = Number.NEGATIVE_INFINITY;
+  /** The time of the previous tick, and `ReplicationState.savedCommit` after it. */
+  readonly #lastTick = { atMs: Number.NEGATIVE_INFINITY, savedCommit: 0 };
 
   /** `onLoaded` is called when a read that had to wait for the disk can be repeated. */
   constructor(parts: LocalParts, partitions: () => Partitions, onLoaded: () => void = () => {}) {
@@ -217,9 +219,20 @@ export class EngineReplicaStore implements ReplicaStore {
       if (!this.#bookmarks.hasLogGrown) this.witnesses.write(protocol.newestKeys);
       this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
     }
-    if (nowMs - this.#commitSavedMs < (this.#state.hasUnsavedCommit ? WRITE_COMMIT_MS : IDLE_COMMIT_MS)) return;
-    this.#commitSavedMs = nowMs;
-    this.#state.writeOwnCommit();
+    this.#saveCommitIfDue(nowMs);
+  }
+
+  /** Saving the commit position costs a sync, so it is left to the leader's writes for as long as they continue. */
+  #saveCommitIfDue(nowMs: number): void {
+    const state = this.#state;
+    const last = this.#lastTick;
+    if (state.savedCommit !== last.savedCommit) this.#commitSavedMs = last.atMs;
+    if (nowMs - this.#commitSavedMs >= (state.hasUnsavedCommit ? WRITE_COMMIT_MS : IDLE_COMMIT_MS)) {
+      this.#commitSavedMs = nowMs;
+      state.writeOwnCommit();
+    }
+    last.atMs = nowMs;
+    last.savedCommit = state.savedCommit;
   }
 
   /** Reloads the replication state from disk after the engine has rolled a log batch back. */

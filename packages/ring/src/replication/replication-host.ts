@@ -9,6 +9,8 @@
  *    written. The second flush ensures that changes and their log positions are written in the same batch.
  * 3. The protocol is given its partitions only after the peers have accepted this node's startup handshake. Otherwise a
  *    node whose disk was replaced by an empty one could vote.
+ * 4. The protocol learns of a sync at the end of a turn. If it must wait for a follower anyway, the sync gets no turn
+ *    of its own, and is reported with the acknowledgement or at the next tick.
  */
 import { assert } from '@torc/base/assert';
 import type { ReplicationProtocolDeps } from '@torc/cluster/replication/protocol-context';
@@ -143,7 +145,7 @@ export class ReplicationHost {
   #isTurnEndScheduled = false;
   /**
    * The number of the newest durable commit log batch. If `#isDurableDue` is set, it is reported to the replication
-   * protocol at the end of this event-loop turn.
+   * protocol by the next call of `#endTurn`.
    */
   #durableBatch = 0;
   #isDurableDue = false;
@@ -323,7 +325,7 @@ export class ReplicationHost {
     // acknowledgements.
     if (leadsAndFollows) return this.#deps.clock.onTurnEnd(this.#onNextTurnEnd);
     this.#isDurableDue = true;
-    this.#scheduleTurnEnd();
+    if (this.leadership?.mayPostponeDurable !== true) this.#scheduleTurnEnd();
   }
 
   /** Call when the commit log has rolled a batch back because the disk was full. */
@@ -525,8 +527,7 @@ export class ReplicationHost {
   #flush(nowMs: number): void {
     const { leadership } = this;
     this.#deps.peers.cork();
-    if (leadership === undefined) return;
-    leadership.flush(nowMs);
+    if (leadership?.flush(nowMs) !== true) return;
     for (const sent of leadership.takeMessages()) this.#send(leadership, sent, nowMs);
     // If this node lost leadership before some of its appends were committed, report those appends as abandoned first.
     // The commit position (`leadership.committed`) advances past abandoned appends, so recording it first would make

@@ -44,6 +44,8 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
   readonly isRetry: boolean;
   readonly role: RequestRole;
   readonly hintedSlots: SlotRanges | undefined;
+  /** Whether it is a command at `quorum` that cannot have run before, so that only the leadership must be checked. */
+  readonly isOrdinary: boolean;
 
   /** A retry adopts the array of an earlier attempt that is still waiting. */
   body: Uint8Array;
@@ -101,6 +103,7 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
     this.isRetry = command.isRetry;
     this.role = command.role ?? 'command';
     this.hintedSlots = command.hintedSlots;
+    this.isOrdinary = this.role === 'command' && this.level === 'quorum' && !this.isRetry;
     this.body = command.body;
   }
 

@@ -18,7 +18,7 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
-import type { RequestId } from '@torc/cluster/replication/messages';
+import type { ReplyWithRequestId, RequestId } from '@torc/cluster/replication/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import { readNeedsLeadershipConfirmation, isQuorumMet, type Quorum } from '@torc/cluster/quorum/requirements';
 import type { EngineKey } from '@torc/storage/key';
@@ -78,7 +78,7 @@ interface ExecutedCommand {
 /** The replies to replicate with an entry: that of its request, and those of the pipelined reads before it. */
 interface KeptReplies {
   readonly reply: Uint8Array;
-  readonly others: ReadRepliesAwaitingReplication['replies'] | undefined;
+  readonly others: readonly ReplyWithRequestId[] | undefined;
 }
 
 const NONE: readonly Quorum[] = [];
@@ -183,9 +183,8 @@ export class LeaderExecutor implements TransactionExecutor {
     if (previous.progress === 'stopped') return false;
     const unlogged =
       previous.progress === 'unchanged'
-        ? (previous.unlogged ?? new ReadRepliesAwaitingReplication())
+        ? new ReadRepliesAwaitingReplication(previous, previous.reply, previous.unlogged)
         : previous.unlogged;
-    if (previous.progress === 'unchanged') unlogged?.add(previous, previous.reply.view());
     request.unlogged = unlogged;
     if (unlogged === undefined || !request.writes) return true;
     return !unlogged.areTooLarge;
@@ -202,19 +201,25 @@ export class LeaderExecutor implements TransactionExecutor {
     const leadership = this.#deps.leadership();
     if (leadership === undefined || !this.#mayStart(request, nowMs)) {
       request.end('elsewhere', leadership?.leaderOf(request.partition));
-    } else if (isReplicaCountQuery(request)) this.#countReplicas(leadership, request, nowMs);
-    else if (request.role === 'transaction-step') this.#serveStep(leadership, request);
-    else if (request.role === 'cross-slot' && this.#handsOver(leadership, request)) return nowMs;
-    else if (this.#isNew(leadership, request) && this.#hasReplicas(leadership, request)) {
-      const { broker } = this.#deps.node;
-      broker.deferEvents();
-      try {
-        return this.#run(leadership, request, nowMs);
-      } finally {
-        broker.endDeferral(true);
-      }
+      return nowMs;
     }
-    return nowMs;
+    if (!request.isOrdinary && !this.#admit(leadership, request, nowMs)) return nowMs;
+    const { broker } = this.#deps.node;
+    broker.deferEvents();
+    try {
+      return this.#run(leadership, request, nowMs);
+    } finally {
+      broker.endDeferral(true);
+    }
+  }
+
+  /** Returns whether a request that is not ordinary should run as a command. Otherwise this has dealt with it. */
+  #admit(leadership: Leadership, request: ForwardedRequest, nowMs: number): boolean {
+    if (isReplicaCountQuery(request)) this.#countReplicas(leadership, request, nowMs);
+    else if (request.role === 'transaction-step') this.#serveStep(leadership, request);
+    else if (request.role !== 'cross-slot' || !this.#handsOver(leadership, request))
+      return this.#isNew(leadership, request) && this.#hasReplicas(leadership, request);
+    return false;
   }
 
   /** A step can be repeated, so it is not looked up in the request log. */
@@ -245,7 +250,7 @@ export class LeaderExecutor implements TransactionExecutor {
     const id = this.#deps.node.ports.probe.planted('commit-without-id') ? undefined : request;
     this.runningRequest = request;
     try {
-      this.#write(request.partition, work, id, { reply, others: request.unlogged?.replies });
+      this.#write(request.partition, work, id, { reply, others: request.unlogged?.list() });
     } finally {
       this.runningRequest = undefined;
     }
@@ -346,8 +351,9 @@ export class LeaderExecutor implements TransactionExecutor {
     let number: number;
     if (hasChanges) {
       const id = this.#repeatsScripts && result?.ranScript === true ? undefined : request;
-      const others = this.#dropsUnlogged ? undefined : request.unlogged?.replies;
-      number = leadership.wrote(partition, changes, id, result && this.#keptReply(result), others);
+      const reply = result === undefined || result.isReplyDerivable ? undefined : keptReplyOf(result);
+      const others = this.#dropsUnlogged ? undefined : request.unlogged?.list();
+      number = leadership.wrote(partition, changes, id, reply, others);
       request.unlogged = undefined;
       appends.wrote(store.batch, number);
     } else number = appends.appendOf(result?.pendingBatch ?? 0);
@@ -393,13 +399,6 @@ export class LeaderExecutor implements TransactionExecutor {
       // command to its sender, which retries it on the next leader.
       request.end('elsewhere');
     }
-  }
-
-  /** Returns the reply to replicate with a command's changes, if a retry needs it and it is not too long. */
-  #keptReply({ isReplyDerivable: isForeseen, keepsLongReply, reply }: CommandResult): Uint8Array | undefined {
-    if (isForeseen) return undefined;
-    const fits = keepsLongReply || reply.length <= REPLICATION_LIMITS.shortReplyBytes;
-    return fits ? reply.view() : undefined;
   }
 
   /** Whether enough followers are caught up for the request's level. If not, the request ends. */
@@ -453,7 +452,7 @@ export class LeaderExecutor implements TransactionExecutor {
   }
 
   #answer(request: ForwardedRequest): void {
-    const beyond = request.number === undefined ? NONE : this.#extraQuorumsOf(request);
+    const beyond = request.isOrdinary || request.number === undefined ? NONE : this.#extraQuorumsOf(request);
     if (request.heldBy === undefined && beyond.length === 0) request.answer();
     else this.#answerWithReplicas(request, beyond);
   }
@@ -502,4 +501,9 @@ export class LeaderExecutor implements TransactionExecutor {
     this.#waiting.add(this.#tokens, request);
     return this.#tokens;
   }
+}
+
+/** Returns the reply to replicate with a command's changes, unless it is too long. */
+function keptReplyOf({ keepsLongReply, reply }: CommandResult): Uint8Array | undefined {
+  return keepsLongReply || reply.length <= REPLICATION_LIMITS.shortReplyBytes ? reply.view() : undefined;
 }

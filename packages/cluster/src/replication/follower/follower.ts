@@ -98,6 +98,11 @@ export class Follower {
     }
   }
 
+  /** Whether an acknowledgement waits for a sync. */
+  get owesAcks(): boolean {
+    return this.#pendingAcks.length > 0;
+  }
+
   durable(batch: number): void {
     const owing = this.#pendingAcks;
     let kept = 0;
@@ -227,8 +232,9 @@ export class Follower {
       : packEntries(unpackEntries(entries).filter(({ partition }) => termIn(partition) !== undefined));
     store.putAll(taken, (partition) => ({ term: termIn(partition) as Term, number }));
     for (const request of requests) {
-      const term = termIn(request.partition);
-      if (term !== undefined) replicas.get(request.partition)?.logRequest(request, { term, number }, stamp, options);
+      const replica = replicas.get(request.partition);
+      const term = replicatedTerm(replica, incoming);
+      if (term !== undefined) replica?.logRequest(request, { term, number }, stamp, options);
       this.#context.replyBudget.added(request.reply.length);
     }
   }

@@ -15,6 +15,8 @@ import type { Term } from '../term.ts';
  */
 export const NO_STORAGE_BATCH_NUMBER = -1;
 
+const NONE: readonly never[] = [];
+
 interface Due {
   readonly batch: number;
   readonly number: number;
@@ -65,7 +67,8 @@ export class IncomingStream {
    */
   advance(append: Append): boolean {
     const { mark } = this;
-    const isChange = this.#lastChange === undefined || append.horizon > mark.horizon || hasContent(append);
+    const hasContent = append.entries.index.length > 0 || hasControlItems(append);
+    const isChange = hasContent || this.#lastChange === undefined || append.horizon > mark.horizon;
     const commitsChange = mark.committed < Math.min(append.committed, this.#lastChange ?? 0);
     if (isChange) this.#lastChange = append.number;
     mark.number = Math.max(mark.number, append.number);
@@ -103,9 +106,10 @@ export class IncomingStream {
     let last: Due | undefined;
     while (this.owesAck && (this.#due[0] as Due).batch <= durable) last = this.#due.shift();
     if (last === undefined) return [];
-    const rejected: PartitionTerm[] = [];
-    if (this.rejected.size > 0)
-      for (const partition of this.rejected) rejected.push({ partition, term: promisedIn(partition) });
+    const rejected: readonly PartitionTerm[] =
+      this.rejected.size === 0
+        ? NONE
+        : [...this.rejected].map((partition) => ({ partition, term: promisedIn(partition) }));
     const { number, echoMs } = last;
     const ack: Ack = {
       type: 'ack',
@@ -113,8 +117,8 @@ export class IncomingStream {
       number,
       echoMs,
       rejected,
-      inventories: [],
-      offers: [],
+      inventories: NONE,
+      offers: NONE,
       condition,
     };
     if (this.#inventories.length + this.#offers.length === 0) return [ack];
@@ -132,8 +136,7 @@ export class IncomingStream {
   }
 }
 
-function hasContent({ entries, left, settled, probes, pieces, catchUps, handOvers }: Append): boolean {
-  if (entries.index.length > 0) return true;
+function hasControlItems({ left, settled, probes, pieces, catchUps, handOvers }: Append): boolean {
   return left.length + settled.length + probes.length + pieces.length + catchUps.length + handOvers.length > 0;
 }
 

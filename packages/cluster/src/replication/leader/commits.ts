@@ -3,7 +3,8 @@
  *
  * A node may lead thousands of partitions, and each acknowledgement concerns all of them. To save work, partitions with
  * the same caught-up followers form a group, and the commit index is computed once per group. A group is *active* while
- * it has an operation waiting for a commit. Only active groups are recomputed at the end of an event-loop turn.
+ * it has an operation waiting for a commit. Only active groups are recomputed, and only at the end of an event-loop
+ * turn in which one of their inputs has changed.
  */
 import { assert } from '@torc/base/assert';
 import type { PlantedReplicationBugs } from '../planted-bugs.ts';
@@ -47,18 +48,17 @@ export class ReplicaSetCommitState {
 
   /** The highest append number that a majority has on disk. */
   count(ownSynced: number): number {
-    let committed = this.#havingAtLeast(ownSynced) + 1 >= this.majority ? ownSynced : 0;
-    for (const { acked } of this.followers) {
-      const having = this.#havingAtLeast(acked) + (ownSynced >= acked ? 1 : 0);
-      if (acked > committed && having >= this.majority) committed = acked;
+    const { followers, majority } = this;
+    let committed = 0;
+    // Each replica's number is a candidate. There are few replicas, and a sort would allocate.
+    for (let at = 0; at <= followers.length; at += 1) {
+      const number = at < followers.length ? (followers[at] as OutgoingStream).acked : ownSynced;
+      if (number <= committed) continue;
+      let having = ownSynced >= number ? 1 : 0;
+      for (const { acked } of followers) if (acked >= number) having += 1;
+      if (having >= majority) committed = number;
     }
     return committed;
-  }
-
-  #havingAtLeast(number: number): number {
-    let having = 0;
-    for (const { acked } of this.followers) if (acked >= number) having += 1;
-    return having;
   }
 
   /**
@@ -86,6 +86,11 @@ export class ReplicaSetCommitState {
 
 export class CommitTracker {
   readonly active: ReplicaSetCommitState[] = [];
+  /**
+   * Whether `advance` or `upTo` may have a new result. The leader sets it after an acknowledgement or a sync. Leaving
+   * it unset can only delay a commit.
+   */
+  isOutdated = false;
   readonly #groups = new Map<string, ReplicaSetCommitState>();
   readonly #flaws: Partial<PlantedReplicationBugs>;
   #upTo = 0;
@@ -118,6 +123,7 @@ export class CommitTracker {
       this.#groups.set(key, group);
     }
     this.activate(group, ownSynced);
+    this.isOutdated = true;
     group.partitions.add(state);
     if (state.isBusy) group.busy.add(state);
     group.touched = Math.max(group.touched, state.touched);
@@ -127,6 +133,7 @@ export class CommitTracker {
   remove(state: LeaderState): void {
     const { group } = state;
     if (group === undefined) return;
+    this.isOutdated = true;
     group.partitions.delete(state);
     group.busy.delete(state);
     if (group.partitions.size === 0) this.#groups.delete(group.key);
@@ -151,6 +158,7 @@ export class CommitTracker {
     group.activity = 'activated';
     group.committed = Math.max(group.committed, group.count(ownSynced));
     this.active.push(group);
+    this.isOutdated = true;
   }
 
   /**
@@ -160,6 +168,7 @@ export class CommitTracker {
    */
   advance(ownSynced: number, nowMs: number, onAdvance: (group: ReplicaSetCommitState) => void): void {
     const { active } = this;
+    this.isOutdated = false;
     for (let at = 0; at < active.length; ) {
       const group = active[at] as ReplicaSetCommitState;
       const committed = group.count(ownSynced);
@@ -172,6 +181,16 @@ export class CommitTracker {
       if (group.committed < group.touched || group.busy.size > 0) at += 1;
       else this.#deactivate(at);
     }
+  }
+
+  /** Whether writes are uncommitted, and a local sync up to `ownSynced` would commit nothing without a follower. */
+  awaitsFollowers(ownSynced: number): boolean {
+    let isWaiting = false;
+    for (const group of this.active) {
+      if (group.count(ownSynced) > group.committed) return false;
+      isWaiting ||= group.committed < group.touched;
+    }
+    return isWaiting;
   }
 
   #deactivate(at: number): void {

@@ -60,8 +60,8 @@ export class LeaderState {
   /** The operations that are waiting for a commit, sorted by the log index that they wait for. */
   readonly waits: CommitWaiter[] = [];
   waitingSinceMs = 0;
-  /** Whether an operation began to wait for a commit, and was added to `waits`, during the current event-loop turn. */
-  hasNewWait = false;
+  /** Whether an operation was added to `waits` in this event-loop turn although its append is already committed. */
+  hasFinishedWait = false;
 
   /**
    * The last time at which a follower made progress in catching up. A new leader that cannot serve commands yet steps

@@ -71,8 +71,8 @@ export class Leader {
   readonly #streams = new OutgoingStreams();
   readonly #unsynced: Written[] = [];
   /**
-   * The partitions in which an operation began to wait for a commit during this event-loop turn. They are checked at
-   * the end of the turn, because the log index being waited for may already be committed.
+   * The partitions in which an operation began to wait during this event-loop turn, for an append that is already
+   * committed. No later commit would end that wait, so the end of the turn does.
    */
   readonly #waiting: LeaderState[] = [];
   #streamCount: number;
@@ -195,10 +195,12 @@ export class Leader {
     const { store, flaws, options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
-    const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? store.expandPatches(changes) : changes;
+    const { lagging, pending } = this.#streams;
+    const needsWhole = lagging.size > 0 && state.isSendingPieces && !flaws.patchesBeforeJoin;
+    const whole = needsWhole ? store.expandPatches(changes) : changes;
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
-    this.#makeRoom(roomBeforeEntry(sizeBytes, requests, messageBytes));
+    if (pending.length > 0) this.#makeRoom(roomBeforeEntry(sizeBytes, requests, messageBytes));
     const number = this.openAppend();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
@@ -233,8 +235,9 @@ export class Leader {
     if (at === waits.length) waits.push({ number, token });
     else waits.splice(at, 0, { number, token });
     this.#markBusy(state);
-    if (!state.hasNewWait) this.#waiting.push(state);
-    state.hasNewWait = true;
+    if (state.hasFinishedWait || !(isCommitted(state, number) || this.#context.flaws.answersEarly)) return;
+    state.hasFinishedWait = true;
+    this.#waiting.push(state);
   }
 
   #markBusy(state: LeaderState): void {
@@ -285,6 +288,7 @@ export class Leader {
     if (stream === undefined || compareReplicationStreamIds(stream.name, ack.stream) !== 0) return;
     const caughtUp = stream.ack(ack.number, ack.echoMs);
     stream.timeRoundTrip(ack.echoMs, this.#context.nowMs);
+    if (this.#commits.active.length > 0) this.#commits.isOutdated = true;
     for (const probe of ack.rejected) this.#onRejected(stream, probe, ack.number);
     for (const { partition, term, inventory } of ack.inventories) {
       const state = this.byPartition.get(partition);
@@ -306,19 +310,33 @@ export class Leader {
       const { number } = this.#unsynced.shift() as Written;
       assert(number >= this.synced, 'I7: appends become durable in order');
       this.synced = number;
+      this.#commits.isOutdated = true;
     }
+  }
+
+  /** Whether writes are uncommitted, and only a follower's acknowledgement can commit the next one. */
+  get awaitsFollowers(): boolean {
+    return this.#commits.awaitsFollowers(this.#context.ownStream.number);
+  }
+
+  /** False if `flush` would do nothing. */
+  get needsFlush(): boolean {
+    const { horizon, ownStream } = this.#context;
+    const { lagging, pending } = this.#streams;
+    if (this.#turnHasAppend || this.#commits.isOutdated || horizon.stamp > ownStream.horizon) return true;
+    return pending.length + lagging.size + this.#waiting.length > 0;
   }
 
   /** Called at the end of an event-loop turn: advances catch-ups and commits, and sends the assembled append. */
   flush(): void {
-    const { store, ownStream } = this.#context;
-    const { lagging } = this.#streams;
+    const { horizon, store, ownStream } = this.#context;
+    const { lagging, pending } = this.#streams;
     if (lagging.size > 0) for (const stream of lagging) this.#catchUp.advance(stream);
-    this.#raiseHorizon();
+    if (horizon.stamp > ownStream.horizon) this.#raiseHorizon();
     if (this.#turnHasAppend) this.#trackOwnSync(ownStream.number);
     this.#commits.advance(this.synced, this.#context.nowMs, this.#onAdvance);
     for (let state = this.#waiting.shift(); state !== undefined; state = this.#waiting.shift()) {
-      state.hasNewWait = false;
+      state.hasFinishedWait = false;
       if (state.waits.length > 0) this.#runCommitWaiters(state);
     }
     const committed = this.#commits.upTo(ownStream.number);
@@ -328,7 +346,7 @@ export class Leader {
     ownStream.committed = committed;
     if (this.#isDirty) store.markStream(ownStream);
     this.sendAppend();
-    this.#streams.endTurn();
+    if (pending.length > 0) this.#streams.endTurn();
     this.#turnHasAppend = false;
     this.#isDirty = false;
   }
@@ -348,7 +366,6 @@ export class Leader {
    */
   #raiseHorizon(): void {
     const { horizon, probe, ownStream } = this.#context;
-    if (horizon.stamp <= ownStream.horizon) return;
     ownStream.horizon = horizon.stamp;
     probe.reached('leader: the horizon rose');
     if (this.#isDirty) return;
@@ -437,6 +454,8 @@ export class Leader {
       this.#reviewMs = nowMs + options.leaseMs / 2;
       for (const group of this.#commits.active) this.#review(group, stalledMs);
     }
+    // A group whose last wait has ended stays active until the next `advance`.
+    if (this.#commits.active.length > 0) this.#commits.isOutdated = true;
     this.#batcher.release();
     if (nowMs >= this.#announceMs && this.#isHeartbeatDue()) this.#sendHeartbeats();
   }

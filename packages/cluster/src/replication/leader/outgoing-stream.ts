@@ -154,6 +154,16 @@ const SAMPLE_WEIGHT = 1 / 8;
 
 const NONE: readonly never[] = [];
 
+/** The parts of an append that start or end a partition's replication. Most appends have none. */
+interface ControlItems {
+  probes: ProbeRequest[];
+  pieces: FullCopyChunk[];
+  catchUps: CatchUpMessage[];
+  settled: number[];
+  readonly left: number[];
+  readonly handOvers: PartitionTerm[];
+}
+
 export class OutgoingStream {
   readonly to: number;
   readonly name: ReplicationStreamId;
@@ -200,12 +210,7 @@ export class OutgoingStream {
   #sizeBytes = 0;
   readonly #entries = new EntriesWriter();
   #requests: ReplicatedRequest[] = [];
-  #probes: ProbeRequest[] = [];
-  #pieces: FullCopyChunk[] = [];
-  #catchUps: CatchUpMessage[] = [];
-  readonly #left: number[] = [];
-  readonly #handOvers: PartitionTerm[] = [];
-  #settled: number[] = [];
+  #control: ControlItems | undefined;
 
   constructor(to: number, name: ReplicationStreamId, index: OutgoingStreamsByPendingWork) {
     this.#index = index;
@@ -263,10 +268,13 @@ export class OutgoingStream {
     const isOf = (item: { readonly partition: number }): boolean => item.partition !== partition;
     this.#entries.remove(partition);
     this.#requests = this.#requests.filter(isOf);
-    this.#probes = this.#probes.filter(isOf);
-    this.#pieces = this.#pieces.filter(isOf);
-    this.#catchUps = this.#catchUps.filter(isOf);
-    this.#settled = this.#settled.filter((settled) => settled !== partition);
+    const control = this.#control;
+    if (control !== undefined) {
+      control.probes = control.probes.filter(isOf);
+      control.pieces = control.pieces.filter(isOf);
+      control.catchUps = control.catchUps.filter(isOf);
+      control.settled = control.settled.filter((settled) => settled !== partition);
+    }
     const wasOnStream = this.#progress.delete(partition);
     this.#reindex();
     return wasOnStream;
@@ -335,12 +343,14 @@ export class OutgoingStream {
   /** Forces the next append to be sent, even if it is empty. */
   forceSend(): void {
     this.#isForced = true;
-    this.#markUrgent();
-  }
-
-  #markUrgent(): void {
     this.isUrgent = true;
     this.#markPending();
+  }
+
+  /** Returns the control items of the next append, which is then sent without delay. */
+  #openControl(): ControlItems {
+    this.forceSend();
+    return (this.#control ??= { probes: [], pieces: [], catchUps: [], settled: [], left: [], handOvers: [] });
   }
 
   #markPending(): void {
@@ -370,25 +380,21 @@ export class OutgoingStream {
   }
 
   addProbe(probe: ProbeRequest): void {
-    this.#markUrgent();
-    this.#probes.push(probe);
+    this.#openControl().probes.push(probe);
   }
 
   addPiece(piece: FullCopyChunk): void {
-    this.#markUrgent();
     this.#sizeBytes += estimateMessageItemBytes(piece);
-    this.#pieces.push(piece);
+    this.#openControl().pieces.push(piece);
   }
 
   addCatchUp(catchUp: CatchUpMessage): void {
-    this.#markUrgent();
     this.#sizeBytes += estimateMessageItemBytes(catchUp);
-    this.#catchUps.push(catchUp);
+    this.#openControl().catchUps.push(catchUp);
   }
 
   addSettled(partition: number): void {
-    this.#markUrgent();
-    this.#settled.push(partition);
+    this.#openControl().settled.push(partition);
   }
 
   /**
@@ -396,9 +402,9 @@ export class OutgoingStream {
    * the notice also tells the follower that it is the chosen successor.
    */
   addStepDown(partition: number, handedOver: Term | undefined): void {
-    this.#markUrgent();
-    if (handedOver === undefined) this.#left.push(partition);
-    else this.#handOvers.push({ partition, term: handedOver });
+    const { left, handOvers } = this.#openControl();
+    if (handedOver === undefined) left.push(partition);
+    else handOvers.push({ partition, term: handedOver });
   }
 
   /**
@@ -406,9 +412,8 @@ export class OutgoingStream {
    * `undefined` if there is nothing to send.
    */
   append(head: Pick<Append, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Append | undefined {
-    const notes = this.#probes.length + this.#left.length + this.#handOvers.length + this.#settled.length;
-    const carried = this.#pieces.length + this.#catchUps.length;
-    if (!this.#isForced && this.#entries.isEmpty && notes + carried === 0) return undefined;
+    if (!this.#isForced && this.#entries.isEmpty) return undefined;
+    const control = this.#control;
     const append: Append = {
       type: 'append',
       stream: this.name,
@@ -416,29 +421,26 @@ export class OutgoingStream {
       committed: head.committed,
       sentMs: head.sentMs,
       stamp: head.stamp,
-      left: drain(this.#left),
+      left: control?.left ?? NONE,
       entries: this.#entries.take(),
-      probes: drain(this.#probes),
-      pieces: drain(this.#pieces),
-      catchUps: drain(this.#catchUps),
-      handOvers: drain(this.#handOvers),
+      probes: control?.probes ?? NONE,
+      pieces: control?.pieces ?? NONE,
+      catchUps: control?.catchUps ?? NONE,
+      handOvers: control?.handOvers ?? NONE,
       horizon: head.horizon > this.#sentHorizon ? head.horizon : 0,
-      settled: drain(this.#settled),
-      requests: drain(this.#requests),
+      settled: control?.settled ?? NONE,
+      requests: this.#requests.length === 0 ? NONE : this.#requests.splice(0),
       receipt: undefined,
     };
     this.deferredBytes = this.isUrgent ? 0 : this.deferredBytes + this.#sizeBytes;
     if (this.isUrgent) this.#timedMs = Math.min(this.#timedMs, head.sentMs);
     this.isUrgent = false;
     this.#isForced = false;
+    this.#control = undefined;
     this.sentMs = head.sentMs;
     this.#sizeBytes = 0;
     this.sentCommit = head.committed;
     this.#sentHorizon = head.horizon;
     return append;
   }
-}
-
-function drain<T>(list: T[]): readonly T[] {
-  return list.length === 0 ? NONE : list.splice(0);
 }

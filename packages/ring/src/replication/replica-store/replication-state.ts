@@ -27,13 +27,14 @@ import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import type { PersistentPartitionId, Partitions } from '../partitions.ts';
 import {
+  MAX_STORED_STREAM_STATE_BYTES,
   readStoredPartitionState,
   readStoredReplicationStreamState,
   type ReplicationStreamRef,
   writeStoredPartitionState,
   writeStoredReplicationStreamState,
 } from './state-codec.ts';
-import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
+import type { LoadedStateRecord, ReplicationStateRecords, StateRecordRewriter } from './state-records.ts';
 
 /** The sentinel for "first log batch with uncommitted changes" when a partition has no uncommitted changes. */
 const NO_TAIL: number = Number.POSITIVE_INFINITY;
@@ -48,9 +49,10 @@ interface PartitionState {
 
 interface Stream {
   readonly key: EngineKey;
+  readonly record: StateRecordRewriter;
   /** The stream's current state. The replication protocol owns this object and keeps updating it. */
   live: PersistedReplicationStreamState;
-  written: PersistedReplicationStreamState;
+  readonly written: PersistedReplicationStreamState;
   sinceBatch: number;
   /**
    * The stream's uncommitted appends: the sequence number of each, and the first commit log batch that holds its
@@ -170,6 +172,11 @@ export class ReplicationState {
 
   get highestHorizon(): number {
     return [...this.#held.values()].reduce((max, { mark }) => Math.max(max, tombstonePurgeHorizonOf(mark.copy)), 0);
+  }
+
+  /** The commit position that this node has last stored as a leader. */
+  get savedCommit(): number {
+    return this.#newest.get(this.#node)?.written.committed ?? 0;
   }
 
   /** Whether this node has committed a change as a leader, which its disk still shows as uncommitted. */
@@ -362,11 +369,14 @@ export class ReplicationState {
   }
 
   #writeStream(stream: Stream, number: number): void {
-    const { key, live, open } = stream;
+    const { live, open, record, written } = stream;
     while (open[0] !== undefined && open[0].number <= live.committed) open.shift();
     stream.sinceBatch = open[0]?.batch ?? this.#openSince(this.#originOf(live));
-    stream.written = { ...live, number };
-    this.#records.put(key, (writer) => writeStoredReplicationStreamState(writer, stream.written, stream.sinceBatch));
+    written.number = number;
+    written.committed = live.committed;
+    written.horizon = live.horizon;
+    writeStoredReplicationStreamState(record.begin(), written, stream.sinceBatch);
+    record.store();
   }
 
   #streamOf(mark: PersistedReplicationStreamState): Stream {
@@ -379,7 +389,9 @@ export class ReplicationState {
     if (stream === undefined) {
       const written = { ...mark, number: 0, committed: 0 };
       const sinceBatch = this.#openSince(this.#originOf(mark));
-      stream = { key: this.#records.place('stream'), live: mark, written, sinceBatch, open: [], followers: 0 };
+      const key = this.#records.place('stream');
+      const record = this.#records.rewriterOf(key, MAX_STORED_STREAM_STATE_BYTES);
+      stream = { key, record, live: mark, written, sinceBatch, open: [], followers: 0 };
       this.#streams.set(text, stream);
       this.#setNewestStream(stream);
     }
@@ -417,7 +429,8 @@ export class ReplicationState {
   #restoreStream(key: EngineKey, value: Uint8Array): void {
     const { mark, sinceBatch } = readStoredReplicationStreamState(value);
     const open = mark.number > mark.committed ? [{ number: mark.number, batch: sinceBatch }] : [];
-    const stream = { key, live: mark, written: { ...mark }, sinceBatch, open, followers: 0 };
+    const record = this.#records.rewriterOf(key, MAX_STORED_STREAM_STATE_BYTES);
+    const stream = { key, record, live: mark, written: { ...mark }, sinceBatch, open, followers: 0 };
     this.#streams.set(streamText(mark), stream);
     const newest = this.#newest.get(mark.from);
     if (newest === undefined || compareReplicationStreamIds(newest.live.name, mark.name) < 0)

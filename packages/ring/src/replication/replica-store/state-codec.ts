@@ -3,7 +3,7 @@
  * `docs/internals/formats/leader-marks.md`. Each mark includes `sinceBatch`, the first commit log batch that may hold
  * changes which a majority has not committed yet.
  */
-import { ByteReader } from '@torc/base/byte-reader';
+import { ByteReader, MAX_VARINT_BYTES } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
@@ -74,6 +74,8 @@ export function readStoredPartitionState(bytes: Uint8Array): StoredPartitionStat
   const stream = reader.isDone ? undefined : readStreamId(reader);
   return ended(reader, { mark: { promised, copy }, stream, sinceBatch });
 }
+
+export const MAX_STORED_STREAM_STATE_BYTES: number = 7 * MAX_VARINT_BYTES;
 
 export function writeStoredReplicationStreamState(
   writer: ByteWriter,

@@ -6,14 +6,21 @@
  * had a unique key, each would leave a tombstone behind. They are therefore stored under numbered keys that are reused,
  * which the code calls *places*.
  */
-import { asciiBytes, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
+import { assert } from '@torc/base/assert';
+import { asciiBytes, dataViewOf, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
-import { readBucketFromKeyPrefix, EngineKey, FIRST_RESERVED_BUCKET_NUMBER, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import {
+  readBucketFromKeyPrefix,
+  EngineKey,
+  FIRST_RESERVED_BUCKET_NUMBER,
+  KEY_PREFIX_BYTES,
+  writeKeyPrefix,
+} from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '@torc/node/node-parts';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
@@ -139,6 +146,11 @@ export class ReplicationStateRecords {
     this.#engine.withLoaded(() => this.#putter.put(key, writer.bytes, 0, writer.end));
   }
 
+  /** Returns a writer for a record that changes with most log batches, and whose value has at most `maxBytes`. */
+  rewriterOf(key: EngineKey, maxBytes: number): StateRecordRewriter {
+    return new StateRecordRewriter(this.#engine, this.#putter, key, maxBytes);
+  }
+
   /** Whether the record exists and its value is empty. */
   isEmpty(key: EngineKey): boolean {
     return this.get(key)?.length === 0;
@@ -157,6 +169,46 @@ export class ReplicationStateRecords {
   remove(key: EngineKey, kind?: StreamHintOrTailRecordKind): void {
     this.#engine.withLoaded(() => this.#putter.putAbsent(key));
     if (kind !== undefined) this.#keyNumbers[kind].free(readU32BigEndian(key.bytes, 1));
+  }
+}
+
+/**
+ * Writes one record again and again. It keeps the record encoded behind its key, as in a log entry. The engine can then
+ * overwrite the previous version in the memtable, like a follower's entry, without reading it first.
+ */
+export class StateRecordRewriter {
+  readonly #engine: Engine;
+  readonly #putter: LocalRecordOverwriter;
+  readonly #key: EngineKey;
+  readonly #writer: ByteWriter;
+  readonly #words: DataView;
+
+  constructor(engine: Engine, putter: LocalRecordOverwriter, key: EngineKey, maxValueBytes: number) {
+    const keyEnd = KEY_PREFIX_BYTES + key.end - key.start;
+    const bytes = new Uint8Array(keyEnd + HEAD.length + maxValueBytes);
+    writeKeyPrefix(bytes, 0, key.bucket, key.position);
+    bytes.set(key.bytes.subarray(key.start, key.end), KEY_PREFIX_BYTES);
+    bytes.set(HEAD, keyEnd);
+    this.#engine = engine;
+    this.#putter = putter;
+    this.#key = new EngineKey().pointAtEncoded(bytes, 0, keyEnd);
+    this.#writer = new ByteWriter(bytes);
+    this.#words = dataViewOf(bytes);
+  }
+
+  /** Returns the writer for the next value, which `store` then stores. */
+  begin(): ByteWriter {
+    this.#writer.end = this.#key.end + HEAD.length;
+    return this.#writer;
+  }
+
+  store(): void {
+    const key = this.#key;
+    const { bytes, end } = this.#writer;
+    assert(bytes === key.bytes, 'the value of a state record fits its buffer');
+    writeU32(bytes, key.end + VALUE_BYTES_AT, end - key.end - HEAD.length);
+    if (this.#engine.overwrite(key, this.#words, end)) return;
+    this.#engine.withLoaded(() => this.#putter.put(key, bytes, key.end, end));
   }
 }
 

@@ -143,3 +143,27 @@ test('an idle leader persists its commit position, even if the last committed ap
   await tick(world, 5);
   assert.deepEqual((await world.restart()).store.found(PARTITION)?.mark.copy.commit, logPositionAt(6));
 });
+
+test('a busy leader spends no sync on its commit position, and stores it within 50 ms of its last write', async () => {
+  const world = await new ReplicaStoreWorld(1).open();
+  const own = streamStateOf(1, 1, 1);
+  const { log } = world.parts.engine;
+  const passTick = async (): Promise<void> => {
+    await world.scheduler.runFor(9);
+    world.store.tick({ lastChanges: new Map(), newestKeys: new Map() }, world.scheduler.nowMs());
+    await world.turn();
+  };
+  world.store.markPartition(PARTITION, followerStateOf(own, logPositionAt(1), logPositionAt(1)));
+  await passTick();
+  const { batches } = log;
+  // The numbers outgrow a one-byte varint, so the stored record also changes its size.
+  while (own.number < 201) {
+    own.number += 10;
+    world.store.markStream(own);
+    own.committed = own.number;
+    await passTick();
+  }
+  assert.equal(log.batches - batches, 20);
+  for (let ticks = 1; ticks < 5; ticks += 1) await passTick();
+  assert.deepEqual((await world.restart()).store.found(PARTITION)?.mark.copy.commit, logPositionAt(201));
+});
