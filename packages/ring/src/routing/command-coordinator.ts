@@ -22,6 +22,7 @@ import { rejectedOutcome } from '../outcome.ts';
 import { isClientCommand, isReplicaCountQuery, type RequestOutcome, type RoutedRequest } from '../request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { type ForwardedResult, WAITS_FOR_DISK } from './command-codec.ts';
+import type { CommandRun } from './forwarding-queues.ts';
 import { HeldRequests } from './held-requests.ts';
 import { LargeRequestFailures, type LargeRequestFailuresDeps } from './large-request-failures.ts';
 import { LeaderWatch, type LeaderWatchDeps } from './leader-watch.ts';
@@ -64,13 +65,8 @@ export interface CommandCoordinatorDeps extends PartDeps, PickNodeDependencies<'
   /** Returns a hybrid logical clock timestamp above all those known to this node. */
   stamp(): number;
   transactions(): Pick<TransactionHandler, 'finish'>;
-  /** The time that would be recorded as a command's send time if the command were forwarded to `node` now. */
-  sendTimeMs(node: number): number;
-  /**
-   * Sends a command to a node, which may be this one, and sets its `place`. Its result is passed to
-   * `CommandCoordinator.onResult`.
-   */
-  send(node: number, request: RoutedRequest, nowMs: number): void;
+  /** Returns the run for the next command to a node, which may be this one. Results are passed to `onResult`. */
+  runTo(node: number): CommandRun<RoutedRequest>;
   /** The distance from the command at `place` to the next one for the node, or 0 if they cannot share a message. */
   gapAfter(node: number, place: number): number;
   /** Reports that the partition's leader has been unresponsive for too long. */
@@ -89,8 +85,9 @@ export interface WaitingCommandCounts {
 }
 
 export class CommandCoordinator {
+  readonly open: Pick<OpenRequests, 'size' | 'get' | 'isSaturatedFor' | 'oldestSent'>;
   readonly #deps: CommandCoordinatorDeps;
-  readonly #open = new OpenRequests();
+  readonly #open: OpenRequests;
   readonly #held: HeldRequests;
   readonly #watch: LeaderWatch;
   readonly #leaderless: LeaderlessRequests;
@@ -106,10 +103,10 @@ export class CommandCoordinator {
   #count = 0;
 
   constructor(deps: CommandCoordinatorDeps) {
-    const open = this.#open;
     const end = (request: RoutedRequest, outcome: RequestOutcome): void => this.#end(request, outcome);
     this.#deps = deps;
     this.#ignoresLoad = deps.probe.planted('routed-requests-unlimited');
+    const open = (this.open = this.#open = new OpenRequests(this.#ignoresLoad));
     this.#held = new HeldRequests(deps.hints);
     const watch = (this.#watch = new LeaderWatch(deps, open, this.#ignoresLoad));
     const largeFailures = (this.#largeFailures = new LargeRequestFailures(deps));
@@ -118,18 +115,9 @@ export class CommandCoordinator {
     this.#expiry = new EarliestDeadline(deps.deadlines, () => this.#expire());
   }
 
-  get open(): Pick<OpenRequests, 'size' | 'get' | 'oldestSent'> {
-    return this.#open;
-  }
-
   /** The requests that are waiting for a leader, by partition. */
   get held(): ReadonlyMap<number, unknown> {
     return this.#held.queues;
-  }
-
-  /** See `RouterApi.isSaturatedFor`. */
-  isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
-    return !this.#ignoresLoad && this.#open.isSaturatedFor(oldest);
   }
 
   /** Whether a command is in progress in any of the selected partitions. `WAIT` does not count. */
@@ -392,9 +380,11 @@ export class CommandCoordinator {
     request.at = to;
     request.gap = gap;
     request.attempt += 1;
-    request.sentMs = this.#deps.sendTimeMs(to);
+    const run = this.#deps.runTo(to);
+    request.place = run.nextPlace;
+    request.sentMs = run.sentMs;
     request.withinMs = timeToStartMs(request, request.sentMs);
-    this.#deps.send(to, request, request.sentMs);
+    run.add(request);
   }
 
   #noteHintedSlots(request: RoutedRequest): void {

@@ -15,7 +15,6 @@ import {
   MAX_COMMAND_MESSAGE_HEADER_BYTES,
   type ForwardedCommand,
   type ForwardedResult,
-  withdrawalScopeOf,
   writeCommand,
   writeCommandsHeader,
   writeResult,
@@ -47,6 +46,15 @@ export interface ForwardingQueuesDeps {
   wake(): void;
 }
 
+/** The commands that travel to one node in one message. Use it only for the next command. */
+export interface CommandRun<Command = ForwardedCommand> {
+  /** The send time of the next command, on this node's monotonic clock. */
+  readonly sentMs: number;
+  /** The number of commands that were sent to the node before the next one. */
+  readonly nextPlace: number;
+  add(command: Command): void;
+}
+
 /** A batch of encoded commands or results that is sent as one message. Its buffer starts with space for the header. */
 class MessageBatch {
   readonly writer = new ByteWriter(4096, MAX_COMMAND_MESSAGE_HEADER_BYTES);
@@ -68,16 +76,31 @@ class MessageBatch {
 }
 
 /** The outgoing commands and results for one peer. */
-class PeerQueue {
+class PeerQueue implements CommandRun {
   readonly node: number;
   readonly commands: MessageBatch[] = [];
   readonly results: MessageBatch[] = [];
+  /** The last batch of each list, while it has room. */
+  openCommands: MessageBatch | undefined = undefined;
+  openResults: MessageBatch | undefined = undefined;
   isQueued = false;
-  /** The number of commands so far. */
-  sentCount = 0;
+  sentMs = 0;
+  nextPlace = 0;
 
   constructor(node: number) {
     this.node = node;
+  }
+
+  add(command: ForwardedCommand): void {
+    const run = this.openCommands;
+    assert(run !== undefined, 'a run is opened for each command');
+    assert(command.gap <= run.counts.length, 'a command is in the same message as the one that it follows');
+    run.writer.borrowRoom(command.body.length);
+    writeCommand(run.writer, command);
+    // If a withdrawal cannot be sent, its request may still have run, and must not be reported as unsent.
+    run.counts.push(command.attempt > 0 || command.isFetch === true ? command.count : 0);
+    this.nextPlace += 1;
+    if (run.writer.end >= MESSAGE_BYTES) this.openCommands = undefined;
   }
 }
 
@@ -95,41 +118,39 @@ export class ForwardingQueues {
     this.#deps = deps;
   }
 
-  /**
-   * The send time that will be attached to the next command forwarded to peer `to`. Commands are sent in batches, and
-   * all commands of a batch use the time at which the batch was started.
-   */
-  sendTimeMs(to: number): number {
-    return this.#openRun(this.#queue(to)).sinceMs;
+  /** Returns the run that takes the next command for the peer. */
+  runTo(to: number): CommandRun {
+    const known = this.#lanes.get(to);
+    if (known?.openCommands !== undefined) return known;
+    const lane = this.#enqueue(to);
+    const run = this.#spare.pop() ?? new MessageBatch();
+    lane.commands.push(run);
+    lane.openCommands = run;
+    lane.sentMs = run.sinceMs = this.#deps.clock.monotonicMs();
+    return lane;
   }
 
-  /** Returns the command's place among all commands for this peer. */
-  send(to: number, command: ForwardedCommand): number {
-    const lane = this.#queue(to);
-    const run = this.#openRun(lane);
-    assert(command.gap <= run.counts.length, 'a command is in the same message as the one that it follows');
-    run.writer.borrowRoom(command.body.length);
-    writeCommand(run.writer, command);
-    // If a withdrawal cannot be sent, its request may still have run, and must not be reported as unsent.
-    run.counts.push(withdrawalScopeOf(command) === undefined ? command.count : 0);
-    lane.sentCount += 1;
-    return lane.sentCount - 1;
+  send(to: number, command: ForwardedCommand): void {
+    this.runTo(to).add(command);
   }
 
   /** The distance from the command at `place` to the next one for this peer, or 0 if they cannot share a message. */
   gapAfter(to: number, place: number): number {
     const lane = this.#lanes.get(to);
-    if (lane === undefined) return 0;
-    const gap = lane.sentCount - place;
-    return gap <= (withRoom(lane.commands)?.counts.length ?? 0) ? gap : 0;
+    if (lane?.openCommands === undefined) return 0;
+    const gap = lane.nextPlace - place;
+    return gap <= lane.openCommands.counts.length ? gap : 0;
   }
 
   answer(to: number, end: ForwardedResult): void {
-    const { results } = this.#queue(to);
-    const run = withRoom(results) ?? this.#addRun(results);
+    const known = this.#lanes.get(to);
+    const lane = known?.openResults === undefined ? this.#enqueue(to) : known;
+    let run = lane.openResults;
+    if (run === undefined) lane.results.push((run = this.#spare.pop() ?? new MessageBatch()));
     run.writer.borrowRoom(end.reply.length);
     writeResult(run.writer, end);
     run.counts.push(end.count);
+    lane.openResults = run.writer.end < MESSAGE_BYTES ? run : undefined;
   }
 
   /** Call when the outgoing connection to the peer has closed. */
@@ -138,6 +159,8 @@ export class ForwardingQueues {
     this.clocks.forget(node);
     if (lane === undefined) return;
     lane.commands.length = 0;
+    lane.nextPlace = 0;
+    lane.openCommands = undefined;
     if (lane.results.length === 0) this.#lanes.delete(node);
   }
 
@@ -146,7 +169,9 @@ export class ForwardingQueues {
     const lane = this.#lanes.get(node);
     if (lane === undefined) return;
     lane.results.length = 0;
-    if (lane.commands.length === 0) this.#lanes.delete(node);
+    lane.openResults = undefined;
+    // Commands that were sent may still be unanswered, so their places must not be given to others.
+    if (lane.nextPlace === 0) this.#lanes.delete(node);
   }
 
   /**
@@ -158,8 +183,8 @@ export class ForwardingQueues {
     if (lanes.length === 0) return;
     this.#queued = [];
     for (const lane of lanes) {
-      this.#sendResults(lane, nowMs);
-      this.#sendCommands(lane, onUnsent);
+      if (lane.results.length > 0) this.#sendResults(lane, nowMs);
+      if (lane.commands.length > 0) this.#sendCommands(lane, onUnsent);
       lane.isQueued = lane.results.length > 0;
       if (lane.isQueued) this.#queued.push(lane);
     }
@@ -178,6 +203,7 @@ export class ForwardingQueues {
     const { commands, node } = lane;
     let hasRoom = true;
     for (let run = commands.shift(); run !== undefined; run = commands.shift()) {
+      if (run === lane.openCommands) lane.openCommands = undefined;
       this.#head.end = 0;
       writeCommandsHeader(this.#head, bootId, Math.floor(this.clocks.at(node, run.sinceMs)), run.counts.length);
       hasRoom &&= peers.send(node, run.toMessage(this.#head, stamps.last));
@@ -186,38 +212,25 @@ export class ForwardingQueues {
     }
   }
 
-  #sendResults({ node, results }: PeerQueue, nowMs: number): void {
+  #sendResults(lane: PeerQueue, nowMs: number): void {
+    const { node, results } = lane;
     const { peers, stamps } = this.#deps;
     for (let run = results[0]; run !== undefined; run = results[0]) {
       this.#head.end = 0;
       writeResultsHeader(this.#head, Math.floor(nowMs), run.counts.length);
       if (!peers.sendBack(node, run.toMessage(this.#head, stamps.last))) return;
       results.shift();
+      if (run === lane.openResults) lane.openResults = undefined;
       this.#release(run);
     }
   }
 
-  #openRun({ commands }: PeerQueue): MessageBatch {
-    let run = withRoom(commands);
-    if (run === undefined) {
-      run = this.#addRun(commands);
-      run.sinceMs = this.#deps.clock.monotonicMs();
-    }
-    return run;
-  }
-
-  #queue(node: number): PeerQueue {
+  #enqueue(node: number): PeerQueue {
     let lane = this.#lanes.get(node);
     if (lane === undefined) this.#lanes.set(node, (lane = new PeerQueue(node)));
     if (!lane.isQueued) this.#queued.push(lane);
     lane.isQueued = true;
     return lane;
-  }
-
-  #addRun(runs: MessageBatch[]): MessageBatch {
-    const run = this.#spare.pop() ?? new MessageBatch();
-    runs.push(run);
-    return run;
   }
 
   #release(run: MessageBatch): void {
@@ -227,11 +240,6 @@ export class ForwardingQueues {
     run.counts.length = 0;
     this.#spare.push(run);
   }
-}
-
-function withRoom(runs: readonly MessageBatch[]): MessageBatch | undefined {
-  const last = runs.length === 0 ? undefined : (runs[runs.length - 1] as MessageBatch);
-  return last !== undefined && last.writer.end < MESSAGE_BYTES ? last : undefined;
 }
 
 /**

@@ -12,7 +12,6 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import type { Clock } from '@torc/base/ports/clock';
 import type { RingView } from '../membership/ring-view.ts';
 import type { SlowMembers, SlownessVerdict } from '../membership/slow-members.ts';
-import type { RequestRole } from '../request.ts';
 
 /** Interval between checks of which members are slow, and whether a quiesced member may lead partitions again. */
 const CHECK_MS = 500;
@@ -57,19 +56,9 @@ export class LeaderToClientAffinity {
     this.#colocation.pause(untilMs);
   }
 
-  /** Counts commands that a peer forwarded to this node. */
-  served(
-    peer: number,
-    commands: readonly { readonly writes: boolean; readonly role?: RequestRole | undefined }[],
-  ): void {
-    let steps = 0;
-    let writes = 0;
-    for (const command of commands) {
-      if (command.role === 'transaction-step') steps += 1;
-      if (command.writes) writes += 1;
-    }
-    // Steps do not show where the clients are. Leaders would move to a busy primary, which would hand them back.
-    this.#colocation.served(peer, commands.length - steps);
+  /** Counts commands that a peer has forwarded to this node, and the writes among them. */
+  served(peer: number, commands: number, writes: number): void {
+    this.#colocation.served(peer, commands);
     this.#writeOrigins.countWrites(this.#deps.ring.dcOf(peer), writes);
   }
 

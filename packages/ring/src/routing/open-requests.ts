@@ -10,11 +10,18 @@ import { MIN_WINDOW_SIZE, RequestWindow } from './request-window.ts';
 
 export class OpenRequests extends IncreasingIntegerKeyMap<RoutedRequest> {
   readonly #window = new RequestWindow();
+  /** A planted bug. */
+  readonly #isUnlimited: boolean;
   #stalledCount = 0;
+
+  constructor(isUnlimited: boolean) {
+    super();
+    this.#isUnlimited = isUnlimited;
+  }
 
   /** See `RouterApi.isSaturatedFor`. */
   isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
-    if (this.size < MIN_WINDOW_SIZE) return false;
+    if (this.size < MIN_WINDOW_SIZE || this.#isUnlimited) return false;
     return this.#window.isFilledBy(this.size - (oldest?.delay?.isStalled === true ? 0 : this.#stalledCount));
   }
 

@@ -37,6 +37,8 @@ export interface PartitionRoutingTableDeps {
 }
 
 export class PartitionRoutingTable {
+  /** Whether every member was reachable at the last update. */
+  areAllReachable = true;
   readonly #deps: PartitionRoutingTableDeps;
   /** The last leader that another node reported for each partition. */
   readonly #reportedLeaders = new Map<number, number>();
@@ -58,26 +60,28 @@ export class PartitionRoutingTable {
     const { peers, ring } = this.#deps;
     this.#nowMs = nowMs;
     this.#forgetDropped();
-    if (this.#unreachableSinceMs.size === 0 && peers.areAllUp(nowMs)) return;
+    this.areAllReachable = this.#unreachableSinceMs.size === 0;
+    if (this.areAllReachable && peers.areAllUp(nowMs)) return;
     for (const { actor } of ring.topology.members) {
       if (actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor))) this.#onReachable(actor);
       else if (!this.#unreachableSinceMs.has(actor)) this.#unreachableSinceMs.set(actor, nowMs);
     }
+    this.areAllReachable = this.#unreachableSinceMs.size === 0;
   }
 
   isReachable(node: number): boolean {
-    return this.#unreachableSinceMs.size === 0 || !this.#unreachableSinceMs.has(node);
+    return this.areAllReachable || !this.#unreachableSinceMs.has(node);
   }
 
   /** Whether the partition's known leader cannot be reached. */
   hasLostLeader(partition: number): boolean {
-    const leader = this.#unreachableSinceMs.size === 0 ? undefined : this.leaderOf(partition);
+    const leader = this.areAllReachable ? undefined : this.leaderOf(partition);
     return leader !== undefined && this.#unreachableSinceMs.has(leader);
   }
 
   /** Whether a majority of the replicas is reachable, or was within the last `withinMs`. */
   hasMajority(partition: number, withinMs = 0): boolean {
-    if (this.#unreachableSinceMs.size === 0) return true;
+    if (this.areAllReachable) return true;
     const demand = this.demandOf(partition, 'quorum');
     if ('impossible' in demand || demand.leaderless === undefined) return false;
     let near = 0;
@@ -141,7 +145,8 @@ export class PartitionRoutingTable {
   to(partition: number): number | undefined {
     const { actor } = this.#deps.ring;
     const leadership = this.#deps.leadership();
-    const leader = this.leaderOf(partition);
+    const leader = leadership?.leaderOf(partition) ?? this.leaderOf(partition);
+    if (leader !== undefined && leader !== actor && this.areAllReachable) return leader;
     if (leader === actor && leadership?.canRun(partition)) return this.hasMajority(partition) ? actor : undefined;
     if (leader !== undefined) return leader !== actor && this.isReachable(leader) ? leader : undefined;
     // No leader is known. If this node has a replica, the command waits, because this node will be told who the next
@@ -154,7 +159,6 @@ export class PartitionRoutingTable {
   /** Returns an error with upgrade advice if no leader can be elected because too many replicas are refused. */
   refusal(partition: number): RejectedOutcome | undefined {
     const { peers, ring } = this.#deps;
-    if (peers.incompatible.size === 0) return undefined;
     const replicas = this.#deps.partitions().countedOf(partition);
     const others = replicas.filter((actor) => peers.incompatible.has(actor));
     if (others.length === 0 || replicas.length - others.length > replicas.length / 2) return undefined;

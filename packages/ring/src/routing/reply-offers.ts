@@ -47,6 +47,8 @@ interface WithheldReply {
 
 /** The leader's end. */
 export class WithheldReplies {
+  /** Whether there may be a reply. Otherwise `flush` has no work. */
+  isActive = false;
   readonly #deps: ReplyOffersDeps;
   /** The replies for each peer, by attempt, oldest first. */
   readonly #byPeer = new Map<number, Map<string, WithheldReply>>();
@@ -63,6 +65,7 @@ export class WithheldReplies {
     // Shorter replies, and those of commands across slots, may be kept for a retry.
     const isLastUse = role === 'command' && reply.length > 2 * REPLICATION_LIMITS.replyBytes;
     this.#byPeer.set(to, replies);
+    this.isActive = true;
     replies.get(textOf(result))?.holding.release();
     replies.set(textOf(result), {
       result,
@@ -88,11 +91,11 @@ export class WithheldReplies {
 
   /** Queues the accepted replies for which the connections have room. */
   flush(): void {
-    if (this.#byPeer.size === 0) return;
     for (const [peer, replies] of this.#byPeer) {
       this.#sendAccepted(peer, replies);
       if (replies.size === 0) this.#byPeer.delete(peer);
     }
+    this.isActive = this.#byPeer.size > 0;
   }
 
   #sendAccepted(peer: number, replies: Map<string, WithheldReply>): void {
@@ -126,6 +129,8 @@ interface Offer extends AttemptId {
 
 /** The coordinator's end. */
 export class ReceivedOffers {
+  /** Whether there may be an offer. Otherwise `onAnswered` and `flush` have no work. */
+  isActive = false;
   readonly #deps: ReplyOffersDeps;
   readonly #onWaiting: (leader: number, id: AttemptId) => void;
   /** The offers of each leader, by attempt. */
@@ -137,15 +142,12 @@ export class ReceivedOffers {
     this.#onWaiting = onWaiting;
   }
 
-  get any(): boolean {
-    return this.#byPeer.size > 0;
-  }
-
   add(from: number, { count, attempt, leader: sizeBytes }: ForwardedResult): void {
     const { workMemory } = this.#deps;
     const offers = this.#byPeer.get(from) ?? new Map<string, Offer>();
     const offer: Offer = { count, attempt, holding: undefined, isAccepted: false };
     this.#byPeer.set(from, offers);
+    this.isActive = true;
     offers.get(textOf(offer))?.holding?.release();
     offers.set(textOf(offer), offer);
     this.#onWaiting(from, offer);
@@ -181,13 +183,13 @@ export class ReceivedOffers {
     for (const [peer, offers] of this.#byPeer) {
       for (const offer of offers.values()) if (offer.holding === undefined) this.#onWaiting(peer, offer);
     }
-    if (this.any) this.#deps.wake();
+    if (this.#byPeer.size > 0) this.#deps.wake();
   }
 
   /** Accepts the offers for which there is room. If the send queue is full, the next tick tries again. */
   flush(): void {
     const { peers, stamps } = this.#deps;
-    if (!this.any) return;
+    this.isActive = this.#byPeer.size > 0;
     for (const [peer, offers] of this.#byPeer) {
       const due = [...offers.values()].filter(({ holding, isAccepted }) => holding !== undefined && !isAccepted);
       if (due.length === 0) continue;

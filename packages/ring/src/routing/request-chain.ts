@@ -24,7 +24,7 @@ const MIN_BATCH_SIZE = 8;
 /** The requests of a chain that are sent in one message. */
 export class RequestBatch {
   #size = 0;
-  readonly #writtenKeys = new Set<number>();
+  #writtenKeys: Set<number> | undefined;
   #writesUnknownKeys = false;
 
   constructor(first: RoutedRequest) {
@@ -37,12 +37,13 @@ export class RequestBatch {
 
   /** Whether a request of the batch may write one of these keys. */
   writes(keys: KeyHashes | undefined): boolean {
-    return this.#writesUnknownKeys || (this.#writtenKeys.size > 0 && keyHashesOverlap(keys, this.#writtenKeys));
+    return this.#writesUnknownKeys || (this.#writtenKeys !== undefined && keyHashesOverlap(keys, this.#writtenKeys));
   }
 
   add({ keys, writes }: RoutedRequest): void {
     this.#size += 1;
     if (!writes) return;
+    this.#writtenKeys ??= new Set();
     if (keys === undefined) this.#writesUnknownKeys = true;
     else if (typeof keys === 'number') this.#writtenKeys.add(keys);
     else for (const key of keys) this.#writtenKeys.add(key);

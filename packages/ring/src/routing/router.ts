@@ -35,6 +35,7 @@ import { LeaderExecutor } from './leader-executor.ts';
 import { LeaderlessService } from './leaderless-service.ts';
 import {
   type CommandsMessage,
+  type ForwardedCommand,
   decodeCommandMessage,
   type ForwardedResult,
   withdrawalOf,
@@ -48,6 +49,7 @@ import { ReceivedOffers, WithheldReplies } from './reply-offers.ts';
 import { PARTITIONS_SPLIT_ERROR_MESSAGE } from './request-failures.ts';
 import { ShardingLayoutSwitchCommandGate } from './sharding-layout-switch-command-gate.ts';
 import { LocalCommandFastPath } from './local-command-fast-path.ts';
+import { OwnCommandRun } from './own-command-run.ts';
 import { PartitionRoutingTable } from './partition-routing-table.ts';
 import type { TransactionHandler, TransactionHandlerDeps } from './transaction-handler.ts';
 
@@ -84,6 +86,9 @@ export interface RouterDeps extends PickNodeDependencies<'ring' | 'peers' | 'dea
 interface Caller {
   readonly sinceMs: number;
   readonly onEnd: ForwardedRequestSender['onEnd'];
+  /** The load since the last tick, for the placement of leaders. */
+  commandCount: number;
+  writeCount: number;
 }
 
 /**
@@ -107,10 +112,7 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #leaderless: LeaderlessService;
   readonly #pause: ShardingLayoutSwitchCommandGate;
   readonly #callers = new Map<number, Caller>();
-  /** The commands that this node has sent to itself in this event-loop turn, which count as one message. */
-  #ownRequests: ForwardedRequest[] = [];
-  /** The number of such commands in earlier turns. */
-  #earlierOwnCount = 0;
+  readonly #own: OwnCommandRun;
   #runner: CommandRunner | undefined;
   #transactions: TransactionHandler | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#coordinator.unsent(to, counts);
@@ -144,6 +146,7 @@ export class Router implements RouterApi, ReplicationObserver {
     [this.#withheld, this.#offers] = this.#makeReplyOffers();
     this.#throttle = this.#makeThrottle();
     this.#leaderless = this.#makeLeaderlessService();
+    this.#own = this.#makeOwnRun();
     this.#coordinator = this.#makeCoordinator();
     this.local = this.#makeFastPath();
     this.local.use(leaders.leadership);
@@ -172,7 +175,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   isSaturatedFor(oldest: RoutedRequest | undefined): boolean {
-    return this.#coordinator.isSaturatedFor(oldest);
+    return this.#coordinator.open.isSaturatedFor(oldest);
   }
 
   countWaiting(): WaitingCommandCounts {
@@ -214,7 +217,9 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   pauseOf(db: number): Promise<undefined> | undefined {
-    this.#pause.update(this.#deps.leaders.partitions);
+    const { partitions } = this.#deps.leaders;
+    if (partitions.attempt === undefined) return undefined;
+    this.#pause.update(partitions);
     return this.#pause.of(db);
   }
 
@@ -236,7 +241,7 @@ export class Router implements RouterApi, ReplicationObserver {
   run(request: RoutedRequest): void {
     const partition = this.#deps.leaders.partitions.ofRange(request.rangeId);
     if (partition === undefined) return request.onEnd(rejectedOutcome('unavailable', PARTITIONS_SPLIT_ERROR_MESSAGE));
-    const refusal = this.routes.refusal(partition);
+    const refusal = this.#deps.peers.incompatible.size === 0 ? undefined : this.routes.refusal(partition);
     if (refusal !== undefined) return request.onEnd(refusal);
     this.#coordinator.run(request, partition);
     this.#deps.leaders.wake();
@@ -299,20 +304,24 @@ export class Router implements RouterApi, ReplicationObserver {
     this.routes.updateReachability(nowMs);
     this.#offers.tick();
     this.#coordinator.tick(nowMs);
+    for (const [peer, caller] of this.#callers) {
+      if (caller.commandCount + caller.writeCount > 0) affinity.served(peer, caller.commandCount, caller.writeCount);
+      caller.commandCount = caller.writeCount = 0;
+    }
     const { leadership } = leaders;
     if (leadership !== undefined) affinity.tick(leadership, this.counts, this.#executor.servesAny, nowMs);
   }
 
   onTurnEnd(nowMs: number): void {
-    this.#pause.update(this.#deps.leaders.partitions);
+    const { partitions } = this.#deps.leaders;
+    if (partitions !== this.#pause.partitions) this.#pause.update(partitions);
     this.#executor.endTurn(nowMs);
     this.#coordinator.endTurn(nowMs);
     this.#deps.node.keyChanges.relay?.flush();
-    this.#withheld.flush();
-    this.#offers.flush();
+    if (this.#withheld.isActive) this.#withheld.flush();
+    if (this.#offers.isActive) this.#offers.flush();
     this.#forwarding.flush(nowMs, this.#onUnsent);
-    this.#earlierOwnCount += this.#ownRequests.length;
-    if (this.#ownRequests.length > 0) this.#ownRequests = [];
+    if (this.#own.requests.length > 0) this.#own.endTurn();
   }
 
   onRollBack(): void {
@@ -337,26 +346,11 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#requireTransactions().onTermEnd((other) => other === partition);
   }
 
-  /** Runs a command of this node's own client. Its result may be reported before this returns. */
-  #runOwn(sender: ForwardedRequestSender, request: RoutedRequest): void {
-    const own = this.#ownRequests;
-    const previous = request.gap === 0 ? undefined : own[own.length - request.gap];
-    const forwarded = new ForwardedRequest(sender, request, request.partition);
-    request.place = this.#earlierOwnCount + own.length;
-    own.push(forwarded);
-    this.#executor.execute(forwarded, sender.sentMs, previous);
-    this.#deps.leaders.wake();
-  }
-
   #withdraw(to: number, request: RoutedRequest, scope: WithdrawalScope): void {
     const { bootId, node } = this.#deps;
     if (to !== node.identity.actor) this.#forwarding.send(to, withdrawalOf(request, scope));
     else this.#executor.withdraw({ node: to, boot: bootId, count: request.count }, scope);
     this.#deps.leaders.wake();
-  }
-
-  #ownGapAfter(place: number): number {
-    return place < this.#earlierOwnCount ? 0 : this.#earlierOwnCount + this.#ownRequests.length - place;
   }
 
   /** Handles a peer's commands, or the results of this node's commands. Returns false for a malformed message. */
@@ -381,7 +375,7 @@ export class Router implements RouterApi, ReplicationObserver {
     if (end.kind === 'fetched') this.#leaderless.selector.onAnswered(from, end.count, nowMs);
     if (end.kind === 'offered') return this.#offers.add(from, end);
     if (end.kind === 'pause-writes') return this.#deps.node.workMemory.pauseForwardedWrites(from, end.leader);
-    if (this.#offers.any && end.kind === 'answered') this.#offers.onAnswered(from, end);
+    if (this.#offers.isActive && end.kind === 'answered') this.#offers.onAnswered(from, end);
     this.#coordinator.onResult(from, end);
   }
 
@@ -402,8 +396,8 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #serve(from: number, { commands, bootId, sentMs }: CommandsMessage, receivedMs: number): void {
-    const { onEnd, sinceMs } = this.#callerOf(from, receivedMs);
-    const sender: ForwardedRequestSender = { node: from, bootId, sentMs, onEnd };
+    const caller = this.#callers.get(from) ?? this.#addCaller(from, receivedMs);
+    const sender: ForwardedRequestSender = { node: from, bootId, sentMs, onEnd: caller.onEnd };
     const { largeBytes } = this.#deps.node.workMemory;
     let nowMs = receivedMs;
     const requests: ForwardedRequest[] = [];
@@ -411,22 +405,20 @@ export class Router implements RouterApi, ReplicationObserver {
       const request = new ForwardedRequest(sender, command, this.#partitionOf(command.rangeId));
       const previous = command.gap === 0 ? undefined : requests[requests.length - command.gap];
       requests.push(request);
-      if (command.isFetch) {
-        this.#leaderless.serveFetch(request);
-        continue;
-      }
-      const withdrawalScope = withdrawalScopeOf(command);
-      if (withdrawalScope !== undefined) {
-        this.#executor.withdraw(request, withdrawalScope);
+      // Steps do not show where the clients are. Leaders would move to a busy primary, which would hand them back.
+      if (command.role !== 'transaction-step') caller.commandCount += 1;
+      if (command.writes) caller.writeCount += 1;
+      if (command.attempt === 0 || command.isFetch === true) {
+        this.#serveFetchOrWithdrawal(command, request);
         continue;
       }
       // If the leader is unreachable, start the election from this node, because the command's sender may have no
       // replica and then cannot start one.
-      if (this.routes.hasLostLeader(request.partition))
+      if (!this.routes.areAllReachable && this.routes.hasLostLeader(request.partition))
         this.#deps.leaders.leadership?.suspect(request.partition, nowMs);
       // Do not run a command that was sent before this connection opened: its sender may since have retried it
       // elsewhere.
-      if (sentMs < sinceMs) {
+      if (sentMs < caller.sinceMs) {
         request.end('elsewhere', this.routes.leaderOf(request.partition));
         continue;
       }
@@ -439,32 +431,30 @@ export class Router implements RouterApi, ReplicationObserver {
       if (command.body.length > largeBytes && command.writes && request.kind !== 'elsewhere')
         this.#throttle.onLargeWrite(from);
     }
-    this.#deps.affinity.served(from, commands);
+  }
+
+  #serveFetchOrWithdrawal(command: ForwardedCommand, request: ForwardedRequest): void {
+    const scope = withdrawalScopeOf(command);
+    if (scope === undefined) this.#leaderless.serveFetch(request);
+    else this.#executor.withdraw(request, scope);
   }
 
   /**
-   * Returns the state of the connection on which a peer is currently sending commands. A result is sent only on the
+   * Creates the state of the connection on which a peer is currently sending commands. A result is sent only on the
    * connection on which its command arrived. Otherwise a peer that has restarted, and therefore reuses request numbers,
    * could take an old result for that of a new command.
    */
-  #callerOf(node: number, nowMs: number): Caller {
-    const known = this.#callers.get(node);
-    if (known !== undefined) return known;
+  #addCaller(node: number, nowMs: number): Caller {
+    const { workMemory } = this.#deps.node;
     const onEnd = (end: ForwardedResult): void => {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
-      if (this.#isLargeClientReply(end)) this.#withheld.add(node, end);
+      if (end.reply.length > workMemory.largeBytes && mayWithhold(end)) this.#withheld.add(node, end);
       else this.#forwarding.answer(node, end);
       this.#deps.leaders.wake();
     };
-    const caller = { sinceMs: Math.floor(nowMs), onEnd };
+    const caller = { sinceMs: Math.floor(nowMs), onEnd, commandCount: 0, writeCount: 0 };
     this.#callers.set(node, caller);
     return caller;
-  }
-
-  /** The step of a transaction holds locks, so its reply must not wait for a client that reads slowly. */
-  #isLargeClientReply(end: ForwardedResult): end is ForwardedRequest {
-    if (end.reply.length <= this.#deps.node.workMemory.largeBytes || end.kind !== 'answered') return false;
-    return end instanceof ForwardedRequest && end.role !== 'transaction-step';
   }
 
   #makeExecutor(): LeaderExecutor {
@@ -482,11 +472,18 @@ export class Router implements RouterApi, ReplicationObserver {
     });
   }
 
+  #makeOwnRun(): OwnCommandRun {
+    const { bootId, node } = this.#deps;
+    const { actor } = node.identity;
+    const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(actor, end);
+    const { clock } = node.ports;
+    return new OwnCommandRun({ clock, node: actor, bootId, onEnd, executor: this.#executor, wake: this.#wake });
+  }
+
   #makeCoordinator(): CommandCoordinator {
     const { bootId, deadlines, leaders, peers } = this.#deps;
     const { identity, ports, scheduler, stamps, workMemory } = this.#deps.node;
     const [{ clock }, node] = [ports, identity.actor];
-    const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(node, end);
     return new CommandCoordinator({
       clock,
       node,
@@ -503,14 +500,10 @@ export class Router implements RouterApi, ReplicationObserver {
       hints: new HintBarrier({ leaders, runner: this.#requireRunner }),
       probe: ports.probe,
       memory: workMemory.forwarding,
-      sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
-      send: (to, request, sentMs) => {
-        if (to !== node) request.place = this.#forwarding.send(to, request);
-        else this.#runOwn({ node, bootId, sentMs, onEnd }, request);
-      },
+      runTo: (to) => (to === node ? this.#own : this.#forwarding.runTo(to)),
       withdraw: (to, request, scope) => this.#withdraw(to, request, scope),
       patience: scheduler.patience,
-      gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
+      gapAfter: (to, place) => (to === node ? this.#own.gapAfter(place) : this.#forwarding.gapAfter(to, place)),
       prepareLeaderless: (request, onLeaderlessEnd) => this.#leaderless.prepare(request, onLeaderlessEnd),
       suspect: (partition) => leaders.leadership?.suspect(partition, clock.monotonicMs()),
     });
@@ -572,4 +565,9 @@ export class Router implements RouterApi, ReplicationObserver {
     );
     return [new WithheldReplies(deps), offers];
   }
+}
+
+/** The step of a transaction holds locks, so its reply must not wait for a client that reads slowly. */
+function mayWithhold(end: ForwardedResult): end is ForwardedRequest {
+  return end.kind === 'answered' && end instanceof ForwardedRequest && end.role !== 'transaction-step';
 }

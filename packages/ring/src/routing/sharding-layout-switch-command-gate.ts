@@ -21,8 +21,9 @@ interface Pause {
 }
 
 export class ShardingLayoutSwitchCommandGate {
+  /** The partitions at the last `update`. The gate needs no update while they are in use. */
+  partitions: Partitions | undefined = undefined;
   readonly #clock: Clock;
-  #partitions: Partitions | undefined;
   #pause: Pause | undefined;
 
   constructor(clock: Clock) {
@@ -31,9 +32,9 @@ export class ShardingLayoutSwitchCommandGate {
 
   /** Starts or ends the pause according to the partitions that are in use. */
   update(partitions: Partitions): void {
-    if (partitions === this.#partitions) return;
-    const isSameAttempt = partitions.attempt?.epoch === this.#partitions?.attempt?.epoch;
-    this.#partitions = partitions;
+    if (partitions === this.partitions) return;
+    const isSameAttempt = partitions.attempt?.epoch === this.partitions?.attempt?.epoch;
+    this.partitions = partitions;
     if (isSameAttempt) return;
     this.#end();
     if (partitions.attempt === undefined) return;
@@ -46,8 +47,8 @@ export class ShardingLayoutSwitchCommandGate {
   /** Returns a promise for the end of the pause, if the database is paused. */
   of(db: number): Promise<undefined> | undefined {
     if (this.#pause === undefined) return undefined;
-    const partition = this.#partitions?.at(db, 0);
-    return partition !== undefined && this.#partitions?.isSwitching(partition) === true ? this.#pause.ended : undefined;
+    const partition = this.partitions?.at(db, 0);
+    return partition !== undefined && this.partitions?.isSwitching(partition) === true ? this.#pause.ended : undefined;
   }
 
   #end(): void {

@@ -87,9 +87,12 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
       probe: NO_OP_PROBE,
       runner: () => assert.fail('no command is decoded'),
       transactions: () => assert.fail('no command crosses slots'),
-      sendTimeMs: () => clock.monotonicMs(),
-      send: (to, { body, count, isRetry, withinMs }) =>
-        void (to === 1 ? here : sent).push({ body, count, isRetry, withinMs }),
+      runTo: (to) => ({
+        sentMs: clock.monotonicMs(),
+        nextPlace: 0,
+        add: ({ body, count, isRetry, withinMs }) =>
+          void (to === 1 ? here : sent).push({ body, count, isRetry, withinMs }),
+      }),
       withdraw: () => assert.fail('no client leaves'),
       patience: new ClientPatience(),
       gapAfter: () => 0,

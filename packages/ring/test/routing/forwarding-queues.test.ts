@@ -116,3 +116,14 @@ test('commands and results queued for a connection are discarded when it closes'
   world.forwarding.left(2);
   assert.deepEqual(world.endTurn(), ['2 commands 2']);
 });
+
+test("a command of an earlier message cannot be followed, even after the peer's own connection has closed", () => {
+  const world = new World();
+  const { nextPlace } = world.forwarding.runTo(2);
+  world.ask(2, 1);
+  assert.equal(world.forwarding.gapAfter(2, nextPlace), 1);
+  world.endTurn();
+  world.forwarding.left(2);
+  world.ask(2, 1);
+  assert.equal(world.forwarding.gapAfter(2, nextPlace), 0);
+});
