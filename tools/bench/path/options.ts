@@ -3,6 +3,9 @@ import { booleanFlag, defineCommand, flag, optionalFlag, type OptionsOf } from '
 import { anyText, integer, oneOf } from '../../cli/flag-parsers.ts';
 import { BASELINE_FLAG, outputFlags, SHARDED_FLAG, TORC_FLAG } from '../shared-flags.ts';
 
+/** A node that found its disk slow while it started needs about 500 fast syncs to leave the thread pool. */
+export const DEFAULT_WARM_REQUESTS = 600;
+
 export const PATH_COMMAND = defineCommand({
   name: 'path',
   summary: 'the functions and allocated bytes of one forwarded command',
@@ -18,12 +21,11 @@ export const PATH_COMMAND = defineCommand({
       '--list',
       'list the functions by folder and file, with their calls on each node, and the largest allocators',
     ),
-    // A node that found its disk slow while it started needs about 500 fast syncs to leave the thread pool.
     warmRequests: flag(
       '--warm <n>',
       'requests before the bytes are counted; optimized code allocates less',
       integer(0, 1_000_000),
-      '600',
+      String(DEFAULT_WARM_REQUESTS),
     ),
     sharded: SHARDED_FLAG,
     torcMain: TORC_FLAG,
