@@ -17,6 +17,8 @@ import { benchImport } from './import/import.ts';
 import { IMPORT_COMMAND } from './import/options.ts';
 import { benchLatency } from './latency/latency.ts';
 import { LATENCY_COMMAND } from './latency/options.ts';
+import { benchLevels } from './levels/levels.ts';
+import { LEVELS_COMMAND } from './levels/options.ts';
 import { benchLibrary } from './library/library.ts';
 import { LIBRARY_COMMAND } from './library/options.ts';
 import { OVERLOAD_COMMAND } from './overload/options.ts';
@@ -47,6 +49,7 @@ export function benchProgram(): Command {
     CLUSTER_COMMAND.create(benchThroughput),
     SCALE_COMMAND.create(benchScale),
     LATENCY_COMMAND.create(benchLatency),
+    LEVELS_COMMAND.create(benchLevels),
     PUBSUB_COMMAND.create(benchPubSub),
     SCRIPT_COMMAND.create(benchScript),
     COLLECTIONS_COMMAND.create(benchCollections),

@@ -1,4 +1,4 @@
-/** Draws the chart of the benchmarks page from its table on the sharded ring, so the figures have one source. */
+/** Draws the chart of the benchmarks page from its table of throughput, so the figures have one source. */
 
 export const BENCHMARKS_PAGE = 'docs/reference/benchmarks.md';
 export const BENCHMARKS_CHART = 'docs/reference/benchmarks.svg';
@@ -8,14 +8,18 @@ interface Bar {
   readonly ratio: number;
 }
 
+/** The first heading of the table, and the heading of its ratios. */
+const TABLE = 'Throughput';
+const COLUMN = 'Torc / Redis';
+
 const WIDTH = 640;
-const LABEL_WIDTH = 150;
-const MAX_BAR_WIDTH = 430;
+const LABEL_WIDTH = 220;
+const MAX_BAR_WIDTH = 360;
 const TOP = 44;
 const ROW_HEIGHT = 28;
 
 export function benchmarkChart(page: string): string {
-  const bars = ['SET', 'GET'].flatMap((command) => barsOf(page, command));
+  const bars = barsOf(page);
   const scale = MAX_BAR_WIDTH / Math.max(1, ...bars.map(({ ratio }) => ratio));
   const bottom = TOP + bars.length * ROW_HEIGHT;
   const redisX = Math.round(LABEL_WIDTH + scale);
@@ -23,7 +27,7 @@ export function benchmarkChart(page: string): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="13">`,
     `<rect width="${WIDTH}" height="${height}" fill="#fff"/>`,
-    '<text x="12" y="24" font-weight="bold">Throughput of a sharded ring of three / Redis with two replicas</text>',
+    '<text x="12" y="24" font-weight="bold">Throughput of Torc / Redis at the same durability</text>',
     ...bars.flatMap((bar, row) => drawBar(bar, TOP + row * ROW_HEIGHT, scale)),
     `<path d="M${redisX} ${TOP - 6}V${bottom}" stroke="#222" stroke-dasharray="4 3"/>`,
     `<text x="${redisX}" y="${bottom + 16}" text-anchor="middle">Redis = 1</text>`,
@@ -40,21 +44,21 @@ function drawBar({ label, ratio }: Bar, y: number, scale: number): string[] {
   ];
 }
 
-function barsOf(page: string, command: string): Bar[] {
-  const depths = cellsOf(page, 'Pipeline depth');
-  return cellsOf(page, `${command} throughput, Torc / Redis`).map((cell, column) => {
-    const ratio = Number(cell);
-    if (!(ratio > 0)) throw new Error(`${BENCHMARKS_PAGE}: "${cell}" is not a ratio`);
-    return { label: `${command}, pipeline ${depths[column]}`, ratio };
+function barsOf(page: string): Bar[] {
+  const lines = page.split('\n');
+  const start = lines.findIndex((line) => line.startsWith(`| ${TABLE} |`));
+  if (start < 0) throw new Error(`${BENCHMARKS_PAGE} has no table "${TABLE}"`);
+  const [heading = [], , ...rows] = lines.slice(start, lines.indexOf('', start)).map(cellsOf);
+  return rows.map((cells) => {
+    const cell = cells[heading.indexOf(COLUMN)];
+    if (!(Number(cell) > 0)) throw new Error(`${BENCHMARKS_PAGE}: "${cell}" is not a ratio`);
+    return { label: cells[0] ?? '', ratio: Number(cell) };
   });
 }
 
-/** The cells that follow `heading` in the first table row that starts with it. */
-function cellsOf(page: string, heading: string): string[] {
-  const row = page.split('\n').find((line) => line.startsWith(`| ${heading} |`));
-  if (row === undefined) throw new Error(`${BENCHMARKS_PAGE} has no row "${heading}"`);
+function cellsOf(row: string): string[] {
   return row
     .split('|')
-    .slice(2, -1)
+    .slice(1, -1)
     .map((cell) => cell.trim());
 }

@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
 import {
   REPLY_TIMEOUT_MS,
   keyNameOf,
@@ -21,6 +22,14 @@ const WAITED = [':1\r\n', ':2\r\n'];
 const DIGITS = Int32Array.from({ length: 10_000 }, (_, n) => Buffer.from(String(n).padStart(4, '0')).readInt32LE());
 const READ = Buffer.alloc(256 * 1024);
 
+/** Accepts any reply but an error. The reply to a PING marks its end, so it need not be parsed. */
+const REPLY_AND_PONG: Pick<Pipeline, 'failuresIn'> = {
+  failuresIn(bytes, length) {
+    const replies = bytes.toString('latin1', 0, length);
+    return replies.endsWith('+PONG\r\n') ? Number(replies.startsWith('-')) : undefined;
+  },
+};
+
 /**
  * Returns a function that opens RESP connections. With `waits`, each pipeline of SETs ends with WAIT 1 0. With `ca`,
  * the connections use TLS and trust that certificate authority.
@@ -29,6 +38,15 @@ export function respConnectionOpener(waits: boolean, ca?: Buffer): ConnectionOpe
   return async (port, valueBytes) => {
     const lane = new RespLane(port, valueBytes, waits, ca);
     await once(lane.socket, ca === undefined ? 'connect' : 'secureConnect');
+    return lane;
+  };
+}
+
+/** Returns a function that opens RESP connections to Torc, on which `command` has this consistency level. */
+export function levelConnectionOpener(command: ClusterCommand, level: string): ConnectionOpener {
+  return async (port, valueBytes) => {
+    const lane = new RespLane(port, valueBytes, false, undefined);
+    await lane.configure(['TORC.LEVEL', command === 'SET' ? 'WRITE' : 'READ', level]);
     return lane;
   };
 }
@@ -116,6 +134,8 @@ class RespLane implements LoadConnection {
   readonly #waits: boolean;
   readonly #watch: NodeJS.Timeout;
   #pipeline: Pipeline | undefined;
+  /** Judges the replies to the request in flight. */
+  #expected: Pick<Pipeline, 'failuresIn'> = REPLY_AND_PONG;
   /** The bytes received so far, if the replies span several reads. */
   #begun: Buffer | undefined;
   #hasRead = false;
@@ -139,11 +159,13 @@ class RespLane implements LoadConnection {
   exchange(command: ClusterCommand, keys: readonly number[]): Promise<number> {
     if (this.#pipeline?.command !== command || this.#pipeline.length !== keys.length)
       this.#pipeline = new Pipeline(command, keys.length, this.#valueBytes, this.#waits);
-    this.socket.write(this.#pipeline.requestFor(keys));
-    return new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
+    return this.#send(this.#pipeline.requestFor(keys), this.#pipeline);
+  }
+
+  /** Sends a command, and rejects if it returns an error. */
+  async configure(words: readonly string[]): Promise<void> {
+    const request = Buffer.concat([encodeCommandAsResp(words), encodeCommandAsResp(['PING'])]);
+    if ((await this.#send(request, REPLY_AND_PONG)) > 0) throw new Error(`${words.join(' ')} was refused`);
   }
 
   close(): void {
@@ -151,10 +173,19 @@ class RespLane implements LoadConnection {
     this.socket.destroy();
   }
 
+  #send(request: Buffer, expected: Pick<Pipeline, 'failuresIn'>): Promise<number> {
+    this.#expected = expected;
+    this.socket.write(request);
+    return new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+  }
+
   #read(readBytes: number): true {
     const length = (this.#begun?.length ?? 0) + readBytes;
     const bytes = this.#begun === undefined ? READ : Buffer.concat([this.#begun, READ], length);
-    const failures = this.#pipeline?.failuresIn(bytes, length);
+    const failures = this.#expected.failuresIn(bytes, length);
     this.#hasRead = true;
     this.#begun = failures === undefined ? Buffer.copyBytesFrom(bytes, 0, length) : undefined;
     if (failures !== undefined) this.#resolve(failures);

@@ -1,9 +1,9 @@
 /** The throughput of commands across slots that share one key. */
 
 /**
- * The approximate capacity for commands that cross slots and all write one key, in each layout: the scripts of the job
- * queue in `docs/reference/benchmarks.md`. The threshold for automatic sharding and the expected slowdown follow from
- * it. All three are published in `docs/using/databases.md`.
+ * The approximate capacity for commands that cross slots and all write one key, in each layout: the scripts of
+ * `npm run bench -- overload --workload job-queue`. The threshold for automatic sharding and the expected slowdown
+ * follow from it. All three are published in `docs/using/databases.md`.
  */
 export const HOT_KEY_COMMANDS_PER_SECOND = { sharded: 80, unsharded: 3600 } as const;
 

@@ -10,10 +10,10 @@
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import net from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
+import { dialProxies } from './dial-proxies.ts';
 
 const LOOK_MS = 50;
 const MEASURE_MS = 10;
@@ -83,20 +83,12 @@ function stall(): void {
   process.kill(process.pid, 'SIGSTOP');
 }
 
-function dialProxies(): void {
-  const routes = JSON.parse(fs.readFileSync(pathOf('routes'), 'utf8')) as Readonly<Record<number, number>>;
-  const { connect } = net;
-  const routed = (options: net.TcpNetConnectOpts, connected?: () => void): net.Socket =>
-    connect({ ...options, port: routes[options.port] ?? options.port }, connected);
-  Object.assign(net, { connect: routed });
-}
-
 if (isMainThread) {
   look();
   setInterval(look, LOOK_MS).unref();
   recordPauses();
   shiftClock();
   stallInWrites();
-  dialProxies();
+  dialProxies(fs.readFileSync(pathOf('routes'), 'utf8'));
   syncBuiltinESMExports();
 }
