@@ -250,9 +250,7 @@ function connectFlushMarks(
   flushMarks.onMark();
   flushMarks.isOwnWrite = () => role.isStandalone || recordStore.running.isActive;
   // A ring member saves the counts with each replicated entry (`RunningCommand.end`).
-  engine.beforeBatch(() => {
-    if (role.isStandalone) flushMarks.saveKeyCounts();
-  });
+  const stopSaving = engine.beforeBatch(() => (role.isStandalone ? flushMarks.saveKeyCounts() : stopSaving()));
 }
 
 function newWorkMemory({ clock, probe }: NodePorts, options: NodeOptions, writeIntervalMs: () => number): WorkMemory {

@@ -185,9 +185,10 @@ export class NodeRuntime {
   /** Starts recording the stalls of the event loop. Not for an embedded node, whose program owns the event loop. */
   recordStalls(latency: LatencyEvents, wallMs: () => number): void {
     latency.stalls.isRecording = true;
-    this.ports.clock.stallRecorder = new StallRecorder(new SystemThreadMonitor(), (durationMs, parts) =>
+    const recorder = new StallRecorder(new SystemThreadMonitor(), (durationMs, parts) =>
       latency.addStall({ wallMs: wallMs(), durationMs, parts }),
     );
+    this.ports.clock.recordStalls(recorder);
   }
 
   /** Whole milliseconds since the runtime was created. */

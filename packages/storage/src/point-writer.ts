@@ -8,7 +8,7 @@ import type { CommitLog } from './commit-log/commit-log.ts';
 import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
 import type { DirectoryFormat } from './directory-format.ts';
 import type { EngineParts } from './engine-parts.ts';
-import { type EngineKey, FIRST_FLUSH_MARK_BUCKET, isFlushMarkBucket, KEY_PREFIX_BYTES } from './key.ts';
+import { type EngineKey, isFlushMarkBucket, KEY_PREFIX_BYTES } from './key.ts';
 import type { LiveBytesReporter } from './live-bytes.ts';
 import type { Memtable } from './memtable/memtable.ts';
 import {
@@ -81,7 +81,7 @@ export class PointWriter {
     const batch = this.#log.openBatch;
     const words = memtable.wordsOf(ref);
     if (words.getUint8(recordAt) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(words, recordAt);
-    const concernsFlush = this.#flushMarks.any || key.bucket >= FIRST_FLUSH_MARK_BUCKET;
+    const concernsFlush = this.#flushMarks.any || isFlushMarkBucket(key.bucket);
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
     this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
     memtable.publish(ref, key, view.ref, batch);

@@ -89,6 +89,15 @@ test('a connection pauses until its write commits if later replies have filled i
   await client.resumesAndAnswersPing();
 });
 
+test('a connection that has run all its input pauses only when its next command arrives', async () => {
+  const client = await connect();
+  client.send('SET k v', `ECHO ${'x'.repeat(REPLY_FLUSH_THRESHOLD_BYTES)}`);
+  assert.equal(client.state, 'running');
+  client.send('PING');
+  assert.equal(client.state, 'awaiting-commit');
+  await client.resumesAndAnswersPing();
+});
+
 test("a connection pauses until the next event-loop turn once the current turn's time budget is spent", async () => {
   const client = await connect();
   const { clock, server } = client.world;

@@ -93,6 +93,7 @@ export class Evictor {
   #state: 'new' | 'open' | 'closed' = 'new';
   #isReviewDue = false;
   #timer: Timer | undefined;
+  #stopWatchingWrites: (() => void) | undefined;
   #counting: Promise<void> | undefined;
   #evicting: Promise<void> | undefined;
   #fullReportMs: number = Number.NEGATIVE_INFINITY;
@@ -109,7 +110,6 @@ export class Evictor {
     this.#ignoresExemptions = deps.ports.probe.planted('database-without-policy-evicted');
     this.#ledger.onAttention = () => this.#reviewSoon();
     settings.onChange = () => this.#rearrange();
-    deps.engine.beforeBatch(() => this.#tickSoon());
   }
 
   begin(): void {
@@ -344,6 +344,8 @@ export class Evictor {
     );
     this.#placement = this.#scope.partitions;
     this.isActive = ledger.pools.length > 0;
+    this.#stopWatchingWrites?.();
+    this.#stopWatchingWrites = this.isActive ? engine.beforeBatch(() => this.#tickSoon()) : undefined;
     const reporter = this.isActive ? new LiveBytesReporter(ledger.resized.bind(ledger), unstoredBytesOf) : undefined;
     engine.setLiveBytesReporter(reporter);
     engine.extraDelayMs = 0;

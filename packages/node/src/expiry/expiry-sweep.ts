@@ -51,14 +51,12 @@ export class ExpirySweep {
    * Whether some keys that the expiry index has reported may not have been deleted, so that the index must be rewound.
    */
   #isIncomplete = false;
-  /** Whether background expiry is paused because no stored value has an expiry time. */
-  #isAsleep = false;
+  /** Set while background expiry is paused because no stored value has an expiry time. */
+  #stopWatchingWrites: (() => void) | undefined;
   #isClosed = false;
 
   constructor(deps: SweepDeps) {
     this.#deps = deps;
-    // Resume expiry before each batch of writes, because any batch may add a value with an expiry.
-    deps.engine.beforeBatch(() => this.#wake());
   }
 
   begin(): void {
@@ -92,8 +90,9 @@ export class ExpirySweep {
   }
 
   #wake(): void {
-    if (!this.#isAsleep) return;
-    this.#isAsleep = false;
+    if (this.#stopWatchingWrites === undefined) return;
+    this.#stopWatchingWrites();
+    this.#stopWatchingWrites = undefined;
     this.#schedule(INTERVAL_MS);
   }
 
@@ -101,8 +100,10 @@ export class ExpirySweep {
     if (this.#isIncomplete) return this.#schedule(RETRY_MS);
     const { backgroundWriter, engine } = this.#deps;
     // A ring member keeps polling, because it can become a leader without any local write.
-    this.#isAsleep = !backgroundWriter.scope.isReplicated && !engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
-    if (!this.#isAsleep) this.#schedule(INTERVAL_MS);
+    if (backgroundWriter.scope.isReplicated || engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER))
+      return this.#schedule(INTERVAL_MS);
+    // Any batch may add a value with an expiry.
+    this.#stopWatchingWrites = engine.beforeBatch(() => this.#wake());
   }
 
   async #run(): Promise<void> {

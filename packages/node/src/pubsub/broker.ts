@@ -124,7 +124,7 @@ export class Broker {
   /** Call when all batches up to `batch` are committed. */
   committed(batch: number): void {
     this.#committedBatch = batch;
-    this.#events.committed(batch);
+    if (this.#events.bytes > 0) this.#events.committed(batch);
   }
 
   /** Call when the batches after `above` were rolled back, or may be. */

@@ -86,7 +86,6 @@ export class HybridTimestampSource {
   readonly #isWallOnly: boolean;
   readonly #turnEnded = (): void => {
     this.#wallIsKnown = false;
-    this.#reservedBelow = 0;
   };
   /**
    * Whether this clock advances to every timestamp received from a peer, even one that is far ahead of the wall clock.
@@ -120,11 +119,6 @@ export class HybridTimestampSource {
    */
   #wallStamp = 0;
   #wallIsKnown = false;
-  /**
-   * A cached threshold, valid for the current event-loop turn. While the last issued timestamp is below it, enough
-   * timestamps are still reserved on disk, and no more need to be reserved.
-   */
-  #reservedBelow = 0;
 
   /** `ceiling` is the last durable upper bound on issued timestamps, or 0 on a new disk. */
   constructor(clock: Clock, ceiling: number, store: TimestampUpperBoundStore, isWallOnly = false) {
@@ -174,20 +168,13 @@ export class HybridTimestampSource {
    * enough ahead of the clock, the sync is asynchronous and a full disk is ignored.
    */
   refresh(): void {
-    if (this.#last < this.#reservedBelow) return;
-    this.#raiseIfNear();
+    if (!this.#wallIsKnown) this.#readWall();
+    const nearStamp = this.#ceiling - this.#aheadStamps / 2;
+    if (this.#last >= nearStamp || this.#wallStamp > nearStamp) this.#raiseCeiling();
   }
 
-  /**
-   * The slow path of `refresh`: raises the saved upper bound on timestamps if the clock is getting close to it. It is a
-   * separate method because it contains a closure, for which V8 would allocate a context on every call of `refresh`.
-   */
-  #raiseIfNear(): void {
+  #raiseCeiling(): void {
     const next = this.#following(0);
-    if (next + this.#aheadStamps / 2 <= this.#ceiling) {
-      this.#reservedBelow = this.#ceiling - this.#aheadStamps / 2;
-      return;
-    }
     const ceiling = Math.min(next + this.#aheadStamps, MAX_STAMP);
     if (next + MIN_AHEAD_SHARE * this.#aheadStamps > this.#ceiling) {
       if (this.#store.now(ceiling)) this.#ceiling = ceiling;

@@ -33,8 +33,8 @@ type NewerProcess = typeof process & { threadCpuUsage?(): NodeJS.CpuUsage };
 export class SystemClock implements Clock {
   /** Event loop delays, sampled twenty times per second while the process is busy. */
   readonly lags: DurationHistogram = new DurationHistogram();
-  /** Set while the node records stalls. */
-  stallRecorder: StallRecorder | undefined;
+  tasks: TaskTimer = NO_TASK_TIMER;
+  #stallRecorder: StallRecorder | undefined;
   #schedulerReader: SchedulerTimesReader | undefined;
   /** Created by the first `takeWaits`. */
   #waitMeter: WaitMeter | undefined;
@@ -52,8 +52,9 @@ export class SystemClock implements Clock {
   #nextSampleMs = 0;
   #sampler: NodeJS.Timeout | undefined;
   /**
-   * How active the process is, which determines how often event loop lag is sampled. It is `busy` if `onTurnEnd` has
-   * been called since the last sample, and `quiet` if not. It is `idle` once sampling has slowed to the long interval.
+   * How active the process is, which determines how often event loop lag is sampled. It is `busy` if `onTurnEnd`
+   * callbacks have run since the last sample, and `quiet` if not. It is `idle` once sampling has slowed to the long
+   * interval.
    */
   #activity: 'idle' | 'quiet' | 'busy' = 'quiet';
 
@@ -61,8 +62,10 @@ export class SystemClock implements Clock {
     this.#sampleIn(SAMPLE_MS.busy);
   }
 
-  get tasks(): TaskTimer {
-    return this.stallRecorder ?? NO_TASK_TIMER;
+  /** Reports all tasks to `recorder`, which is closed with the clock. */
+  recordStalls(recorder: StallRecorder): void {
+    this.#stallRecorder = recorder;
+    this.tasks = recorder;
   }
 
   monotonicMs(): number {
@@ -102,7 +105,9 @@ export class SystemClock implements Clock {
   onTurnEnd(callback: () => void): void {
     if (this.#closed) return;
     this.#turnEnds[this.#tail++] = callback;
-    this.#setTurnEnd();
+    if (this.#turnEndIsSet) return;
+    this.#turnEndIsSet = true;
+    REAL_TIMERS.setImmediate(this.#endTurn);
   }
 
   prolongTurn(): void {
@@ -119,8 +124,9 @@ export class SystemClock implements Clock {
   close(): void {
     this.#closed = true;
     this.#schedulerReader?.close();
-    this.stallRecorder?.close();
-    this.stallRecorder = undefined;
+    this.#stallRecorder?.close();
+    this.#stallRecorder = undefined;
+    this.tasks = NO_TASK_TIMER;
     REAL_TIMERS.clearTimeout(this.#sampler);
     REAL_TIMERS.clearTimeout(this.#pauseSampler);
     for (const timer of this.#timers) timer.cancel();
@@ -135,7 +141,7 @@ export class SystemClock implements Clock {
     this.#measureWaits(dueMs, nowMs);
     const outer = this.tasks.enter(TASK.timers);
     try {
-      this.stallRecorder?.timerFired(dueMs);
+      this.#stallRecorder?.timerFired(dueMs);
       callback();
     } finally {
       this.tasks.leave(outer);
@@ -168,19 +174,13 @@ export class SystemClock implements Clock {
     this.#sampleIn(isBusy ? SAMPLE_MS.busy : SAMPLE_MS.idle);
   };
 
-  #setTurnEnd(): void {
-    if (this.#turnEndIsSet) return;
-    this.#turnEndIsSet = true;
-    if (this.#activity === 'idle') this.#sampleIn(SAMPLE_MS.busy);
-    this.#activity = 'busy';
-    REAL_TIMERS.setImmediate(this.#endTurn);
-  }
-
   readonly #endTurn = (): void => {
     if (this.#isProlonged) {
       this.#isProlonged = false;
       return void REAL_TIMERS.setImmediate(this.#endTurn);
     }
+    if (this.#activity === 'idle' && !this.#closed) this.#sampleIn(SAMPLE_MS.busy);
+    this.#activity = 'busy';
     const end = this.#tail;
     const outer = this.tasks.enter(TASK['turn-end']);
     try {
@@ -191,16 +191,11 @@ export class SystemClock implements Clock {
       }
     } finally {
       this.tasks.leave(outer);
-      this.#turnEndIsSet = false;
-      if (this.#head < this.#tail) this.#setTurnEnd();
-      else this.#rewind();
+      this.#turnEndIsSet = this.#head < this.#tail;
+      if (this.#turnEndIsSet) REAL_TIMERS.setImmediate(this.#endTurn);
+      else this.#head = this.#tail = 0;
     }
   };
-
-  #rewind(): void {
-    this.#head = 0;
-    this.#tail = 0;
-  }
 }
 
 function processCpuMs(): number {

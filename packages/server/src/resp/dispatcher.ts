@@ -15,7 +15,7 @@ import type { RouterApi } from '@torc/ring/request';
 import type { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import type { ServerCommandCall, ServerInfo } from '../admin/server-info.ts';
-import { keysOfBufferedCommands } from './connection/pipeline-prefetch.ts';
+import { keysOfBufferedCommands, prefetchPipeline } from './connection/pipeline-prefetch.ts';
 import type { CrossNodeCommandPipeline } from './ring/cross-node-command-pipeline.ts';
 
 /**
@@ -39,6 +39,8 @@ export class Dispatcher {
   isUnderWay = false;
   /** The command whose preparation step (its `begin` function) has been called, but which has not been executed yet. */
   begun: Command | undefined;
+  /** Whether keys have been prefetched, or a command has been attempted on this node, since `releaseStore`. */
+  hasUsedStore = false;
   readonly #call: ServerCommandCall;
   readonly #server: ServerInfo;
   readonly #decoder: RespDecoder;
@@ -86,6 +88,21 @@ export class Dispatcher {
     this.#local = this.#server.ringHost?.leaders.local;
   }
 
+  /** Prefetches the keys of the buffered commands. Returns the number of commands covered, which is at least 1. */
+  prefetch(): number {
+    const count = prefetchPipeline(this.#decoder, this.#call);
+    if (count > 1) this.hasUsedStore = true;
+    return count;
+  }
+
+  /** Call when no further command runs now. Records their time, and drops the references to their keys and values. */
+  releaseStore(): void {
+    this.hasUsedStore = false;
+    this.#server.stats.pause();
+    this.#call.keyspace.clearPrefetched();
+    this.#call.forgetLargeValues();
+  }
+
   /**
    * Looks up the last decoded command in the command table. Returns `undefined` if the lookup has already written a
    * reply, such as an error.
@@ -105,12 +122,12 @@ export class Dispatcher {
     const call = this.#call;
     if (call.session.lastCommand !== command.name) call.session.lastCommand = command.name;
     if (isBlockingCommand(command) && this.#blocks(command)) return false;
-    const { stats } = this.#server;
+    const { monitors, stats } = this.#server;
     const workedMs = this.#waiting?.workedMs ?? 0;
     stats.begin(command);
     if (!(this.#local === undefined ? this.#runLocally(command) : this.#route(command, this.#local))) return false;
     stats.ran(command, call, workedMs);
-    this.#feedMonitors(command);
+    if (monitors.any) monitors.feed(call, command);
     return true;
   }
 
@@ -121,7 +138,8 @@ export class Dispatcher {
     if (this.#ring.any && this.#ring.mustWaitForEarlier(command)) this.#decoder.rewind();
     else if (!this.#isPaused(command)) {
       this.forgetWait();
-      this.#feedMonitors(command);
+      if (this.#server.monitors.any) this.#server.monitors.feed(this.#call, command);
+      this.hasUsedStore = true;
       this.#listener.blocks(command, timeoutMs);
     }
     return true;
@@ -146,7 +164,7 @@ export class Dispatcher {
       if (hasRun) this.#forward(command, sizeBytes);
       else local.cancel();
     } else if (!ring.isRouted(command)) return this.#runLocally(command);
-    else if (!this.#isPaused(command)) this.#forward(command, sizeBytes);
+    else if (!(this.#server.pauses.isOn && this.#isPaused(command))) this.#forward(command, sizeBytes);
     return false;
   }
 
@@ -173,6 +191,7 @@ export class Dispatcher {
     if (this.#server.pauses.isOn && !this.isResuming && this.#isPaused(command)) return false;
     const resumed = this.#waiting;
     if (resumed !== undefined) this.#resetWait();
+    this.hasUsedStore = true;
     const waiting =
       this.#call.session.tracking?.options.noLoop === true
         ? this.#executeAsWriter(command, resumed)
@@ -227,22 +246,14 @@ export class Dispatcher {
   }
 
   #forward(command: Command, sizeBytes: number): void {
-    this.#server.monitors.abandon(this.#call.session);
+    const { monitors } = this.#server;
+    if (monitors.any) monitors.abandon(this.#call.session);
     if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(command, sizeBytes)) return;
     this.forgetWait();
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#postpone({ reason: 'pause', until: layoutPause });
-    this.#feedMonitors(command);
-    this.#ring.start(command, sizeBytes);
-  }
-
-  /**
-   * Shows the command to the clients in MONITOR mode. Called once per command: after it has run locally, or when it is
-   * routed to other nodes.
-   */
-  #feedMonitors(command: Command): void {
-    const { monitors } = this.#server;
     if (monitors.any) monitors.feed(this.#call, command);
+    this.#ring.start(command, sizeBytes);
   }
 
   #isPaused(command: Command): boolean {

@@ -141,15 +141,13 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
    * run inside a commit log callback.
    */
   durable(batch: number): void {
-    this.scheduler.release(batch);
+    this.scheduler.committed(batch);
     this.info.stats.sampler.committed(batch);
-    this.scheduler.resumeLater();
   }
 
   refused(batch: number): void {
     this.info.refusedBatches += 1;
     this.scheduler.refuse(batch, false);
-    this.scheduler.resumeLater();
   }
 
   /**
@@ -158,7 +156,6 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
    */
   abandoned(above: number): void {
     this.scheduler.refuse(above, true);
-    this.scheduler.resumeLater();
   }
 
   /** Called when the node has failed. Closes every connection without sending further replies. */
@@ -195,7 +192,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
 
   underWay(more: number): void {
     this.#underWay += more;
-    if (this.#underWay === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
+    if (this.#underWay === 0 && this.#whenIdle.length > 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
   }
 
   /** Resolves when no command is in progress, or after `IDLE_MS`. */

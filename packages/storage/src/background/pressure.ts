@@ -30,15 +30,17 @@ export function effectiveMemtableBytes(
   return Math.max(memtableBytes, largestBytes);
 }
 
-/** Returns the engine's backlog, or `undefined` if it has no tables and no frozen memtable. */
+/** Returns the engine's backlog, or `undefined` if it is far from throttling writes. */
 export function flushAndCompactionBacklogOf(
   { memtables, versionSet, flusher, compactor }: EngineParts,
   options: Pick<EngineOptions, 'memtableBytes'>,
 ): FlushAndCompactionBacklog | undefined {
   if (memtables.frozen.length === 0 && versionSet.current.runs.length === 0) return undefined;
   const { tierBacklog } = compactor;
+  const unflushedBytes = memtables.usedBytes;
+  if (tierBacklog <= FREE_MERGES && unflushedBytes <= FREE_MEMTABLES * options.memtableBytes) return undefined;
   return {
-    unflushedBytes: memtables.usedBytes,
+    unflushedBytes,
     memtableBytes: effectiveMemtableBytes(memtables, options),
     tierBacklog,
     flushBytesPerSecond: flusher.bytesPerSecond,
@@ -67,9 +69,9 @@ const SHARE_A_MEMTABLE = 1 / 3;
 const MAX_DELAY_MS = 500;
 
 /** Returns how long to delay a batch of `openBytes`, in ms. */
-export function writeDelayMs(openBytes: number, backlog: FlushAndCompactionBacklog | undefined): number {
+export function writeDelayMs(openBytes: number, backlog: FlushAndCompactionBacklog): number {
   const pressure = writePressureOf(backlog);
-  if (pressure <= 0 || backlog === undefined) return 0;
+  if (pressure <= 0) return 0;
   const beyond = Math.max(backlog.unflushedBytes / backlog.memtableBytes - FULL_MEMTABLES, 0);
   const share = (1 + (MIN_SHARE - 1) * pressure) * SHARE_A_MEMTABLE ** beyond;
   return Math.min((openBytes / (share * backlog.flushBytesPerSecond)) * 1000, MAX_DELAY_MS);

@@ -49,24 +49,23 @@ export class BatchDurabilityWaiters {
 
   durable(batch: number): void {
     this.#durable = Math.max(this.#durable, batch);
-    this.#settle('durable', (wait) => wait <= batch);
+    if (this.#waits.length > 0) this.#settle('durable', 0, batch);
   }
 
   refused(batch: number): void {
-    this.#settle('refused', (wait) => wait === batch);
+    this.#settle('refused', batch, batch);
   }
 
   stopped(error: Error): void {
     this.#stopped = logFailedError(error);
-    this.#settle('stopped', () => true);
+    this.#settle('stopped', 0, Number.POSITIVE_INFINITY);
   }
 
-  #settle(outcome: BatchOutcome, which: (batch: number) => boolean): void {
+  #settle(outcome: BatchOutcome, firstBatch: number, lastBatch: number): void {
     const waits = this.#waits;
-    if (waits.length === 0) return;
     this.#waits = [];
     const settled: BatchWaiter[] = [];
-    for (const wait of waits) (which(wait.batch) ? settled : this.#waits).push(wait);
+    for (const wait of waits) (wait.batch >= firstBatch && wait.batch <= lastBatch ? settled : this.#waits).push(wait);
     for (const wait of settled) wait.settled(outcome);
   }
 }

@@ -60,7 +60,7 @@ export class CommandStats implements CommandStatsObserver {
   readonly #errors = new Map<string, number>();
   readonly #probeErrors = new Map<string, number>();
   readonly #lastFailed = new Map<string, Command | undefined>();
-  readonly #nowMs: () => number;
+  readonly #clock: Clock;
   readonly #wallMs: () => number;
   #markMs = 0;
   #lastCommand: Command | undefined;
@@ -76,7 +76,7 @@ export class CommandStats implements CommandStatsObserver {
 
   constructor(clock: Clock, wallMs: () => number) {
     this.sampler = new CommandHeatSampler(clock);
-    this.#nowMs = () => clock.monotonicMs();
+    this.#clock = clock;
     this.#wallMs = wallMs;
   }
 
@@ -115,7 +115,7 @@ export class CommandStats implements CommandStatsObserver {
   /** Starts timing the next command. Returns the current monotonic time in ms. */
   mark(): number {
     if (this.#untimedCalls > 0) this.#recordElapsed();
-    else this.#markMs = this.#nowMs();
+    else this.#markMs = this.#clock.monotonicMs();
     return this.#markMs;
   }
 
@@ -156,13 +156,13 @@ export class CommandStats implements CommandStatsObserver {
     if (this.#untilSample > 0) return;
     this.#sample(command, call)(tookUs, end - begin, call.waitBatch);
     // Do not charge the sampling time to the next command.
-    this.#markMs = this.#nowMs();
+    this.#markMs = this.#clock.monotonicMs();
   }
 
   /** As in Redis, the time counts both for the command and for EXEC. */
   ranQueued(command: Command, call: Call, beganMs: number): void {
     const { reply, replyBegin } = call;
-    const tookUs = (this.#nowMs() - beganMs) * 1000;
+    const tookUs = (this.#clock.monotonicMs() - beganMs) * 1000;
     this.#count(command, tookUs, reply.bytes, replyBegin, reply.end);
     this.#recordIfSlow(command, tookUs, call);
     this.countRouted(command, call)?.(tookUs, reply.end - replyBegin, call.waitBatch);
@@ -251,7 +251,7 @@ export class CommandStats implements CommandStatsObserver {
    * gets an equal share. Returns the elapsed time in µs.
    */
   #recordElapsed(): number {
-    const nowMs = this.#nowMs();
+    const nowMs = this.#clock.monotonicMs();
     const tookUs = Math.max(0, (nowMs - this.#markMs) * 1000);
     this.#markMs = nowMs;
     const calls = this.#untimedCalls;
@@ -298,7 +298,7 @@ export class CommandStats implements CommandStatsObserver {
     }
     this.#countCode(command, code, command !== undefined && isProbeError(command, reply, begin));
     const cause = code === 'EXECABORT' ? causeOfError(new ErrorReply(firstLineOf(reply.subarray(begin)))).code : code;
-    if (cause === 'CROSSSLOT' && command) this.lastCrossSlotError = { command, monotonicMs: this.#nowMs() };
+    if (cause === 'CROSSSLOT' && command) this.lastCrossSlotError = { command, monotonicMs: this.#clock.monotonicMs() };
     // Alerts must see a fault of the node even if it only appears as the cause of a discarded transaction.
     if (cause !== code && NODE_FAULTS.includes(cause)) this.#countCode(command, cause, false);
   }

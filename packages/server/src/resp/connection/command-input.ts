@@ -40,6 +40,8 @@ export class CommandInput {
   readonly decoder: RespDecoder;
   /** The number of received bytes that are queued here and have not been passed to the decoder yet. */
   waitingBytes = 0;
+  /** The memory that `reportUsage` has last reported. */
+  heldBytes = 0;
   #chunks: Chunk[] = [];
   /**
    * The input chunk that was most recently passed to the decoder. The decoder may still refer to the bytes of this
@@ -72,10 +74,6 @@ export class CommandInput {
     this.#queued = node.workMemory.queued.growingHolding(client);
     this.#onMove = onMove;
     this.decoder = new RespDecoder(limits, inputBuffers);
-  }
-
-  get heldBytes(): number {
-    return this.#largeBuffer.bytes + this.#queued.bytes;
   }
 
   get unreadBytes(): number {
@@ -181,11 +179,15 @@ export class CommandInput {
 
   /** Reports the memory of the buffered input and of the session's transaction. */
   reportUsage({ transaction }: Session): void {
-    const { heldBytes, partialBytes } = this.decoder;
+    const bufferBytes = this.decoder.heldBytes;
+    const heldBytes = bufferBytes + this.waitingBytes + (transaction?.keptBytes ?? 0);
+    if (heldBytes === 0 && this.heldBytes === 0) return;
+    this.heldBytes = heldBytes;
+    const { partialBytes } = this.decoder;
     if (partialBytes !== this.#partialBytes) this.#timeUpload(partialBytes);
-    const largeBytes = heldBytes > LARGE_BUFFER_BYTES ? heldBytes : 0;
+    const largeBytes = bufferBytes > LARGE_BUFFER_BYTES ? bufferBytes : 0;
     this.#largeBuffer.set(largeBytes);
-    this.#queued.set(heldBytes - largeBytes + this.waitingBytes + (transaction?.keptBytes ?? 0));
+    this.#queued.set(heldBytes - largeBytes);
   }
 
   /** Discards all input. */
@@ -194,6 +196,7 @@ export class CommandInput {
     this.#chunks = [];
     this.#fed = undefined;
     this.waitingBytes = 0;
+    this.heldBytes = 0;
     this.#largeBuffer.release();
     this.#queued.release();
   }

@@ -19,9 +19,10 @@ const MAX_REFUSAL_BYTES: number = 1024 * 1024;
 export class ConnectionCloser {
   /** Whether `finish` is ending the connection, so that new commands are rejected instead of being discarded. */
   isFinishing = false;
+  /** Whether the client has closed its side. */
+  hasInputEnded = false;
   #isLeavingMaster = false;
   #refusal: string = errors.NODE_STOPPING_ERROR;
-  #hasInputEnded = false;
   #refusalBytes = 0;
   /** Bytes received while unauthenticated. */
   #anonymousBytes = 0;
@@ -43,7 +44,7 @@ export class ConnectionCloser {
   /** Closes the socket if the connection is ending and all its replies have been sent. */
   closeIfDone(): void {
     const { call, socket } = this.#parts;
-    const isEnding = call.session.closing || (this.#hasInputEnded && !this.#flow.isPaused);
+    const isEnding = call.session.closing || (this.hasInputEnded && !this.#flow.isPaused);
     if (!isEnding || this.hasPendingReplies) return;
     call.session.closing = true;
     if (!socket.writableEnded) lingeringClose(socket);
@@ -135,7 +136,7 @@ export class ConnectionCloser {
   /** Ends the wait of a blocking command if its client has left, or can no longer be seen to leave. */
   limitBlocked(): void {
     const { blocked, host, input } = this.#parts;
-    if (this.#hasInputEnded) this.#abandonWait();
+    if (this.hasInputEnded) this.#abandonWait();
     else if (input.waitingBytes >= host.maxWaitingBytes) blocked.end(errors.INPUT_FULL_WHILE_BLOCKED_ERROR);
   }
 
@@ -151,7 +152,7 @@ export class ConnectionCloser {
   /** Called when the client has closed its side. `departure-detector.ts` decides whether its commands still run. */
   inputEnded(): void {
     const { blocked, connection } = this.#parts;
-    this.#hasInputEnded = true;
+    this.hasInputEnded = true;
     if (this.#flow.departure.onClosed() && this.#flow.isPaused && !blocked.isActive) return this.withdrawCommands();
     // The client may be gone, so a blocking command must not take anything more.
     if (blocked.isWaiting) this.#abandonWait();

@@ -1,6 +1,7 @@
 /**
  * Decides when connections send their replies, and when paused ones run commands again. Replies are sent together at
- * the end of an event-loop turn, or once their write batch has committed or failed.
+ * the end of an event-loop turn, once their write batch has committed or failed, or once other nodes have answered all
+ * of a connection's commands.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { NO_TASK_TIMER, TASK } from '@torc/base/ports/task-timer';
@@ -49,7 +50,7 @@ export class ConnectionScheduler {
     this.#node = node;
     this.#clock = clock;
     this.#mayReply = mayReply;
-    node.engine.log.beforeTurnCommit(() => this.#flushIndependentReplies());
+    node.engine.log.beforeTurnCommit(this.#flushIndependentReplies);
   }
 
   /**
@@ -67,6 +68,10 @@ export class ConnectionScheduler {
     this.#dirty.push(connection);
     this.#dirtyBytes += connection.output.reply.end;
     if (this.#dirtyBytes >= FLUSH_BYTES) this.#flushNow();
+  }
+
+  sendNow(connection: ScheduledConnection): void {
+    if (this.#mayReply?.() !== false) connection.flush();
   }
 
   /** Registers an output whose replies wait for a write batch, to be notified when a batch commits or fails. */
@@ -88,11 +93,16 @@ export class ConnectionScheduler {
    */
   resumeNextTurn(connection: ScheduledConnection, hadShare: boolean): void {
     this.#paused.add(connection, hadShare);
-    this.resumeLater();
+    this.#resumeLater();
   }
 
-  /** Releases the replies that waited for a batch that is now durable. */
-  release(batch: number): void {
+  /** Sends the replies that waited for a batch, and lets the paused connections resume. */
+  committed(batch: number): void {
+    if (this.#waiting.length > 0) this.#release(batch);
+    if (!this.#paused.isEmpty) this.#resumeLater();
+  }
+
+  #release(batch: number): void {
     let kept = 0;
     for (const output of this.#waiting) {
       output.release(batch);
@@ -102,9 +112,10 @@ export class ConnectionScheduler {
     this.#waiting.length = kept;
   }
 
-  /** Applies `ReplyOutput.refuse` to all replies that wait for a batch. */
+  /** Applies `ReplyOutput.refuse` to all replies that wait for a batch, and lets the paused connections resume. */
   refuse(batch: number, isAbandoned: boolean): void {
     for (const output of this.#waiting) output.refuse(batch, isAbandoned);
+    this.#resumeLater();
   }
 
   forget(connection: ScheduledConnection): void {
@@ -112,7 +123,7 @@ export class ConnectionScheduler {
   }
 
   /** Resumes the paused connections at the end of this event-loop turn. */
-  resumeLater(): void {
+  #resumeLater(): void {
     if (this.#resumeIsSet || this.#paused.isEmpty) return;
     this.#resumeIsSet = true;
     this.#clock.onTurnEnd(this.#resume);
@@ -134,7 +145,7 @@ export class ConnectionScheduler {
     // If the connections resumed above have used up this event-loop turn's work budget, start a new budget, so that
     // newly arrived commands can still run.
     if (turnBudget.isOver) turnBudget.beginShare();
-    if (!areAll) this.resumeLater();
+    if (!areAll) this.#resumeLater();
   };
 
   readonly #turnEnd = (): void => {
@@ -157,8 +168,8 @@ export class ConnectionScheduler {
   }
 
   /** Sends the replies of the connections that wait for no commit, so that reads do not wait for others' syncs. */
-  #flushIndependentReplies(): void {
+  readonly #flushIndependentReplies = (): void => {
     if (this.#dirty.length === 0 || this.#mayReply?.() === false) return;
     for (const connection of this.#dirty) if (!connection.output.holds) connection.flush();
-  }
+  };
 }

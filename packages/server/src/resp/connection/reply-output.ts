@@ -201,7 +201,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     this.held.shift(bytes);
     this.#call.replyBegin -= bytes;
     this.isBlocked = sentBytes < bytes && socket.writableNeedDrain;
-    if (isLent || this.reply.end > 0 || this.#unsent.bytes > 0) this.reportUsage();
+    if (isLent || this.reply.end > 0 || this.#unsent.bytes > 0 || this.#queued.bytes > 0) this.reportUsage();
   }
 
   /** Returns a new subscriber that fills the connection's inbox. */

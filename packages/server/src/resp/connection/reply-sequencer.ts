@@ -71,9 +71,12 @@ export class ReplySequencer implements DeferredFlushConnection {
     host.scheduler.sendLater(connection);
   }
 
-  /** Outputs the queued replies that are next in order. Returns false if the rest must wait for a commit. */
+  /**
+   * Moves the queued replies that are next in order to the output, which the caller must then flush. Returns false if
+   * the rest must wait for a commit.
+   */
   writeQueued(): boolean {
-    const { connection, host, output, ring } = this.#parts;
+    const { connection, output, ring } = this.#parts;
     while (!output.isBehind && ring.drain(REPLY_FLUSH_THRESHOLD_BYTES)) {
       connection.session.tracking?.pending.repliesWritten();
       connection.flush();
@@ -84,8 +87,6 @@ export class ReplySequencer implements DeferredFlushConnection {
     // If the reply buffer is full, flush it now instead of waiting for the next commit. A full buffer stops this
     // connection's commands, so there may be no further write, and therefore no commit to trigger the flush.
     if (output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES) connection.flush();
-    host.scheduler.sendLater(connection);
-    output.reportUsage();
     return true;
   }
 

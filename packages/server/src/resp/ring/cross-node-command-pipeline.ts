@@ -39,13 +39,11 @@ import { movedReply } from './redirect.ts';
 const SMALL_BYTES: number = 64 * 1024;
 
 export interface CrossNodePipelineListener {
-  /** Adds `more` to the count of commands that are waiting for other nodes. `more` is negative when commands finish. */
-  underWay(more: number): void;
   /**
    * Notifies the connection that a reply has arrived from another node. Called only if that reply is the next one to be
    * sent, if it takes significant memory, or if another command is waiting to start.
    */
-  answered(): void;
+  readonly answered: () => void;
   /** Called when a queued reply has been written into the connection's buffer. */
   readonly written: (isRead: boolean) => void;
   /** Called when replies that have just been written have left messages in the session's outbox. */
@@ -54,6 +52,12 @@ export interface CrossNodePipelineListener {
 
 interface CommandBudget extends RequestBudget {
   covers(command: Command): boolean;
+}
+
+interface PipelineHost {
+  readonly budget: CommandBudget | undefined;
+  /** Adds `more` to the count of commands that are waiting for other nodes. `more` is negative when commands finish. */
+  underWay(more: number): void;
 }
 
 /** The place in the reply order of a command that is waiting for other nodes. */
@@ -107,18 +111,18 @@ export class CrossNodeCommandPipeline {
   readonly #call: ServerCommandCall;
   readonly #listener: CrossNodePipelineListener;
   readonly #replies: ReplyQueue;
-  readonly #budget: CommandBudget | undefined;
+  readonly #host: PipelineHost;
   /** The pending request that the current command follows. */
   #previous: RoutedRequest | undefined = undefined;
   /** The pending command for which the current command waits. */
   #awaited: ReplySlot | undefined = undefined;
   readonly redirect: ClientRedirectReplyCallback = (command) => movedReply(this.#call, command, this.departure);
 
-  constructor(call: ServerCommandCall, listener: CrossNodePipelineListener, budget: CommandBudget | undefined) {
+  constructor(call: ServerCommandCall, listener: CrossNodePipelineListener, host: PipelineHost) {
     this.departure = new NodeDrainClientRedirector(call.ringHost);
     this.#call = call;
     this.#listener = listener;
-    this.#budget = budget;
+    this.#host = host;
     this.#replies = new ReplyQueue(listener.written);
   }
 
@@ -235,13 +239,14 @@ export class CrossNodeCommandPipeline {
     this.#replies.begin(slot);
     this.any = true;
     server.totalCommands += 1;
-    this.#listener.underWay(1);
+    this.#host.underWay(1);
     if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
-    if (this.#budget?.covers(command) === true && slot.replies > 0) slot.budget = this.#budget;
+    const { budget } = this.#host;
+    if (budget?.covers(command) === true && slot.replies > 0) slot.budget = budget;
     slot.endSample = server.stats.countRouted(command, call);
-    const { forwarding } = call.node.workMemory;
-    if (forwarding.isLarge(sizeBytes)) slot.requestMemory = forwarding.hold(sizeBytes);
+    const { forwarding, largeBytes } = call.node.workMemory;
+    if (sizeBytes > largeBytes) slot.requestMemory = forwarding.hold(sizeBytes);
     forward(call, host, command, slot, this.redirect);
   }
 
@@ -313,7 +318,7 @@ export class CrossNodeCommandPipeline {
 
   #settle(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {
     this.#replies.settle(slot, reply);
-    this.#listener.underWay(-1);
+    this.#host.underWay(-1);
     if (this.isWaiting || slot.heldBytes > 0 || this.#replies.isNextReady) this.#listener.answered();
   }
 
