@@ -16,9 +16,11 @@ type ExchangeParts = PickNodeDependencies<'clock' | 'ring' | 'peers' | 'stamps'>
 
 /** Registers the handlers that request, send and adopt newer topologies. */
 export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts, falseRing: FalseRingCheck): void {
-  peers.handlers.onMessage('beat', (from, { epoch }) => {
+  const onHeartbeat = (from: number, { epoch }: { readonly epoch: number }): void => {
     if (epoch > ring.epoch) peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
-  });
+  };
+  peers.handlers.onMessage('beat', onHeartbeat);
+  peers.handlers.onMessage('beat-answer', onHeartbeat);
   peers.handlers.onMessage('want-topology', (from, { epoch }) => {
     if (epoch < ring.epoch && falseRing.maySendTopologyTo(from))
       peers.send(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });

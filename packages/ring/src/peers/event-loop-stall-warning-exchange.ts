@@ -4,7 +4,8 @@
  * 1. A warning is written to the sockets before the work begins. It is sent on every connection to a peer, because one
  *    of them may be occupied by a large message.
  * 2. A TLS connection accepts no write until the turn after its previous one. A peer that is reached over TLS therefore
- *    gets a further connection, which carries only warnings.
+ *    gets a further connection, which carries only warnings. So does a peer with one shared connection, from this node's
+ *    first warning on.
  * 3. A warning is withdrawn once the work has ended and its messages are sent, so that a later failure is detected at
  *    the usual speed.
  */
@@ -19,10 +20,8 @@ import { encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { StallWarningMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
 import type { RingView } from '../membership/ring-view.ts';
+import { MIN_ANNOUNCED_BYTES } from './message-io.ts';
 import type { Peers } from './peers.ts';
-
-/** Smaller pieces of work are not added up, which keeps ordinary commands from paying for the bookkeeping. */
-const MIN_COUNTED_BYTES = 4096;
 
 /** A warning is withdrawn after a whole interval of this length without large work. */
 const REVIEW_MS = 200;
@@ -34,7 +33,7 @@ export interface EventLoopStallWarningExchangeDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'others'>;
   readonly stamps: Pick<HybridTimestampSource, 'last'>;
-  readonly peers: Pick<Peers, 'handlers' | 'connectionsTo' | 'connectBulk'>;
+  readonly peers: Pick<Peers, 'handlers' | 'connectionsTo' | 'sharesConnection' | 'connectBulk'>;
   readonly busy: StallWarningTracker;
 }
 
@@ -71,7 +70,7 @@ export class EventLoopStallWarningExchange {
 
   /** Call before handling `bytes` in one turn. Sends a stall warning if the turn's work has become large. */
   announce(bytes: number): void {
-    if (bytes < MIN_COUNTED_BYTES) return;
+    if (bytes < MIN_ANNOUNCED_BYTES) return;
     const { busy, clock, ring } = this.#deps;
     if (this.#turnBytes === 0) clock.onTurnEnd(this.#onTurnEnd);
     this.#turnBytes += bytes;
@@ -81,7 +80,8 @@ export class EventLoopStallWarningExchange {
     // A warning is renewed only when less than half of the needed time remains, which limits the number of warnings.
     if (busy.isBusy(ring.actor, clock.monotonicMs() + durationMs / 2)) return;
     // Over TLS, a second warning cannot be sent in this turn if the work grows, so the first allows for any size.
-    this.#send(this.#dedicated.size > 0 ? MAX_STALL_WARNING_DURATION_MS : durationMs);
+    const usesTls = [...this.#dedicated.values()].some(({ writesOncePerTurn }) => writesOncePerTurn === true);
+    this.#send(usesTls ? MAX_STALL_WARNING_DURATION_MS : durationMs);
     this.#scheduleReview();
   }
 
@@ -134,7 +134,8 @@ export class EventLoopStallWarningExchange {
   #connect(peer: number): void {
     const { peers } = this.#deps;
     if (this.#dedicated.has(peer)) return;
-    if (!peers.connectionsTo(peer).some(({ writesOncePerTurn }) => writesOncePerTurn === true)) return;
+    const usesTls = peers.connectionsTo(peer).some(({ writesOncePerTurn }) => writesOncePerTurn === true);
+    if (!usesTls && (this.#sequence === 0 || !peers.sharesConnection(peer))) return;
     const connection = peers.connectBulk(peer, () => this.#dedicated.delete(peer));
     if (connection !== undefined) this.#dedicated.set(peer, connection);
   }

@@ -3,7 +3,7 @@
  * traffic or an unanswered request.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import type { Connection } from '@torc/base/ports/transport';
+import type { Connection, PeerIdentity } from '@torc/base/ports/transport';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import type { PeerMessage } from '@torc/wire/peer/messages';
@@ -11,7 +11,7 @@ import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-sou
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { MessageIo } from './message-io.ts';
-import type { Link } from './outgoing-links.ts';
+import { canShare, type Link } from './outgoing-links.ts';
 
 /** A message that grows by this much in a round is arriving over a link that works, however slowly. */
 const MIN_PROGRESS_BYTES = 4096;
@@ -21,7 +21,7 @@ export interface HeartbeatsDeps {
   readonly ring: RingView;
   readonly stamps: HybridTimestampSource;
   readonly detector: PeerSilenceDetector;
-  readonly boot: number;
+  readonly identity: PeerIdentity;
   readonly handlers: PeerHandlers;
   readonly io: MessageIo;
   readonly links: ReadonlyMap<number, Link>;
@@ -46,7 +46,7 @@ export class Heartbeats {
     this.#round = clock.setTimer(ROUND_MS, () => {
       this.schedule();
       const nowMs = clock.monotonicMs();
-      this.#noteProgress();
+      this.#noteProgress(nowMs);
       for (const link of links.values()) {
         // A busy peer's own heartbeats may be queued behind a large message, so it cannot ask for signs of life.
         if (detector.busy.isBusy(link.actor, nowMs)) link.isWanted = true;
@@ -55,7 +55,7 @@ export class Heartbeats {
       this.#deps.handlers.round();
       // Skip the heartbeat for a peer that has an outstanding gossip ping, which serves the same purpose.
       for (const link of links.values()) {
-        // The answer to a ping arrives on another connection, so a quiet connection still needs its own heartbeat.
+        // The answer to a ping does not test this node's link, so a quiet link still needs its own heartbeat.
         const isUntested = link.askedMs > nowMs && nowMs - link.answeredMs > ROUND_MS;
         if (link.isWanted && (isUntested || !detector.hasPendingRequest(link.actor))) this.send(link);
         link.isWanted = false;
@@ -67,11 +67,12 @@ export class Heartbeats {
     const nowMs = this.#deps.clock.monotonicMs();
     this.#deps.detector.recordRequest(link.actor, nowMs);
     link.askedMs = Math.min(link.askedMs, nowMs);
-    if (link.connection !== undefined && link.isOpen) this.#deps.io.send(link.connection, this.#ownBeat());
+    if (link.connection !== undefined && link.isOpen) this.#deps.io.send(link.connection, this.#ownBeat('beat'));
   }
 
   answer(connection: Connection): void {
-    this.#deps.io.send(connection, this.#ownBeat());
+    const { identity, io } = this.#deps;
+    io.send(connection, this.#ownBeat(canShare(identity, connection) ? 'beat-answer' : 'beat'));
   }
 
   close(): void {
@@ -79,12 +80,19 @@ export class Heartbeats {
   }
 
   /** A heartbeat or its answer may wait behind a large message, so the progress of that message stands in for it. */
-  #noteProgress(): void {
-    for (const connection of this.#deps.incoming()) if (this.#hasProgressed(connection)) this.answer(connection);
-    for (const link of this.#deps.links.values()) {
-      if (link.connection !== undefined && this.#hasProgressed(link.connection))
-        link.askedMs = Number.POSITIVE_INFINITY;
+  #noteProgress(nowMs: number): void {
+    const { detector, links } = this.#deps;
+    const incoming = new Set(this.#deps.incoming());
+    for (const link of links.values()) {
+      const { connection } = link;
+      if (connection === undefined) continue;
+      const isShared = incoming.delete(connection);
+      if (!this.#hasProgressed(connection)) continue;
+      link.askedMs = Number.POSITIVE_INFINITY;
+      detector.recordMessage(link.actor, nowMs);
+      if (isShared) this.answer(connection);
     }
+    for (const connection of incoming) if (this.#hasProgressed(connection)) this.answer(connection);
   }
 
   #hasProgressed(connection: Connection): boolean {
@@ -93,9 +101,10 @@ export class Heartbeats {
     return now - (now < before ? 0 : before) >= MIN_PROGRESS_BYTES;
   }
 
-  #ownBeat(): PeerMessage {
-    const { clock, stamps, ring, boot } = this.#deps;
+  #ownBeat(kind: 'beat' | 'beat-answer'): PeerMessage {
+    const { clock, stamps, ring, identity } = this.#deps;
     const lagMs = Math.min(Math.floor(clock.lagMs()), 0xffffffff);
-    return { kind: 'beat', stamp: stamps.last, epoch: ring.epoch, boot, lagMs, nowMs: Math.floor(clock.monotonicMs()) };
+    const nowMs = Math.floor(clock.monotonicMs());
+    return { kind, stamp: stamps.last, epoch: ring.epoch, boot: identity.boot, lagMs, nowMs };
   }
 }

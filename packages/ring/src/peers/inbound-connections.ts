@@ -1,15 +1,15 @@
 /**
- * Tracks the incoming connection on which each peer sends appends and commands. Acknowledgements and results return on
+ * Tracks the connection on which each peer sends appends and commands. Acknowledgements and results return on
  * the same connection, so that the peer notices when one is lost.
  */
 import type { Connection } from '@torc/base/ports/transport';
 
 export class InboundConnections {
   readonly #connections = new Map<number, Connection>();
-  readonly #left: (actor: number) => void;
+  readonly #left: (actor: number, connection: Connection) => void;
 
   /** `left` is called when a peer's connection has closed or was replaced. */
-  constructor(left: (actor: number) => void) {
+  constructor(left: (actor: number, connection: Connection) => void) {
     this.#left = left;
   }
 
@@ -26,7 +26,7 @@ export class InboundConnections {
     // connection, and make this node switch to that connection from the live one. The peer would then keep sending
     // appends on the live connection, and this node would ignore them. Closing it makes the peer reconnect.
     before.close();
-    this.#left(actor);
+    this.#left(actor, before);
   }
 
   /** Closes all tracked connections, so that the peers reconnect and begin new replication streams. */
@@ -38,7 +38,7 @@ export class InboundConnections {
     for (const [actor, speaking] of this.#connections) {
       if (speaking !== connection) continue;
       this.#connections.delete(actor);
-      this.#left(actor);
+      this.#left(actor, connection);
     }
   }
 }

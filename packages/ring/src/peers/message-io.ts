@@ -1,4 +1,4 @@
-/** Encodes messages onto a peer connection, and decodes received ones. A large message first causes a stall warning. */
+/** Encodes messages onto a peer connection. A large message first causes a stall warning. */
 import { concatBytes } from '@torc/base/bytes';
 import type { Connection, SendResult } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
@@ -10,8 +10,6 @@ import {
   encodedMessageBytes,
 } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
-import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
-import { receiveMessage } from './receive-message.ts';
 
 /** The encoding buffer for ordinary messages. It can be reused at once, because sending copies. */
 const OUT = new Uint8Array(512 * 1024);
@@ -22,19 +20,17 @@ const OUT = new Uint8Array(512 * 1024);
  */
 export const REPLICATION_SEND_BUFFER: Uint8Array = OUT.subarray(REPLICATION_BODY_OFFSET);
 
-interface StallWarnings {
+/** Smaller pieces of work do not count towards a stall warning, so that ordinary commands need no bookkeeping. */
+export const MIN_ANNOUNCED_BYTES = 4096;
+
+export interface StallWarnings {
   announce(bytes: number): void;
 }
 
 export class MessageIo {
-  readonly #stamps: HybridTimestampSource;
   readonly #stallWarnings: StallWarnings;
-  /** The connections with messages queued since `cork`, which `uncork` writes out. */
-  readonly #corked: Connection[] = [];
-  #isCorked = false;
 
-  constructor(stamps: HybridTimestampSource, stallWarnings: StallWarnings) {
-    this.#stamps = stamps;
+  constructor(stallWarnings: StallWarnings) {
     this.#stallWarnings = stallWarnings;
   }
 
@@ -45,46 +41,20 @@ export class MessageIo {
   send(connection: Connection, message: PeerMessage, isHeld = false): boolean {
     const length = encodedMessageBytes(message);
     // Nothing else from this node arrives on the connection until a large message has been transmitted.
-    this.#stallWarnings.announce(length);
+    if (length >= MIN_ANNOUNCED_BYTES) this.#stallWarnings.announce(length);
     try {
-      return encodeAndSend(connection, message, length, isHeld) !== 'refused';
+      if (length > OUT.length || (message.kind === 'lead' && message.moreParts !== undefined))
+        return sendLarge(connection, message, length, isHeld) !== 'refused';
+      return connection.send(OUT, 0, encodeMessageInto(message, OUT, 0), isHeld) !== 'refused';
     } catch (error) {
       // A `CodecError` means that the message exceeds a limit of the wire format. Report the message as not sent.
       if (!(error instanceof CodecError)) throw error;
       return false;
     }
   }
-
-  /** Like `send`, but writes to the socket at once. */
-  sendNow(connection: Connection | undefined, message: PeerMessage): boolean {
-    if (connection === undefined) return false;
-    const isSent = this.send(connection, message, true);
-    if (this.#isCorked) this.#corked.push(connection);
-    else connection.push?.();
-    return isSent;
-  }
-
-  /** Until `uncork`, `sendNow` only queues its messages, so that each connection takes one write. */
-  cork(): void {
-    this.#isCorked = true;
-  }
-
-  uncork(): void {
-    this.#isCorked = false;
-    const corked = this.#corked;
-    for (let connection = corked.shift(); connection !== undefined; connection = corked.shift()) connection.push?.();
-  }
-
-  /** Returns `undefined` if the message is malformed. */
-  decode(bytes: Uint8Array, start: number, end: number): PeerMessage | undefined {
-    this.#stallWarnings.announce(end - start);
-    return receiveMessage(bytes, start, end, this.#stamps);
-  }
 }
 
-function encodeAndSend(connection: Connection, message: PeerMessage, length: number, isHeld: boolean): SendResult {
-  if (length <= OUT.length && (message.kind !== 'lead' || message.moreParts === undefined))
-    return connection.send(OUT, 0, encodeMessageInto(message, OUT, 0), isHeld);
+function sendLarge(connection: Connection, message: PeerMessage, length: number, isHeld: boolean): SendResult {
   if (message.kind === 'lead' || message.kind === 'run')
     return sendParts(connection, encodeMessageInParts(message), isHeld);
   const bytes = largeBuffers.take(length);

@@ -1,7 +1,16 @@
-/** Keeps one connection open to each other member, reconnects with a backoff, and receives the replies on it. */
+/**
+ * Keeps this node's *link* to each other member open: the connection on which it sends, and on which the answers return.
+ * Two members of protocol 6 share one connection for both their links (`docs/internals/connections.md`).
+ *
+ * 1. A link leaves its connection only by closing it, so both sides learn that messages may have been lost.
+ * 2. A link opens only when this node's own dial has reached the member. If the same process already uses a connection
+ *    for its link, this link joins it, and the dial is closed unused.
+ * 3. If two dials cross, the member with the higher number dials again, and then joins the other's connection.
+ */
+import { assert } from '@torc/base/assert';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import type { Connection, ConnectionHandler, PeerIdentity, Transport } from '@torc/base/ports/transport';
+import type { CloseReason, Connection, ConnectionHandler, PeerIdentity, Transport } from '@torc/base/ports/transport';
 import { protocolOf } from '@torc/base/protocol';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { minProtocolOf } from '@torc/cluster/format-upgrades';
@@ -10,20 +19,29 @@ import { PeerProtocols } from './peer-protocols.ts';
 import type { PendingRequest, NoReplyReason } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { memberActorIdOf } from './unknown-peers.ts';
-import type { MessageIo } from './message-io.ts';
 import type { Tunnel } from './tunnel.ts';
 import type { TunnelHost } from './tunnel-host.ts';
 
-const FIRST_BACKOFF_MS = 50;
+export const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
 
-/** The state of this node's outgoing connection to a peer. The object persists across reconnects. */
+/** The first protocol whose members share a connection. */
+const SHARING_PROTOCOL = 6;
+
+/** Whether both ends of an open connection can use it for their links. */
+export function canShare(own: PeerIdentity, { peer }: Connection): boolean {
+  return Math.min(protocolOf(own.features), protocolOf(peer?.features ?? [])) >= SHARING_PROTOCOL;
+}
+
+/** The state of this node's link to a peer. The object persists across reconnects. */
 export interface Link {
   readonly actor: number;
   readonly address: string;
   connection: Connection | undefined;
   /** The same object as `connection`, if that began as a tunnel. */
   tunnel?: Tunnel | undefined;
+  /** The direct connection that the peer last began to use for its own link. It equals `connection` if that is shared. */
+  peersConnection?: Connection | undefined;
   /** The latest result of `connectBulk`, for statistics. A closed connection has no queue. */
   bulk?: Connection;
   isOpen: boolean;
@@ -50,8 +68,9 @@ export interface OutgoingLinksDeps {
   readonly ring: RingView;
   readonly detector: PeerSilenceDetector;
   readonly handlers: PeerHandlers;
-  readonly io: MessageIo;
   readonly tunnels: TunnelHost;
+  /** Creates the handler of a connection that this node has opened. `connectionOf` may be called in its callbacks. */
+  readonly handlerOf: (actor: number, connectionOf: () => Connection) => ConnectionHandler;
   /** Called before the `reached` event. */
   readonly onOpened: (link: Link) => void;
   /** Called before the `lost` event, if the peer or this node has left the ring. */
@@ -150,7 +169,7 @@ export class OutgoingLinks {
     this.#abandon(link);
     link.connection = tunnel;
     link.tunnel = tunnel;
-    tunnel.handler = this.#handlerOf(link, () => tunnel);
+    tunnel.handler = this.#deps.handlerOf(link.actor, () => tunnel);
     tunnel.handler.opened();
   }
 
@@ -184,6 +203,46 @@ export class OutgoingLinks {
     return true;
   }
 
+  /** Called when a connection that this node has opened is ready. */
+  onDialled(actor: number, dialled: Connection): void {
+    const link = this.links.get(actor);
+    assert(link?.connection === dialled, 'a dial that its link has given up was closed, and does not open');
+    if (memberActorIdOf(this.#deps.ring.topology, dialled.peer) !== actor) return dialled.close();
+    if (!this.admit(actor, dialled)) return dialled.close();
+    if (isJoinable(link)) {
+      link.connection = link.peersConnection;
+      dialled.close();
+    }
+    link.isOpen = true;
+    link.askedMs = Number.POSITIVE_INFINITY;
+    this.#deps.detector.recordMessage(actor, this.#deps.clock.monotonicMs());
+    this.#deps.onOpened(link);
+    this.#deps.handlers.emit('reached', actor);
+  }
+
+  /** Called when a peer has begun to use a direct connection that can be shared for its link. */
+  onPeerLink(link: Link, connection: Connection): void {
+    const wasShared = link.connection === link.peersConnection;
+    link.peersConnection = connection;
+    if (wasShared || !link.isOpen || link.connection === connection) return;
+    if (this.#deps.ring.actor > link.actor && isJoinable(link)) this.redial(link);
+  }
+
+  /** Called when any connection with a member has ended, or has been closed because the member has replaced it. */
+  onClosed(actor: number, connection: Connection, reason: CloseReason, refusedPeer?: PeerIdentity): void {
+    const link = this.links.get(actor);
+    if (link?.peersConnection === connection) link.peersConnection = undefined;
+    if (link?.connection !== connection) return;
+    if (reason === 'reset' && link.isOpen && link.tunnel?.hasMoved !== false) link.resets += 1;
+    const { peer } = connection;
+    this.#noteRefusal(link, peer && protocolOf(peer.features) < this.minProtocol ? peer : refusedPeer);
+    if (reason === 'refused' || reason === 'incompatible')
+      this.#deps.detector.recordRefusal(actor, this.#deps.clock.monotonicMs());
+    this.#drop(link, 'lost');
+    this.#connectLater(link);
+    this.#deps.handlers.emit('lost', actor);
+  }
+
   close(): void {
     this.isClosed = true;
     // Pending requests may have been executed, so they end as `lost`, not `unreachable`.
@@ -211,39 +270,9 @@ export class OutgoingLinks {
   }
 
   #connect(link: Link): void {
-    const handler = this.#handlerOf(link, () => connection);
+    const handler = this.#deps.handlerOf(link.actor, () => connection);
     const connection: Connection = this.#deps.transport.connect(link.address, 'urgent', handler);
     link.connection = connection;
-  }
-
-  #handlerOf(link: Link, connectionOf: () => Connection): ConnectionHandler {
-    const { clock } = this.#deps;
-    return {
-      opened: () => {
-        const connection = connectionOf();
-        if (memberActorIdOf(this.#deps.ring.topology, connection.peer) !== link.actor) return connection.close();
-        if (!this.admit(link.actor, connection)) return connection.close();
-        link.isOpen = true;
-        link.askedMs = Number.POSITIVE_INFINITY;
-        this.#deps.detector.recordMessage(link.actor, this.#deps.clock.monotonicMs());
-        this.#deps.onOpened(link);
-        this.#deps.handlers.emit('reached', link.actor);
-      },
-      received: (bytes, start, end) => this.#received(link, bytes, start, end),
-      drained: () => {},
-      closed: (reason, refusedPeer) => {
-        const connection = connectionOf();
-        if (link.connection !== connection) return;
-        if (reason === 'reset' && link.isOpen && link.tunnel?.hasMoved !== false) link.resets += 1;
-        const { peer } = connection;
-        this.#noteRefusal(link, peer && protocolOf(peer.features) < this.minProtocol ? peer : refusedPeer);
-        if (reason === 'refused' || reason === 'incompatible')
-          this.#deps.detector.recordRefusal(link.actor, clock.monotonicMs());
-        this.#drop(link, 'lost');
-        this.#connectLater(link);
-        this.#deps.handlers.emit('lost', link.actor);
-      },
-    };
   }
 
   #abandon(link: Link): void {
@@ -263,6 +292,7 @@ export class OutgoingLinks {
   #drop(link: Link, why: NoReplyReason): void {
     const { connection } = link;
     link.connection = undefined;
+    if (link.peersConnection === connection) link.peersConnection = undefined;
     link.tunnel = undefined;
     link.isOpen = false;
     this.#allUpUntilMs = Number.NEGATIVE_INFINITY;
@@ -270,23 +300,9 @@ export class OutgoingLinks {
     connection?.close();
     for (const waiting of link.waiting.values()) waiting.resolve(why);
   }
+}
 
-  #received(link: Link, bytes: Uint8Array, start: number, end: number): void {
-    const message = this.#deps.io.decode(bytes, start, end);
-    if (message === undefined) {
-      link.connection?.close();
-      return;
-    }
-    const nowMs = this.#deps.clock.monotonicMs();
-    this.#deps.detector.recordMessage(link.actor, nowMs);
-    // The peer sends changed keys unasked, so they do not show that it receives anything.
-    if (message.kind !== 'changed-keys') {
-      link.askedMs = Number.POSITIVE_INFINITY;
-      link.answeredMs = nowMs;
-    }
-    // Reset the backoff here, not on open, or a peer that accepts and then closes would be retried without a pause.
-    link.backoffMs = FIRST_BACKOFF_MS;
-    if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
-    else if (!this.#deps.handlers.deliver(link.actor, message)) link.connection?.close();
-  }
+/** Whether the link's connection is direct, and reaches the process that uses `peersConnection`. */
+function isJoinable({ connection, peersConnection, tunnel }: Link): boolean {
+  return tunnel === undefined && peersConnection !== undefined && peersConnection.peer?.boot === connection?.peer?.boot;
 }

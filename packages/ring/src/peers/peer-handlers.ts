@@ -19,9 +19,10 @@ type RequestHandler<R> = (from: number, request: R, deadlineMs: number) => Reply
 type MessageHandler<M> = (from: number, message: M) => boolean | void;
 
 /**
- * - `reached`: this node's connection to the peer has opened.
- * - `lost`: that connection has closed.
- * - `left`: the connection on which the peer sent appends and commands has closed.
+ * - `reached`: this node's link to the peer has opened.
+ * - `lost`: the connection of that link has closed.
+ * - `left`: the connection on which the peer sent appends and commands has closed. If it was shared, so has
+ *   this node's link.
  * - `publisher-left`: the connection on which the peer sent published messages has closed or was replaced.
  */
 type ConnectionEvent = 'reached' | 'lost' | 'left' | 'publisher-left';

@@ -1,14 +1,14 @@
 /**
- * The interface through which a node sends requests and messages to the other members. It composes the connections
- * that this node opens (`outgoing-links.ts`), those that it accepts (`peer-listener.ts`), and the heartbeats. Where a
- * link fails, other members relay the connection (`route-finder.ts`).
+ * The interface through which a node sends requests and messages to the other members. It composes this node's links
+ * (`outgoing-links.ts`), its side of the other members' links (`incoming-links.ts`), and the heartbeats. Where the
+ * network between two members fails, other members relay their links (`route-finder.ts`).
  *
- * A node sends requests on the connection that it opened, and replies return on it. Nothing is retried here, because a
+ * A node sends requests on its link, and replies return on the same connection. Nothing is retried here, because a
  * request whose connection is lost may have been executed.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import type { Connection, PeerIdentity, Transport } from '@torc/base/ports/transport';
+import type { Connection, ConnectionHandler, PeerIdentity, Transport } from '@torc/base/ports/transport';
 import type { StallWarningTracker } from '@torc/cluster/failure/stall-warning-tracker';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import type { PeerMessage } from '@torc/wire/peer/messages';
@@ -16,10 +16,11 @@ import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-sou
 import type { Deadlines } from '@torc/node/time/deadlines';
 import { EventLoopStallWarningExchange } from './event-loop-stall-warning-exchange.ts';
 import { Heartbeats } from './heartbeats.ts';
+import { IncomingLinks } from './incoming-links.ts';
+import { MemberConnection, type MemberConnectionDeps } from './member-connection.ts';
 import { MessageIo } from './message-io.ts';
 import { type Link, OutgoingLinks } from './outgoing-links.ts';
 import { PeerHandlers } from './peer-handlers.ts';
-import { PeerListener } from './peer-listener.ts';
 import type { PeerProtocols } from './peer-protocols.ts';
 import {
   PendingRequest,
@@ -33,6 +34,7 @@ import type { RingView } from '../membership/ring-view.ts';
 import type { InboundConnections } from './inbound-connections.ts';
 import { RouteFinder } from './route-finder.ts';
 import { TunnelHost } from './tunnel-host.ts';
+import { memberActorIdOf, unknownPeerHandler } from './unknown-peers.ts';
 
 /** Maximum number of requests to one peer that await a reply. */
 const MAX_WAITING = 16_384;
@@ -61,7 +63,8 @@ export class Peers {
   readonly #outgoing: OutgoingLinks;
   readonly #links: ReadonlyMap<number, Link>;
   readonly #heartbeats: Heartbeats;
-  readonly #listener: PeerListener;
+  readonly #incoming: IncomingLinks;
+  readonly #connectionDeps: MemberConnectionDeps;
   readonly #routes: RouteFinder;
   readonly inbound: InboundConnections;
   readonly busy: StallWarningTracker;
@@ -69,6 +72,9 @@ export class Peers {
   readonly protocols: PeerProtocols;
   /** See `OutgoingLinks.incompatible`. */
   readonly incompatible: ReadonlyMap<number, number>;
+  /** The connections with messages queued since `cork`, which `uncork` writes out. */
+  readonly #corked: Connection[] = [];
+  #isCorked = false;
   #lastId = 0;
 
   constructor(ports: PeersPorts, deps: PeersDeps) {
@@ -77,52 +83,47 @@ export class Peers {
     this.busy = deps.detector.busy;
     const { clock, random, transport } = ports;
     const { detector, identity, ring, stamps } = deps;
-    const { boot } = identity;
     const { busy, handlers } = this;
-    this.stallWarnings = new EventLoopStallWarningExchange({ clock, ring, stamps, peers: this, busy });
-    const io = (this.#io = new MessageIo(stamps, this.stallWarnings));
+    const stallWarnings = new EventLoopStallWarningExchange({ clock, ring, stamps, peers: this, busy });
+    const io = new MessageIo(stallWarnings);
     const tunnels = this.#makeTunnelHost();
-    this.#outgoing = new OutgoingLinks({
+    const outgoing = new OutgoingLinks({
       clock,
       random,
       transport,
       ring,
       detector,
       handlers,
-      io,
       tunnels,
+      handlerOf: (actor, connectionOf) => new MemberConnection(this.#connectionDeps, actor, 'dialled', connectionOf),
       onOpened: (link) => this.#heartbeats.send(link),
       onRemoved: (actor) => {
-        this.#listener.forget(actor);
+        this.#incoming.forget(actor);
         this.#routes.forget(actor);
       },
       onTooOld: (actor) => this.inbound.of(actor)?.close(),
     });
-    this.#links = this.#outgoing.links;
-    this.protocols = this.#outgoing.protocols;
-    this.incompatible = this.#outgoing.incompatible;
-    const [links, incoming] = [this.#links, () => this.#listener.greeted];
-    this.#heartbeats = new Heartbeats({ clock, ring, stamps, detector, boot, handlers, io, links, incoming });
-    this.#listener = new PeerListener({
-      clock,
-      ring,
-      stamps,
-      detector,
-      handlers,
-      io,
-      outgoing: this.#outgoing,
-      heartbeats: this.#heartbeats,
-      tunnels,
-    });
+    const { links } = outgoing;
+    const incoming = new IncomingLinks({ clock, stamps, handlers, io, outgoing });
+    const common = { clock, identity, stamps, detector, handlers };
+    const heartbeats = new Heartbeats({ ...common, ring, io, links, incoming: () => incoming.greeted });
+    this.#connectionDeps = { ...common, stallWarnings, outgoing, incoming, heartbeats, tunnels };
+    this.stallWarnings = stallWarnings;
+    this.#io = io;
+    this.#outgoing = outgoing;
+    this.#links = links;
+    this.#incoming = incoming;
+    this.#heartbeats = heartbeats;
+    this.protocols = outgoing.protocols;
+    this.incompatible = outgoing.incompatible;
     const isEnabled = (): boolean => deps.usesRelays();
-    const outgoing = this.#outgoing;
     this.#routes = new RouteFinder({ clock, self: ring.actor, busy, outgoing, tunnels, peers: this, isEnabled });
-    this.inbound = this.#listener.inbound;
+    this.inbound = incoming.inbound;
     ring.onChange(() => this.#outgoing.sync());
   }
 
   begin(): void {
-    this.#ports.transport.listen((connection) => this.#listener.accept(connection));
+    this.#ports.transport.listen((connection) => this.#accept(connection));
     this.#outgoing.sync();
     this.#heartbeats.schedule();
   }
@@ -183,7 +184,7 @@ export class Peers {
     const link = this.#links.get(actor);
     if (link?.isOpen !== true) return false;
     link.isWanted = true;
-    return this.#io.sendNow(link.connection, message);
+    return this.#sendNow(link.connection, message);
   }
 
   /** Like `send`, but the message may stay queued until the next one to the same peer. */
@@ -196,11 +197,13 @@ export class Peers {
 
   /** Until `uncork`, `send` and `sendBack` only queue their messages, so that each connection takes one write. */
   cork(): void {
-    this.#io.cork();
+    this.#isCorked = true;
   }
 
   uncork(): void {
-    this.#io.uncork();
+    this.#isCorked = false;
+    const corked = this.#corked;
+    for (let connection = corked.shift(); connection !== undefined; connection = corked.shift()) connection.push?.();
   }
 
   /** See `OutgoingLinks.connectBulk`. */
@@ -208,11 +211,18 @@ export class Peers {
     return this.#outgoing.connectBulk(actor, closed);
   }
 
-  /** The open connections on which messages go to the peer: this node's own, and the one that `sendBack` uses. */
+  /** The open connections on which messages go to the peer: that of this node's link, and that of `sendBack`. */
   connectionsTo(actor: number): Connection[] {
     const link = this.#links.get(actor);
     if (link === undefined) return [];
-    return [link.isOpen ? link.connection : undefined, this.inbound.of(actor)].filter((one) => one !== undefined);
+    const both = new Set([link.isOpen ? link.connection : undefined, this.inbound.of(actor)]);
+    return [...both].filter((one) => one !== undefined);
+  }
+
+  /** Whether this node's link and the peer's use the same connection. */
+  sharesConnection(actor: number): boolean {
+    const link = this.#links.get(actor);
+    return link?.isOpen === true && link.connection === link.peersConnection;
   }
 
   /** Whether the peer has a role, such as storing users. Returns false while there is no connection to it. */
@@ -227,7 +237,7 @@ export class Peers {
   gossip(actor: number, body: Uint8Array, wantsAnswer: boolean): void {
     const link = this.#links.get(actor);
     if (link?.connection === undefined || !link.isOpen) return;
-    this.#io.sendNow(link.connection, { kind: 'gossip', stamp: this.#deps.stamps.last, body });
+    this.#sendNow(link.connection, { kind: 'gossip', stamp: this.#deps.stamps.last, body });
     if (wantsAnswer) this.#deps.detector.recordRequest(actor, this.#ports.clock.monotonicMs());
   }
 
@@ -237,9 +247,9 @@ export class Peers {
     if (link !== undefined) link.isWanted = true;
   }
 
-  /** Like `send`, on the connection that the peer opened and last sent appends or commands on. */
+  /** Like `send`, on the connection on which the peer last sent appends or commands. */
   sendBack(actor: number, message: PeerMessage): boolean {
-    return this.#io.sendNow(this.inbound.of(actor), message);
+    return this.#sendNow(this.inbound.of(actor), message);
   }
 
   get isClosed(): boolean {
@@ -252,6 +262,22 @@ export class Peers {
     this.#outgoing.close();
   }
 
+  #sendNow(connection: Connection | undefined, message: PeerMessage): boolean {
+    if (connection === undefined) return false;
+    const isSent = this.#io.send(connection, message, true);
+    if (this.#isCorked) this.#corked.push(connection);
+    else connection.push?.();
+    return isSent;
+  }
+
+  #accept(connection: Connection): ConnectionHandler {
+    const { ring, stamps } = this.#deps;
+    const from = memberActorIdOf(ring.topology, connection.peer);
+    if (from !== undefined) return new MemberConnection(this.#connectionDeps, from, 'accepted', () => connection);
+    const send = (message: PeerMessage): void => void this.#io.send(connection, message);
+    return unknownPeerHandler(connection, { ring, stamps, handlers: this.handlers }, send);
+  }
+
   #makeTunnelHost(): TunnelHost {
     const { clock, random, transport } = this.#ports;
     const { identity, ring } = this.#deps;
@@ -262,7 +288,7 @@ export class Peers {
       ring,
       identity,
       isNeighbour: (actor) => this.#routes.isNeighbour(actor),
-      accept: (connection) => this.#listener.accept(connection),
+      accept: (connection) => this.#accept(connection),
     });
   }
 

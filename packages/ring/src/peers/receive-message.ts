@@ -2,7 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { LARGE_BUFFER_BYTES, largeBuffers } from '@torc/base/large-buffers';
 import { copyToSlab } from '@torc/base/slab';
-import { decodeMessage } from '@torc/wire/peer/codec';
+import { decodeMessage, peekMessageKind } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
 
@@ -23,20 +23,19 @@ export function receiveMessage(
   end: number,
   stamps: HybridTimestampSource,
 ): PeerMessage | undefined {
+  const kind = peekMessageKind(bytes, start);
+  const isInPlace =
+    kind === 'lead' || kind === 'put-slice' || (end - start > LARGE_BUFFER_BYTES && largeBuffers.removeFromPool(bytes));
   try {
-    let message = decodeMessage(bytes, start, end);
-    if (message.kind !== 'lead' && message.kind !== 'put-slice' && !keepBuffer(bytes, start, end))
-      message = decodeMessage(copyToSlab(bytes, start, end), 0, end - start);
+    const message = isInPlace
+      ? decodeMessage(bytes, start, end)
+      : decodeMessage(copyToSlab(bytes, start, end), 0, end - start);
     stamps.adopt(message.stamp, MAX_CLOCK_SKEW_MS);
     return message;
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     return undefined;
   }
-}
-
-function keepBuffer(bytes: Uint8Array, start: number, end: number): boolean {
-  return end - start > LARGE_BUFFER_BYTES && largeBuffers.removeFromPool(bytes);
 }
 
 /** Runs the decoder of a message body. Returns `undefined` if the body is malformed. */

@@ -43,10 +43,11 @@ interface World {
   readonly warnings: EventLoopStallWarningExchange;
   readonly link: FakeConnection;
   readonly dedicated: readonly FakeConnection[];
+  readonly handlers: PeerHandlers;
   readonly pass: (ms: number) => Promise<unknown>;
 }
 
-function world({ isTls = false } = {}): World {
+function world({ isTls = false, isShared = false } = {}): World {
   const scheduler = new Scheduler();
   const handlers = new PeerHandlers();
   const link = new FakeConnection(isTls);
@@ -59,12 +60,13 @@ function world({ isTls = false } = {}): World {
     peers: {
       handlers,
       connectionsTo: () => [link],
+      sharesConnection: () => isShared,
       connectBulk: () => dedicated[dedicated.push(new FakeConnection(isTls)) - 1],
     },
   });
   handlers.emit('reached', 2);
   handlers.round();
-  return { warnings, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
+  return { warnings, link, dedicated, handlers, pass: (ms) => scheduler.runUntil(() => false, ms) };
 }
 
 test('a node sends a stall warning when the work of a single event-loop turn exceeds a threshold', async () => {
@@ -93,6 +95,15 @@ test('a node withdraws its stall warning once its large message has been sent', 
   link.queuedBytes = 0;
   await pass(250);
   assert.deepEqual(link.durations, [4000, 0]);
+});
+
+test('a shared connection gets a second one for warnings, but only after the first warning', () => {
+  const { warnings, link, dedicated, handlers } = world({ isShared: true });
+  assert.equal(dedicated.length, 0);
+  warnings.announce(600 * KIB);
+  handlers.round();
+  warnings.announce(1400 * KIB);
+  assert.deepEqual([link.durations, ...dedicated.map(({ durations }) => durations)], [[600, 2000], [2000]]);
 });
 
 test('over TLS, a node sends one maximum-length stall warning on both the existing and a new connection', async () => {

@@ -36,17 +36,11 @@ export function withSharedReadBuffer(given: Socket): Socket {
   }
   internals._handle = null;
   given.destroy();
-  const options: Adoption = { handle, allowHalfOpen: true, onread: sharedReads(() => socket) };
+  const callback = (length: number): boolean => {
+    socket.emit('data', shared, length);
+    return true;
+  };
+  const options: Adoption = { handle, allowHalfOpen: true, onread: { buffer: shared, callback } };
   const socket: Socket = new Socket(options);
   return socket;
-}
-
-function sharedReads(socket: () => Socket): OnReadOpts {
-  return {
-    buffer: shared,
-    callback(bytes) {
-      socket().emit('data', shared, bytes);
-      return true;
-    },
-  };
 }

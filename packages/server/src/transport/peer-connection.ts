@@ -92,7 +92,13 @@ export class PeerConnection implements Connection, LinkEvents {
   /** Whether any bytes have been received. */
   #hasReceived = false;
   #isConnected = false;
-  /** Monotonic times of the connection's start, the last receive and the last completed send. */
+  /** Whether bytes were received, or a write was completed, since the last `checkTimeouts`. */
+  #hasJustReceived = false;
+  #hasJustSent = false;
+  /**
+   * Monotonic times of the connection's start, the last receive and the last completed send. The last two are those of
+   * the following `checkTimeouts`, so that a message needs no reading of the clock.
+   */
   #beganMs: number;
   #lastReceiveMs: number;
   #lastSendMs: number;
@@ -189,6 +195,10 @@ export class PeerConnection implements Connection, LinkEvents {
     // Time during which this process was stalled does not count against the peer.
     this.#lastReceiveMs += lateMs;
     this.#beganMs += lateMs;
+    if (this.#hasJustReceived) this.#lastReceiveMs = nowMs;
+    if (this.#hasJustSent) this.#lastSendMs = nowMs;
+    this.#hasJustReceived = false;
+    this.#hasJustSent = false;
     const { connectMs, silenceMs } = this.#owner.limits;
     if (this.#state === 'opening') {
       if (nowMs - this.#beganMs >= connectMs) this.#end('timed-out');
@@ -208,11 +218,10 @@ export class PeerConnection implements Connection, LinkEvents {
   }
 
   data(bytes: Uint8Array, length: number = bytes.length): void {
-    if (this.#state === 'ended') return;
-    this.#lastReceiveMs = this.#owner.clock.monotonicMs();
+    this.#hasJustReceived = true;
     this.#hasReceived = true;
-    this.#reader.feed(bytes, length);
-    while (!this.#hasEnded()) {
+    if (this.#state !== 'ended') this.#reader.feed(bytes, length);
+    while (this.#state !== 'ended') {
       const progress = this.#reader.next();
       if (progress === NEED_MORE) return;
       if (progress === FRAME_ERROR) this.#end('reset');
@@ -228,10 +237,6 @@ export class PeerConnection implements Connection, LinkEvents {
     } else {
       this.#end(how === 'refused' ? 'refused' : 'timed-out');
     }
-  }
-
-  #hasEnded(): boolean {
-    return this.#state === 'ended';
   }
 
   #frame(): void {
@@ -358,7 +363,7 @@ export class PeerConnection implements Connection, LinkEvents {
     // inside that sender's call, and `drained` must not be called re-entrantly. The asynchronous write below avoids
     // that.
     if (!this.#owesDrained && this.#queue.sendNow(this.#link)) {
-      this.#lastSendMs = this.#owner.clock.monotonicMs();
+      this.#hasJustSent = true;
       return;
     }
     this.#isWriting = true;
@@ -369,7 +374,7 @@ export class PeerConnection implements Connection, LinkEvents {
     this.#isWriting = false;
     if (this.#state !== 'open' && this.#state !== 'closing') return;
     this.#queue.sent();
-    this.#lastSendMs = this.#owner.clock.monotonicMs();
+    this.#hasJustSent = true;
     this.#writeQueued();
     if (!this.#owesDrained || this.#state !== 'open') return;
     if (this.#queue.countedBytes > this.#owner.limits.highWaterBytes / 2) return;

@@ -31,6 +31,8 @@ interface UnsealedFrame {
   readonly header: LongFrameHeader;
   /** The parts of the payload that the checksum does not cover yet. */
   readonly parts: Uint8Array[];
+  /** The chunks from this frame's header up to the next unsealed frame. */
+  readonly chunks: Chunk[];
 }
 
 interface Chunk {
@@ -43,22 +45,21 @@ interface Chunk {
 }
 
 export class SendQueue {
+  /** The total size of the unsent messages that count against the queue's size limit. Only this class changes it. */
+  countedBytes = 0;
+  /** The chunks that can be written. */
   #waiting: Chunk[] = [];
+  /** The list that takes new chunks: that of the last unsealed frame, or else `#waiting`. */
+  #tail: Chunk[] = this.#waiting;
   #inFlight: Chunk[] = [];
   #unsealed: UnsealedFrame[] = [];
   readonly #spare: Chunk[] = [];
   #longSpare: Chunk | undefined;
-  #countedBytes = 0;
   /** The sequence number of the next frame. It starts at 1, because the handshake was frame 0. */
   #number = 1;
 
-  /** The total size of the unsent messages that count against the queue's size limit. */
-  get countedBytes(): number {
-    return this.#countedBytes;
-  }
-
   get isEmpty(): boolean {
-    return this.#waiting.length === 0 && this.#inFlight.length === 0;
+    return this.#waiting.length === 0 && this.#inFlight.length === 0 && !this.hasUnsealed;
   }
 
   get hasUnsealed(): boolean {
@@ -66,7 +67,7 @@ export class SendQueue {
   }
 
   get hasWritable(): boolean {
-    return this.#writableAt(0) !== undefined;
+    return this.#waiting.length > 0;
   }
 
   /** Queues a copy of the payload as a frame. `counts` says whether it counts against the queue limit. */
@@ -77,7 +78,7 @@ export class SendQueue {
     this.#number = (this.#number + 1) >>> 0;
     if (!counts) return;
     chunk.countedBytes += frameBytes;
-    this.#countedBytes += frameBytes;
+    this.countedBytes += frameBytes;
   }
 
   /**
@@ -94,8 +95,9 @@ export class SendQueue {
       for (const part of [header.bytes, ...parts]) this.#pushPart(part);
       return;
     }
+    this.#tail = [];
     this.#pushWithoutCopy(header.bytes);
-    this.#unsealed.push({ header, parts: parts.map((part) => this.#pushPart(part)) });
+    this.#unsealed.push({ header, parts: parts.map((part) => this.#pushPart(part)), chunks: this.#tail });
   }
 
   /** Returns the queued bytes. */
@@ -110,28 +112,25 @@ export class SendQueue {
     chunk.bytes.set(part, chunk.end);
     chunk.end += length;
     chunk.countedBytes += length;
-    this.#countedBytes += length;
+    this.countedBytes += length;
     return chunk.bytes.subarray(chunk.end - length, chunk.end);
   }
 
   #pushWithoutCopy(bytes: Uint8Array): void {
-    this.#waiting.push({ bytes, start: 0, end: bytes.length, countedBytes: bytes.length });
-    this.#countedBytes += bytes.length;
+    this.#tail.push({ bytes, start: 0, end: bytes.length, countedBytes: bytes.length });
+    this.countedBytes += bytes.length;
   }
 
   /** Continues the checksum of the oldest unsealed frame. */
   sealStep(): void {
-    const { header, parts } = this.#unsealed[0] as UnsealedFrame;
+    const { header, parts, chunks } = this.#unsealed[0] as UnsealedFrame;
     const part = parts.shift() as Uint8Array;
     header.add(part.subarray(0, CHECKSUM_STEP_BYTES));
     if (part.length > CHECKSUM_STEP_BYTES) parts.unshift(part.subarray(CHECKSUM_STEP_BYTES));
-    if (parts.length === 0) this.#unsealed.shift();
-  }
-
-  /** Returns the queued chunk at `index`, or `undefined` if it is a frame header whose checksum is incomplete. */
-  #writableAt(index: number): Chunk | undefined {
-    const chunk = this.#waiting.at(index);
-    return chunk?.bytes === this.#unsealed.at(0)?.header.bytes ? undefined : chunk;
+    if (parts.length > 0) return;
+    this.#unsealed.shift();
+    this.#waiting.push(...chunks);
+    if (!this.hasUnsealed) this.#tail = this.#waiting;
   }
 
   /**
@@ -141,7 +140,7 @@ export class SendQueue {
   take(): Uint8Array[] {
     let bytes = 0;
     let count = 0;
-    while (this.#writableAt(count) !== undefined) {
+    while (count < this.#waiting.length) {
       const { end } = this.#waiting[count] as Chunk;
       if (count > 0 && bytes + end > WRITE_BYTES) break;
       bytes += end;
@@ -162,7 +161,8 @@ export class SendQueue {
    * rest with `take` and write it asynchronously.
    */
   sendNow(link: ByteLink): boolean {
-    for (let chunk = this.#writableAt(0); chunk !== undefined; chunk = this.#writableAt(0)) {
+    while (this.#waiting.length > 0) {
+      const chunk = this.#waiting[0] as Chunk;
       chunk.start = link.writeNow?.(chunk.bytes, chunk.end) ?? 0;
       if (chunk.start < chunk.end) return false;
       this.#waiting.shift();
@@ -172,7 +172,7 @@ export class SendQueue {
   }
 
   #release(chunk: Chunk): void {
-    this.#countedBytes -= chunk.countedBytes;
+    this.countedBytes -= chunk.countedBytes;
     chunk.start = 0;
     chunk.end = 0;
     chunk.countedBytes = 0;
@@ -184,26 +184,30 @@ export class SendQueue {
   /** Discards all frames. Their chunks are not reused, because a socket write may still be using them. */
   clear(): void {
     this.#waiting = [];
+    this.#tail = this.#waiting;
     this.#inFlight = [];
     this.#unsealed = [];
     this.#spare.length = 0;
     this.#longSpare = undefined;
-    this.#countedBytes = 0;
+    this.countedBytes = 0;
   }
 
   #chunkFor(frameBytes: number): Chunk {
-    const last = this.#waiting.at(-1);
+    const last = this.#tail.at(-1);
     if (last !== undefined && last.end + frameBytes <= last.bytes.length) return last;
-    const bytes = frameBytes <= CHUNK_BYTES ? CHUNK_BYTES : Math.max(frameBytes, LONG_CHUNK_BYTES);
-    const chunk = this.#takeSpare(bytes) ?? { bytes: largeBuffers.take(bytes), start: 0, end: 0, countedBytes: 0 };
-    this.#waiting.push(chunk);
+    const chunk = frameBytes > CHUNK_BYTES ? this.#longChunk(frameBytes) : (this.#spare.pop() ?? newChunk(CHUNK_BYTES));
+    this.#tail.push(chunk);
     return chunk;
   }
 
-  #takeSpare(bytes: number): Chunk | undefined {
-    if (bytes === CHUNK_BYTES) return this.#spare.pop();
-    const spare = bytes === LONG_CHUNK_BYTES ? this.#longSpare : undefined;
-    if (spare !== undefined) this.#longSpare = undefined;
-    return spare;
+  #longChunk(frameBytes: number): Chunk {
+    if (frameBytes > LONG_CHUNK_BYTES) return newChunk(frameBytes);
+    const chunk = this.#longSpare ?? newChunk(LONG_CHUNK_BYTES);
+    this.#longSpare = undefined;
+    return chunk;
   }
+}
+
+function newChunk(sizeBytes: number): Chunk {
+  return { bytes: largeBuffers.take(sizeBytes), start: 0, end: 0, countedBytes: 0 };
 }

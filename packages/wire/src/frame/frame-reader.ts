@@ -17,11 +17,9 @@ import {
   FRAME_KIND_BYE,
   HEADER_BYTES,
   FRAME_KIND_HELLO,
-  hasValidHeaderChecksum,
-  hasValidPayloadChecksum,
-  frameKindByte,
+  FRAME_KIND_MESSAGE,
   LongFrameHeader,
-  payloadLength,
+  ReceivedHeader,
   FRAME_KIND_LIVENESS_PROBE,
   type FrameKind,
 } from './frame.ts';
@@ -50,12 +48,15 @@ export class FrameReader {
 
   #messageBytes = 0;
   #number = 0;
+  /** `#number` cannot tell, because it wraps. */
+  #hasReadFrame = false;
   #chunk: Uint8Array = NO_BYTES;
   #chunkEnd = 0;
   #at = 0;
   /** A buffer for the bytes received so far of a frame that is still incomplete. */
   #partial: Uint8Array = NO_BYTES;
   #partialBytes = 0;
+  readonly #header = new ReceivedHeader();
   /** Whether the next frame's header has been read and verified. */
   #isHeaderRead = false;
   /** Accumulates the payload checksum of the large frame that is being received. */
@@ -91,19 +92,20 @@ export class FrameReader {
 
   next(): FrameReadResult {
     if (this.problem !== '') return FRAME_ERROR;
-    this.#releaseBuffers();
+    this.bytes = NO_BYTES;
     if (this.#partialBytes > 0) return this.#continuePartial();
+    if (this.#partial.length > MAX_RETAINED_BYTES) this.#releaseBuffer();
     const left = this.#chunkEnd - this.#at;
     if (left >= HEADER_BYTES) {
       if (!this.#takeHeader(this.#chunk, this.#at)) return FRAME_ERROR;
-      const frameBytes = HEADER_BYTES + payloadLength(this.#chunk, this.#at);
+      const frameBytes = HEADER_BYTES + this.#header.payloadBytes;
       if (left >= frameBytes) {
         const at = this.#at;
         this.#at += frameBytes;
         return this.#deliver(this.#chunk, at, frameBytes);
       }
     }
-    this.#keep(left);
+    if (left > 0) this.#keep(left);
     return this.#needMore();
   }
 
@@ -114,7 +116,7 @@ export class FrameReader {
       if (this.#partialBytes < HEADER_BYTES) return this.#needMore();
       if (!this.#takeHeader(this.#partial, 0)) return FRAME_ERROR;
     }
-    const frameBytes = HEADER_BYTES + payloadLength(this.#partial, 0);
+    const frameBytes = HEADER_BYTES + this.#header.payloadBytes;
     this.#keep(Math.min(frameBytes - this.#partialBytes, this.#chunkEnd - this.#at));
     if (frameBytes > LARGE_BUFFER_BYTES) this.#checksumReceivedPart();
     if (this.#partialBytes < frameBytes) return this.#needMore();
@@ -124,32 +126,31 @@ export class FrameReader {
 
   #checksumReceivedPart(): void {
     const frame = this.#partial;
-    const kind = frameKindByte(frame, 0) as FrameKind;
-    const header = (this.#expectedHeader ??= new LongFrameHeader(kind, this.#number, payloadLength(frame, 0)));
+    const { kind, payloadBytes } = this.#header;
+    const header = (this.#expectedHeader ??= new LongFrameHeader(kind as FrameKind, this.#number, payloadBytes));
     header.add(frame.subarray(HEADER_BYTES + header.checksummedBytes, this.#partialBytes));
   }
 
   #takeHeader(bytes: Uint8Array, at: number): boolean {
-    if (!hasValidHeaderChecksum(bytes, at, this.#number))
-      return this.#fail('a frame header is corrupt or out of sequence');
-    const length = payloadLength(bytes, at);
-    const maxBytes = this.#maxBytes(frameKindByte(bytes, at));
-    if (maxBytes === undefined) return this.#fail(`unexpected frame of kind ${frameKindByte(bytes, at)}`);
+    if (!this.#header.read(bytes, at, this.#number)) return this.#fail('a frame header is corrupt or out of sequence');
+    const { kind, payloadBytes: length } = this.#header;
+    const isMessage = kind === FRAME_KIND_MESSAGE && this.#messageBytes > 0 && this.#hasReadFrame;
+    const maxBytes = isMessage ? this.#messageBytes : this.#maxControlBytes(kind);
+    if (maxBytes === undefined) return this.#fail(`unexpected frame of kind ${kind}`);
     if (length > maxBytes) return this.#fail(`a frame of ${length} bytes exceeds the limit of ${maxBytes}`);
     this.#isHeaderRead = true;
     return true;
   }
 
   /** Returns the maximum payload size for a frame of this kind, or `undefined` if the kind is not allowed now. */
-  #maxBytes(kind: number): number | undefined {
+  #maxControlBytes(kind: number): number | undefined {
     if (kind === FRAME_KIND_BYE) return 1;
-    if (this.#number === 0) return kind === FRAME_KIND_HELLO ? FRAME_LIMITS.helloBytes : undefined;
-    if (this.#messageBytes === 0 || kind === FRAME_KIND_HELLO || kind > FRAME_KIND_BYE || kind === 0) return undefined;
-    return kind === FRAME_KIND_LIVENESS_PROBE ? 0 : this.#messageBytes;
+    if (!this.#hasReadFrame) return kind === FRAME_KIND_HELLO ? FRAME_LIMITS.helloBytes : undefined;
+    return kind === FRAME_KIND_LIVENESS_PROBE && this.#messageBytes > 0 ? 0 : undefined;
   }
 
   #deliver(bytes: Uint8Array, at: number, frameBytes: number): FrameReadResult {
-    const isValid = this.#expectedHeader?.matches(bytes) ?? hasValidPayloadChecksum(bytes, at, this.#number);
+    const isValid = this.#expectedHeader?.matches(bytes) ?? this.#header.matchesPayload(bytes, at);
     this.#isHeaderRead = false;
     this.#expectedHeader = undefined;
     if (!isValid) {
@@ -157,7 +158,8 @@ export class FrameReader {
       return FRAME_ERROR;
     }
     this.#number = (this.#number + 1) >>> 0;
-    this.kind = frameKindByte(bytes, at) as FrameKind;
+    this.#hasReadFrame = true;
+    this.kind = this.#header.kind as FrameKind;
     this.bytes = bytes;
     this.start = at + HEADER_BYTES;
     this.end = at + frameBytes;
@@ -183,13 +185,11 @@ export class FrameReader {
    * header has been read, but at least `FIRST_KEEP_BYTES`.
    */
   #wantedBytes(): number {
-    const length = this.#isHeaderRead && this.#partialBytes >= HEADER_BYTES ? payloadLength(this.#partial, 0) : 0;
+    const length = this.#isHeaderRead && this.#partialBytes >= HEADER_BYTES ? this.#header.payloadBytes : 0;
     return Math.max(FIRST_KEEP_BYTES, HEADER_BYTES + length);
   }
 
-  #releaseBuffers(): void {
-    this.bytes = NO_BYTES;
-    if (this.#partialBytes > 0 || this.#partial.length <= MAX_RETAINED_BYTES) return;
+  #releaseBuffer(): void {
     largeBuffers.give(this.#partial);
     this.#partial = NO_BYTES;
   }

@@ -33,6 +33,9 @@ const SUM_AT = 8;
 
 const CHECK_BITS = 0xffffff;
 
+/** Longer payloads use XXH32, which is faster. Short ones, including handshakes, use CRC-32C, as every release expects. */
+const MAX_CRC_BYTES = FRAME_LIMITS.helloBytes;
+
 /** Scratch buffer for a frame's sequence number, from which the seed of the frame's checksums is computed. */
 const NUMBER = new Uint8Array(4);
 
@@ -61,7 +64,7 @@ export class LongFrameHeader {
   readonly #checksum: Xxh32Stream;
 
   constructor(kind: FrameKind, number: number, length: number) {
-    assert(usesXxh32(length), 'a short payload uses CRC-32C');
+    assert(length > MAX_CRC_BYTES, 'a short payload uses CRC-32C');
     this.#checksum = new Xxh32Stream(beginHeader(this.bytes, 0, kind, number, length));
   }
 
@@ -92,35 +95,30 @@ function beginHeader(into: Uint8Array, at: number, kind: FrameKind, number: numb
   return seed;
 }
 
-export function payloadLength(bytes: Uint8Array, at: number): number {
-  return readU32(bytes, at);
-}
+/** The header of a received frame. A reader reuses one instance for all frames. */
+export class ReceivedHeader {
+  /** Not validated. */
+  kind = 0;
+  payloadBytes = 0;
+  #seed = 0;
 
-export function frameKindByte(bytes: Uint8Array, at: number): number {
-  return bytes[at + KIND_AT] as number;
-}
+  /** Reads the header at `at`. Returns false if its checksum is invalid for the sequence number `number`. */
+  read(bytes: Uint8Array, at: number, number: number): boolean {
+    this.kind = bytes[at + KIND_AT] as number;
+    this.payloadBytes = readU32(bytes, at);
+    this.#seed = headerSum(bytes, at, number);
+    return readU32(bytes, at + CHECK_AT - 1) >>> 8 === (this.#seed & CHECK_BITS);
+  }
 
-/** Whether the header at `at` has a valid checksum for sequence number `number`. */
-export function hasValidHeaderChecksum(bytes: Uint8Array, at: number, number: number): boolean {
-  return readU32(bytes, at + CHECK_AT - 1) >>> 8 === (headerSum(bytes, at, number) & CHECK_BITS);
-}
-
-/** Whether the payload of the frame at `at` has a valid checksum. */
-export function hasValidPayloadChecksum(bytes: Uint8Array, at: number, number: number): boolean {
-  const from = at + HEADER_BYTES;
-  const seed = headerSum(bytes, at, number);
-  return readU32(bytes, at + SUM_AT) === payloadSum(bytes, from, from + payloadLength(bytes, at), seed);
+  /** Whether the payload of this frame, which is now complete at `at`, has a valid checksum. */
+  matchesPayload(bytes: Uint8Array, at: number): boolean {
+    const start = at + HEADER_BYTES;
+    return readU32(bytes, at + SUM_AT) === payloadSum(bytes, start, start + this.payloadBytes, this.#seed);
+  }
 }
 
 function payloadSum(bytes: Uint8Array, start: number, end: number, seed: number): number {
-  return usesXxh32(end - start) ? xxh32(bytes, start, end, seed) : crc32c(bytes, start, end, seed);
-}
-
-/**
- * Long payloads use XXH32, which is faster. Short ones, including handshakes, use CRC-32C, as every release expects.
- */
-function usesXxh32(payloadBytes: number): boolean {
-  return payloadBytes > FRAME_LIMITS.helloBytes;
+  return end - start > MAX_CRC_BYTES ? xxh32(bytes, start, end, seed) : crc32c(bytes, start, end, seed);
 }
 
 function headerSum(bytes: Uint8Array, at: number, number: number): number {

@@ -42,6 +42,7 @@ const request = { id: u32, remainingMs: u32 };
 const reply = { id: u32 };
 const key = blob('keyBytes');
 const document = blob('documentBytes');
+const heartbeat = { epoch: u53, boot: u53, lagMs: u32, nowMs: u53 };
 const start = { boot: u53, bootId: u32 };
 const otherStart = optional(struct<NodeBootCountAndBootId>(start));
 const boots = list(struct<NodeBootCountAndBootId>(start), 'pageEntries');
@@ -144,24 +145,23 @@ function refusal(): FieldCodec<Body<'refused'>> {
 const payload = blob('messageBytes');
 
 /**
- * The codec for messages whose only field is an opaque byte array. These messages carry every replicated write and
- * every forwarded command, so the codec is written by hand, which is faster than the generic `struct` codec.
+ * The layout of a message whose only field is the blob `body`. Such messages carry every replicated write and forwarded
+ * command, so `codec.ts` treats the blob's length as a part of the header, and needs no reader or writer for them.
  */
-export const opaqueMessageBodyCodec: FieldCodec<Body<'lead'>> = {
-  bytes: ({ body }) => payload.bytes(body),
-  write: (writer, { body }) => payload.write(writer, body),
-  read: (reader) => ({ body: payload.read(reader) }),
-};
+export const OPAQUE_BODY = 'opaque-body';
+
+type Layout<K extends Kind> = K extends 'lead' | 'run' | 'gossip' ? typeof OPAQUE_BODY : FieldCodec<Body<K>>;
 
 /**
  * Maps each message kind to its numeric code on the wire and its field layout. The codes 1 to 4, 6, 7 and 11 to 13 were
  * used by earlier releases and must not be reused.
  */
-export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: FieldCodec<Body<K>>] } = {
+export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, fields: Layout<K>] } = {
   refused: [5, refusal()],
   'want-topology': [8, struct({ epoch: u53 })],
   topology: [9, struct({ document })],
-  beat: [10, struct({ epoch: u53, boot: u53, lagMs: u32, nowMs: u53 })],
+  beat: [10, struct(heartbeat)],
+  'beat-answer': [27, struct(heartbeat)],
   greet: [14, struct({ ...request, ...start, after: otherStart })],
   greeted: [15, struct({ ...reply, epoch: u53, knows: otherStart })],
   progress: [230, struct(logProgress)],
@@ -182,8 +182,8 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   'writes-checked': [234, struct({ ...reply, missing: list(u16, 'pageEntries'), boots: memberBoots })],
   'change-replicas': [16, struct({ ...request, change, replicas })],
   'replicas-changed': [17, struct({ ...reply, document })],
-  lead: [18, opaqueMessageBodyCodec],
-  run: [19, opaqueMessageBodyCodec],
+  lead: [18, OPAQUE_BODY],
+  run: [19, OPAQUE_BODY],
   'list-keys': [20, struct({ ...request, bucket: u16, fromAnyReplica: booleanField, place: u32, limit, ranges })],
   'list-typed-keys': [
     150,
@@ -193,7 +193,7 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
   busy: [24, struct({ sequence: u53, durationMs: u32 })],
-  gossip: [32, opaqueMessageBodyCodec],
+  gossip: [32, OPAQUE_BODY],
   'merge-users': [40, struct({ ...request, document })],
   'users-merged': [41, struct({ ...reply, document: optional(document) })],
   'build-tree': [50, struct({ ...request, ...subject })],

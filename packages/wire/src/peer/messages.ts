@@ -161,6 +161,11 @@ export interface HeartbeatMessage extends MessageHeader {
   readonly nowMs: number;
 }
 
+/** The answer to a heartbeat, since protocol 6. Both sides of a shared connection ask, so it needs its own kind. */
+export interface HeartbeatAnswer extends Omit<HeartbeatMessage, 'kind'> {
+  readonly kind: 'beat-answer';
+}
+
 /** A stall warning: the sender may be silent for a while because of a long event-loop turn. */
 export interface StallWarningMessage extends MessageHeader {
   readonly kind: 'busy';
@@ -312,6 +317,7 @@ export type PeerMessage =
   | TopologyRequest
   | TopologyMessage
   | HeartbeatMessage
+  | HeartbeatAnswer
   | StallWarningMessage
   | GossipEnvelope
   | ListKeysRequest

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { equalBytes, writeU32 } from '@torc/base/bytes';
+import { equalBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
@@ -15,7 +15,6 @@ import {
   FRAME_KIND_HELLO,
   FRAME_KIND_MESSAGE,
   FRAME_KIND_LIVENESS_PROBE,
-  payloadLength,
   type FrameKind,
 } from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader } from '@torc/wire/frame/frame-reader';
@@ -134,5 +133,5 @@ function isHello(bytes: Uint8Array, start: number, end: number): boolean {
 }
 
 test('the header of each unmutated frame declares its payload length', () => {
-  for (const frame of FRAMES) assert.equal(payloadLength(frame, 0), frame.length - HEADER_BYTES);
+  for (const frame of FRAMES) assert.equal(readU32(frame, 0), frame.length - HEADER_BYTES);
 });

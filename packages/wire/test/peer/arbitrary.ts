@@ -71,6 +71,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'want-topology': fields({ kind: only('want-topology'), stamp: u53, epoch: u53 }),
   topology: fields({ kind: only('topology'), stamp: u53, document: bytes }),
   beat: fields({ kind: only('beat'), stamp: u53, epoch: u53, boot: u53, lagMs: u32, nowMs: u53 }),
+  'beat-answer': fields({ kind: only('beat-answer'), stamp: u53, epoch: u53, boot: u53, lagMs: u32, nowMs: u53 }),
   busy: fields({ kind: only('busy'), stamp: u53, sequence: u53, durationMs: u32 }),
   'list-keys': fields({
     kind: only('list-keys'),

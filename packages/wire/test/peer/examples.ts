@@ -35,6 +35,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'want-topology': { kind: 'want-topology', stamp: STAMP, epoch: 5 },
   topology: { kind: 'topology', stamp: STAMP, document: asciiBytes('document') },
   beat: { kind: 'beat', stamp: STAMP, epoch: 5, boot: 2, lagMs: 4, nowMs: 61000 },
+  'beat-answer': { kind: 'beat-answer', stamp: STAMP, epoch: 5, boot: 2, lagMs: 4, nowMs: 61000 },
   busy: { kind: 'busy', stamp: STAMP, sequence: 3, durationMs: 2000 },
   'list-keys': {
     kind: 'list-keys',

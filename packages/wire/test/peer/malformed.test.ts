@@ -52,7 +52,7 @@ test('every example message is rejected when truncated or followed by an extra b
 test('the decoder does not read past the end offset, even if the array is longer', () => {
   const bytes = Uint8Array.of(...encodeMessage(EXAMPLES.beat), 0, 0, 0, 0);
   for (let end = 0; end < bytes.length - 4; end += 1) {
-    assert.throws(() => decodeMessage(bytes, 0, end), /^CodecError: .*need \d bytes, have \d$/);
+    assert.throws(() => decodeMessage(bytes, 0, end), /^CodecError: .*need \d+ bytes, have \d$/);
   }
   assert.deepEqual(decodeMessage(bytes, 0, bytes.length - 4), EXAMPLES.beat);
   assert.throws(() => decodeMessage(bytes, 0, bytes.length + 1), InvariantError);

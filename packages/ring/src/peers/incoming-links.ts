@@ -1,92 +1,43 @@
-/** Handles the connections that peers open to this node: delivers their messages, and serves their requests. */
+/** This node's side of the other members' links: it tracks their connections, and serves their requests. */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Connection, ConnectionHandler } from '@torc/base/ports/transport';
-import { protocolOf } from '@torc/base/protocol';
-import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
+import type { Connection } from '@torc/base/ports/transport';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { ReplyBody, PeerRequest } from './peer-request.ts';
-import type { RingView } from '../membership/ring-view.ts';
 import { InboundConnections } from './inbound-connections.ts';
-import { memberActorIdOf, unknownPeerHandler } from './unknown-peers.ts';
-import type { Heartbeats } from './heartbeats.ts';
 import type { MessageIo } from './message-io.ts';
 import type { OutgoingLinks } from './outgoing-links.ts';
-import type { TunnelHost } from './tunnel-host.ts';
 
 /** Maximum number of one peer's requests that are in progress on this node. */
 const MAX_SERVED = 4096;
 
-export interface PeerListenerDeps {
+export interface IncomingLinksDeps {
   readonly clock: Clock;
-  readonly ring: RingView;
   readonly stamps: HybridTimestampSource;
-  readonly detector: PeerSilenceDetector;
   readonly handlers: PeerHandlers;
   readonly io: MessageIo;
-  readonly outgoing: OutgoingLinks;
-  readonly heartbeats: Heartbeats;
-  readonly tunnels: TunnelHost;
+  readonly outgoing: Pick<OutgoingLinks, 'isClosed' | 'onClosed'>;
 }
 
-export class PeerListener {
-  readonly inbound: InboundConnections = new InboundConnections((actor) => this.#deps.handlers.emit('left', actor));
-  readonly #deps: PeerListenerDeps;
-  /** The incoming connections that carry published messages. */
-  readonly #publishing = new InboundConnections((actor) => this.#deps.handlers.emit('publisher-left', actor));
+export class IncomingLinks {
+  readonly inbound: InboundConnections = new InboundConnections((actor, connection) => {
+    // This node's link may share the connection, and must not wait for a dead peer to confirm the close.
+    this.#deps.outgoing.onClosed(actor, connection, 'closed');
+    this.#deps.handlers.emit('left', actor);
+  });
+  /** The connections that carry published messages. */
+  readonly publishing: InboundConnections = new InboundConnections((actor) =>
+    this.#deps.handlers.emit('publisher-left', actor),
+  );
+  readonly #deps: IncomingLinksDeps;
   /** The number of each peer's requests that are in progress here. */
   readonly #served = new Map<number, number>();
   /** For each peer, the connection on which this node last accepted that peer's startup handshake (`greet`). */
   readonly #greeted = new Map<number, Connection>();
 
-  constructor(deps: PeerListenerDeps) {
+  constructor(deps: IncomingLinksDeps) {
     this.#deps = deps;
-  }
-
-  accept(connection: Connection): ConnectionHandler {
-    const { ring, io, outgoing, heartbeats } = this.#deps;
-    const from = memberActorIdOf(ring.topology, connection.peer);
-    if (from === undefined)
-      return unknownPeerHandler(connection, this.#deps, (reply) => void io.send(connection, reply));
-    const protocol = protocolOf(connection.peer?.features ?? []);
-    /** Set once the connection has turned out to carry a tunnel. */
-    let carrier: ConnectionHandler | undefined;
-    return {
-      opened: () => {
-        if (outgoing.admit(from, connection)) outgoing.dialBack(from);
-        else connection.close();
-      },
-      received: (bytes, start, end) => {
-        // Ignore the message and close the connection if the sender has no link. That happens only if the sender
-        // or this node has been removed from the cluster. A member that is too old is treated alike.
-        const isWelcome = outgoing.links.has(from) && protocol >= outgoing.minProtocol;
-        if (carrier !== undefined && isWelcome) return carrier.received(bytes, start, end);
-        const message = isWelcome ? io.decode(bytes, start, end) : undefined;
-        if (message === undefined) {
-          connection.close();
-          return;
-        }
-        if (message.kind === 'open-tunnel') {
-          carrier = this.#deps.tunnels.take(from, connection, message);
-          if (carrier === undefined) connection.close();
-          return;
-        }
-        this.#deps.detector.recordMessage(from, this.#deps.clock.monotonicMs());
-        if (message.kind === 'beat') heartbeats.answer(connection);
-        const { kind } = message;
-        if (kind === 'lead' || kind === 'run' || kind === 'subscribe-keys') this.inbound.track(from, connection);
-        else if (kind === 'publish') this.#publishing.track(from, connection);
-        if ('remainingMs' in message) this.#serve(from, connection, message);
-        else if (!this.#deps.handlers.deliver(from, message)) connection.close();
-      },
-      drained: () => carrier?.drained(),
-      closed: (reason) => {
-        carrier?.closed(reason);
-        this.inbound.onClosed(connection);
-        this.#publishing.onClosed(connection);
-      },
-    };
   }
 
   /** The connection on which each peer last greeted this node. It may have closed since. */
@@ -98,10 +49,10 @@ export class PeerListener {
   forget(actor: number): void {
     this.#greeted.delete(actor);
     this.inbound.of(actor)?.close();
-    this.#publishing.of(actor)?.close();
+    this.publishing.of(actor)?.close();
   }
 
-  #serve(from: number, connection: Connection, request: PeerRequest): void {
+  serve(from: number, connection: Connection, request: PeerRequest): void {
     const underWay = (): number => this.#served.get(from) ?? 0;
     if (underWay() >= MAX_SERVED) {
       const text = 'too many requests from this peer are in progress';
@@ -126,7 +77,9 @@ export class PeerListener {
   #accepted(actor: number, connection: Connection): void {
     const before = this.#greeted.get(actor);
     this.#greeted.set(actor, connection);
-    if (before !== connection) before?.close();
+    if (before === undefined || before === connection) return;
+    before.close();
+    this.#deps.outgoing.onClosed(actor, before, 'closed');
   }
 
   #answer(connection: Connection, request: PeerRequest, answer: ReplyBody): void {

@@ -1,0 +1,143 @@
+/**
+ * Receives the messages of one connection with a member, whichever side has opened it. The connection may carry this
+ * node's link, the member's link, both, published messages, or a tunnel.
+ *
+ * 1. The first message of a link is a heartbeat. That is how the other side learns which connection the link uses.
+ * 2. A request is answered on the connection on which it arrived.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import type { CloseReason, Connection, ConnectionHandler, PeerIdentity } from '@torc/base/ports/transport';
+import { protocolOf } from '@torc/base/protocol';
+import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
+import type { Heartbeats } from './heartbeats.ts';
+import type { IncomingLinks } from './incoming-links.ts';
+import { MIN_ANNOUNCED_BYTES, type StallWarnings } from './message-io.ts';
+import { canShare, FIRST_BACKOFF_MS, type Link, type OutgoingLinks } from './outgoing-links.ts';
+import type { PeerHandlers } from './peer-handlers.ts';
+import type { PeerReply } from './peer-request.ts';
+import { receiveMessage } from './receive-message.ts';
+import { Tunnel } from './tunnel.ts';
+import type { TunnelHost } from './tunnel-host.ts';
+
+export interface MemberConnectionDeps {
+  readonly clock: Clock;
+  readonly identity: PeerIdentity;
+  readonly stamps: HybridTimestampSource;
+  readonly detector: PeerSilenceDetector;
+  readonly stallWarnings: StallWarnings;
+  readonly handlers: PeerHandlers;
+  readonly outgoing: OutgoingLinks;
+  readonly incoming: IncomingLinks;
+  readonly heartbeats: Heartbeats;
+  readonly tunnels: TunnelHost;
+}
+
+export class MemberConnection implements ConnectionHandler {
+  readonly #deps: MemberConnectionDeps;
+  readonly #actor: number;
+  readonly #origin: 'dialled' | 'accepted';
+  readonly #connectionOf: () => Connection;
+  /** Set by `opened`, which precedes every message. */
+  #connection!: Connection;
+  #protocol = 0;
+  #carriesPeersLink = false;
+  /** Whether `incoming.inbound` knows this connection. It forgets one only by closing it. */
+  #isTracked = false;
+  /** Set once the connection has turned out to carry a tunnel. */
+  #carrier: ConnectionHandler | undefined;
+
+  constructor(deps: MemberConnectionDeps, actor: number, origin: 'dialled' | 'accepted', connectionOf: () => Connection) {
+    this.#deps = deps;
+    this.#actor = actor;
+    this.#origin = origin;
+    this.#connectionOf = connectionOf;
+  }
+
+  opened(): void {
+    const { outgoing } = this.#deps;
+    const connection = (this.#connection = this.#connectionOf());
+    this.#protocol = protocolOf(connection.peer?.features ?? []);
+    if (this.#origin === 'dialled') outgoing.onDialled(this.#actor, connection);
+    else if (outgoing.admit(this.#actor, connection)) outgoing.dialBack(this.#actor);
+    else connection.close();
+  }
+
+  received(bytes: Uint8Array, start: number, end: number): void {
+    const { clock, detector, handlers, incoming, outgoing, stamps } = this.#deps;
+    const actor = this.#actor;
+    const connection = this.#connection;
+    const link = outgoing.links.get(actor);
+    // There is no link if the sender or this node has been removed from the ring.
+    if (link === undefined || this.#protocol < outgoing.minProtocol) return connection.close();
+    if (this.#carrier !== undefined) return this.#carrier.received(bytes, start, end);
+    if (end - start >= MIN_ANNOUNCED_BYTES) this.#deps.stallWarnings.announce(end - start);
+    const message = receiveMessage(bytes, start, end, stamps);
+    if (message === undefined) return connection.close();
+    const { kind } = message;
+    if (kind === 'open-tunnel') {
+      if (this.#origin === 'accepted' && !this.#carriesPeersLink)
+        this.#carrier = this.#deps.tunnels.take(actor, connection, message);
+      return this.#carrier === undefined ? connection.close() : undefined;
+    }
+    const nowMs = clock.monotonicMs();
+    detector.recordMessage(actor, nowMs);
+    const isProbe = kind === 'beat' && this.#onHeartbeat(link);
+    if (link.connection === connection) {
+      // Reset the backoff here, not on open, or a peer that accepts and then closes would be retried without a pause.
+      link.backoffMs = FIRST_BACKOFF_MS;
+      // A peer that receives nothing keeps sending these. Any other message may be what an answer is queued behind.
+      if (!isProbe && kind !== 'gossip' && kind !== 'changed-keys') {
+        link.askedMs = Number.POSITIVE_INFINITY;
+        link.answeredMs = nowMs;
+      }
+    }
+    if (!this.#isTracked) this.#track(kind);
+    if ('remainingMs' in message) incoming.serve(actor, connection, message);
+    else if ('id' in message) this.#onReply(link, message);
+    else if (!handlers.deliver(actor, message)) connection.close();
+  }
+
+  drained(): void {
+    this.#carrier?.drained();
+  }
+
+  closed(reason: CloseReason, refusedPeer?: PeerIdentity): void {
+    const { incoming, outgoing } = this.#deps;
+    const connection = this.#connectionOf();
+    this.#carrier?.closed(reason);
+    outgoing.onClosed(this.#actor, connection, reason, refusedPeer);
+    incoming.inbound.onClosed(connection);
+    incoming.publishing.onClosed(connection);
+  }
+
+  /** Returns false if the heartbeat is itself an answer, as it is on this node's connection to a peer of protocol 5. */
+  #onHeartbeat(link: Link): boolean {
+    const { heartbeats, identity, outgoing } = this.#deps;
+    const connection = this.#connection;
+    if (!this.#carriesPeersLink) {
+      const isSharable = canShare(identity, connection);
+      if (this.#origin === 'dialled' && !isSharable) return false;
+      this.#carriesPeersLink = true;
+      if (isSharable && !(connection instanceof Tunnel)) outgoing.onPeerLink(link, connection);
+    }
+    heartbeats.answer(connection);
+    return true;
+  }
+
+  /** On a connection that carries only this node's link, `lead` and `run` are acknowledgements and results. */
+  #track(kind: PeerMessage['kind']): void {
+    const { inbound, publishing } = this.#deps.incoming;
+    if (this.#origin === 'dialled' && !this.#carriesPeersLink) return;
+    if (kind === 'publish') return publishing.track(this.#actor, this.#connection);
+    if (kind !== 'lead' && kind !== 'run' && kind !== 'subscribe-keys') return;
+    this.#isTracked = true;
+    inbound.track(this.#actor, this.#connection);
+  }
+
+  /** Request ids are unique only within a process, so a reply counts only on the connection of the link. */
+  #onReply(link: Link, reply: PeerReply): void {
+    if (link.connection === this.#connection) link.waiting.get(reply.id)?.resolve(reply);
+  }
+}

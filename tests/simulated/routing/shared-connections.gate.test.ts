@@ -1,0 +1,84 @@
+/** Two members use one connection for both their links (`docs/internals/connections.md`). */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { SimConnection } from '@torc/sim/network/connection';
+import { RELIABLE_NETWORK } from '@torc/sim/network/settings';
+import { SimTransport } from '@torc/sim/network/transport';
+import { SimRing } from '@torc/testkit/sim-ring';
+
+const OPTIONS = { partitionBits: 4, partitionsPerMember: 1 };
+const ALL_PAIRS = ['n1 n2', 'n1 n3', 'n2 n3'];
+
+/** Returns a function that lists the two members of each open connection. */
+function watchConnections(t: TestContext): () => string[] {
+  const adopt = t.mock.method(SimTransport.prototype, 'adopt');
+  return () =>
+    adopt.mock.calls
+      .map((call): SimConnection => call.arguments[0])
+      .filter((end) => end.isDialer && !end.hasEnded)
+      .map((end) => [end.nearHost.name, end.farHost.name].sort().join(' '))
+      .sort();
+}
+
+function countLosses(ring: SimRing, ids: readonly string[]): () => number {
+  let count = 0;
+  for (const id of ids) ring.node(id).peers.handlers.on('lost', () => (count += 1));
+  return () => count;
+}
+
+test('members that dial each other at once keep one connection, whatever the delay between them', async (t) => {
+  const connections = watchConnections(t);
+  const ring = await SimRing.start(OPTIONS);
+  assert.deepEqual(connections(), ALL_PAIRS);
+  for (const latencyFactor of [1, 20, 50, 100, 200]) {
+    const delay = ring.world.network.slow(['n1', 'n2'], ['n3'], { latencyFactor });
+    ring.world.network.reset(['n1', 'n2'], ['n3']);
+    await ring.world.pass(2500);
+    assert.deepEqual(connections(), ALL_PAIRS, `at ${latencyFactor} times the latency`);
+    delay.heal();
+  }
+});
+
+test('the members join the connections of a restarted one, and keep two with release 0.5', async (t) => {
+  const connections = watchConnections(t);
+  const ring = await SimRing.start(OPTIONS);
+  for (const protocol of [5, 6]) {
+    await ring.stopNode('n2');
+    await ring.world.pass(1000);
+    await ring.startNode('n2', protocol);
+    await ring.world.pass(1000);
+    assert.deepEqual(connections(), protocol === 6 ? ALL_PAIRS : [...ALL_PAIRS, 'n1 n2', 'n2 n3'].sort());
+    for (const id of ['n1', 'n2', 'n3']) assert.deepEqual(await ring.pipeline(id)('SET k 1', 'INCR k'), ['OK', 2]);
+    const sentBefore = ring.world.network.sentMessages;
+    await ring.world.pass(1000);
+    assert.ok(ring.world.network.sentMessages - sentBefore < 200, 'an answer to a heartbeat is not answered');
+  }
+});
+
+test('both members learn that results were lost, and repeat their commands without a second effect', async () => {
+  const ring = await SimRing.start({ ...OPTIONS, unsharded: [] });
+  const keys = Array.from({ length: 30 }, (_, n) => `k${n}`);
+  const keyOf = (leader: string): string => keys.find((key) => ring.leader(key) === leader) as string;
+  const losses = countLosses(ring, ['n1', 'n2']);
+  for (const [round, afterMs] of [0.2, 0.5, 1, 2, 3].entries()) {
+    ring.sim('n3').clock.setTimer(afterMs, () => ring.world.network.reset(['n1'], ['n2']));
+    const replies = [ring.pipeline('n1')(`INCR ${keyOf('n2')}`), ring.pipeline('n2')(`INCR ${keyOf('n1')}`)];
+    assert.deepEqual(await Promise.all(replies), [[round + 1], [round + 1]]);
+    await ring.world.pass(3000);
+    assert.ok(losses() >= 2 * (round + 1));
+  }
+});
+
+test('a member whose large message occupies a slow connection does not count as down', async () => {
+  const ring = await SimRing.start(OPTIONS);
+  const [leader, far] = [ring.leader('k'), ring.replicas('k').find((id) => id !== ring.leader('k')) as string];
+  ring.world.network.slow([leader], [far], { bandwidthFactor: 100 / RELIABLE_NETWORK.bytesPerMs });
+  const losses = countLosses(ring, [leader, far]);
+  assert.equal((await ring.write(leader, 'k', 'x'.repeat(300_000), 'quorum')).outcome, 'applied');
+  for (let passedMs = 0; passedMs < 4000; passedMs += 100) {
+    await ring.world.pass(100);
+    assert.equal(ring.node(far).peers.isDown(ring.sim(leader).actor), false);
+    assert.equal(ring.node(leader).peers.isDown(ring.sim(far).actor), false);
+  }
+  assert.equal(losses(), 0);
+});
