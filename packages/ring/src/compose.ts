@@ -369,9 +369,9 @@ function deleteAsLeader(
 function peerIdentity(
   { actor, self, topology }: RingView,
   { boot }: NodeBootCountAndBootId,
-  { users, functions, hasReports }: RingOptions,
+  { protocol, users, functions, hasReports }: RingOptions,
 ): PeerIdentity {
-  const features = [...protocolFeatures(), actorIdHandshakeFeature(actor)];
+  const features = [...protocolFeatures(protocol), actorIdHandshakeFeature(actor)];
   if (users !== undefined) features.push(FEATURE_ACL_USERS);
   if (functions !== undefined) features.push(FEATURE_LUA_FUNCTIONS);
   if (hasReports === true) features.push(FEATURE_DASHBOARD_REPORTS);

@@ -58,6 +58,8 @@ export interface RingOptions {
   readonly diskListener?: DiskHistoryListener | undefined;
   /** Whether other members may relay a connection whose link fails. Default: always. Tests turn it off to cause lag. */
   readonly usesRelays?: () => boolean;
+  /** The protocol number to announce. Default: this release's. The simulator imitates other releases with it. */
+  readonly protocol?: number;
   /** Creates the peer transport. The node closes it on shutdown. */
   transport(identity: PeerIdentity): Transport;
 }

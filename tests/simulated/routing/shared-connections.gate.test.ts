@@ -60,13 +60,20 @@ test('both members learn that results were lost, and repeat their commands witho
   const keys = Array.from({ length: 30 }, (_, n) => `k${n}`);
   const keyOf = (leader: string): string => keys.find((key) => ring.leader(key) === leader) as string;
   const losses = countLosses(ring, ['n1', 'n2']);
-  for (const [round, afterMs] of [0.2, 0.5, 1, 2, 3].entries()) {
-    ring.sim('n3').clock.setTimer(afterMs, () => ring.world.network.reset(['n1'], ['n2']));
-    const replies = [ring.pipeline('n1')(`INCR ${keyOf('n2')}`), ring.pipeline('n2')(`INCR ${keyOf('n1')}`)];
-    assert.deepEqual(await Promise.all(replies), [[round + 1], [round + 1]]);
-    await ring.world.pass(3000);
-    assert.ok(losses() >= 2 * (round + 1));
+  const replies = { n1: '', n2: '' };
+  const clients = (['n1', 'n2'] as const).map((id) => ({
+    socket: ring.openSocket(id, (bytes) => (replies[id] += Buffer.from(bytes).toString())),
+    command: Buffer.from(`INCR ${keyOf(id === 'n1' ? 'n2' : 'n1')}\r\n`),
+  }));
+  for (let sent = 0; sent < 40; sent += 1) {
+    for (const { socket, command } of clients) socket.receive(command);
+    await ring.world.pass(0.25);
+    if (sent === 30) ring.world.network.reset(['n1'], ['n2']);
   }
+  await ring.world.pass(1000);
+  const expected = Array.from({ length: 40 }, (_, n) => `:${n + 1}\r\n`).join('');
+  assert.deepEqual(replies, { n1: expected, n2: expected });
+  assert.ok(losses() >= 2);
 });
 
 test('a member whose large message occupies a slow connection does not count as down', async () => {

@@ -4,9 +4,11 @@ import type { Counters } from '../counters.ts';
 import type { LoadResult } from '../load/closed-loop.ts';
 import { minMedianMaxOf, ratioMinMedianMax } from '../statistics.ts';
 import { minMedianMaxText, rateText, ratioText, renderTable } from '../text.ts';
-import type { ScaleRow } from './options.ts';
+import type { ScaleGenerator, ScaleRow } from './options.ts';
 
-export interface Measurement extends LoadResult {
+export type LoadTotals = Pick<LoadResult, 'operations' | 'errors' | 'opsPerSec' | 'clientMicros'>;
+
+export interface Measurement extends LoadTotals {
   readonly elections: number;
   readonly leaderChanges: number;
   readonly sloppyCommands: number;
@@ -17,6 +19,7 @@ export interface Measurement extends LoadResult {
 /** The measurements of one workload on one shape. */
 export interface Cell {
   readonly row: ScaleRow;
+  readonly generator: ScaleGenerator;
   readonly shape: string;
   readonly warmRounds: Measurement[];
   readonly rounds: Measurement[];
@@ -39,6 +42,7 @@ const COUNTS = {
   turns: 'torc_event_loop_turns_total',
   syncs: 'torc_log_batches_total',
   'peer writes': 'torc_ring_peer_socket_writes_total',
+  switches: 'contextSwitches',
 } as const;
 
 const DISTURBANCES = [
@@ -58,6 +62,10 @@ export function cpuUsOf({ perRequest }: Measurement): number {
   return (perRequest['mainCpuUs'] ?? 0) + (perRequest['otherCpuUs'] ?? 0);
 }
 
+function mainCpuUsOf({ perRequest }: Measurement): number {
+  return perRequest['mainCpuUs'] ?? 0;
+}
+
 export function shapeTable(shapes: readonly ShapeSummary[]): string {
   const rows = shapes.map(({ name, leaderships, idleCores }) => [
     name,
@@ -70,36 +78,43 @@ export function shapeTable(shapes: readonly ShapeSummary[]): string {
 
 /** Compares each cell with the first cell of the same workload. */
 export function costTable(cells: readonly Cell[]): string {
-  const rows = cells.map(({ row, shape, rounds }) => {
-    const reference = cells.find((cell) => cell.row === row) as Cell;
+  const rows = cells.map((cell) => {
+    const { shape, rounds } = cell;
+    const row = workloadName(cell);
+    const reference = cells.find((other) => workloadName(other) === row) as Cell;
     const median = (read: (round: Measurement) => number): number => minMedianMaxOf(rounds.map(read)).median;
     return [
       row,
       shape,
       minMedianMaxText(minMedianMaxOf(rounds.map(cpuUsOf)), (us) => us.toFixed(0)),
       minMedianMaxText(ratioMinMedianMax(rounds.map(cpuUsOf), reference.rounds.map(cpuUsOf)), ratioText),
-      median(({ perRequest }) => perRequest['mainCpuUs'] ?? 0).toFixed(0),
+      median(mainCpuUsOf).toFixed(0),
+      ratioText(ratioMinMedianMax(rounds.map(mainCpuUsOf), reference.rounds.map(mainCpuUsOf)).median),
       ...Object.values(COUNTS).map((name) => median(({ perRequest }) => perRequest[name] ?? 0).toFixed(3)),
       rateText(median(({ opsPerSec }) => opsPerSec)),
       ratioText(median(({ clientMicros, opsPerSec }) => (clientMicros * opsPerSec) / 1e6)),
     ];
   });
-  const costs = ['CPU time in µs', '/ first shape', 'main threads', ...Object.keys(COUNTS)];
+  const costs = ['CPU time in µs', '/ first shape', 'main threads', '/ first shape', ...Object.keys(COUNTS)];
   return renderTable(['row', 'shape', ...costs, 'per second', 'generator cores'], rows);
 }
 
 /** Lists the disturbed rounds. They still count in the medians. */
 export function disturbancesText(cells: readonly Cell[]): string {
-  const lines = cells.flatMap(({ row, shape, warmRounds, rounds }) =>
+  const lines = cells.flatMap(({ shape, warmRounds, rounds, ...workload }) =>
     [...warmRounds, ...rounds].flatMap((round, at) => {
       const counts = DISTURBANCES.filter(([field]) => round[field] > 0).map(
         ([field, name]) => `${name}: ${round[field]}`,
       );
-      const place = `${row}, ${shape}, ${roundName(at, warmRounds.length)}`;
+      const place = `${workloadName(workload)}, ${shape}, ${roundName(at, warmRounds.length)}`;
       return counts.length === 0 ? [] : [`Beware: ${place}: ${counts.join(', ')}\n`];
     }),
   );
   return lines.join('') || 'No failed requests, elections or leader changes\n';
+}
+
+export function workloadName({ row, generator }: Pick<Cell, 'row' | 'generator'>): string {
+  return generator === 'own' ? row : `${row} (${generator})`;
 }
 
 /** `index` counts from the first warm-up round. */

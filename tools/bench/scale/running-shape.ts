@@ -8,13 +8,18 @@ import { type ConnectionWithKeys, fillCluster, runClusterLoad, VALUE_BYTES } fro
 import { keysByLeader } from '../load/leaders.ts';
 import { keyNameOf } from '../load/load-connection.ts';
 import { totalCpuMs } from '../server-process.ts';
+import { usageOf } from '../usage.ts';
 import type { ScaleOptions, ScaleRow } from './options.ts';
-import { type Leadership, leadershipOf, type Measurement } from './report.ts';
+import { underPerNodeLoad } from './per-node-load.ts';
+import { type Leadership, leadershipOf, type LoadTotals, type Measurement } from './report.ts';
 import type { Shape } from './shape.ts';
 import { type RingNode, startSlowedRing } from './slowed-ring.ts';
 
 /** A node caches its metrics page for this long, by its own clock. */
 const METRICS_CACHE_MS = 100;
+
+/** Time for redis-benchmark to read the ring's slots and to connect. */
+const CONNECTING_MS = 1000;
 
 type Ring = readonly RingNode[];
 
@@ -54,16 +59,24 @@ export class RunningShape {
     const processes = this.#readProcesses();
     if (result.operations === 0) throw new Error(`all ${result.errors} requests of ${row} failed in ${this.name}`);
     await cacheExpiry;
-    const metrics = await this.#readMetrics();
-    const sinceLast = increasePerOperation(this.#lastMetrics ?? before, metrics, 1);
-    this.#lastMetrics = metrics;
-    return {
-      ...result,
-      elections: sinceLast['torc_leader_elections_total'] ?? 0,
-      leaderChanges: sinceLast['torc_leader_terms_total'] ?? 0,
-      sloppyCommands: sinceLast['torc_leader_sloppy_commands_total'] ?? 0,
-      perRequest: increasePerOperation(before, { ...metrics, ...processes }, result.operations),
-    };
+    return this.#measurementOf(result, before, { ...(await this.#readMetrics()), ...processes });
+  }
+
+  /** The generators keep running, so the nodes count the requests, and their CPU time includes one scrape. */
+  measurePerNodeLoad(row: ScaleRow): Promise<Measurement> {
+    const { seconds, slowdown } = this.#options;
+    return underPerNodeLoad(this.nodes, row, this.#options, async (pids) => {
+      const sampleAfter = async (ms: number): Promise<Counters> => {
+        await sleep(Math.max(ms, METRICS_CACHE_MS * slowdown));
+        const counters = { ...(await this.#readMetrics()), ...this.#readProcesses() };
+        return { ...counters, generatorUs: usageOf(pids).cpuSeconds * 1e6, elapsedMs: performance.now() };
+      };
+      const before = await sampleAfter(CONNECTING_MS);
+      const after = await sampleAfter(seconds * 1000);
+      const { torc_commands_total: operations = 0, generatorUs = 0, elapsedMs = 0 } = increasePerOperation(before, after, 1);
+      const totals = { operations, errors: 0, opsPerSec: (1000 * operations) / elapsedMs, clientMicros: generatorUs / operations };
+      return this.#measurementOf(totals, before, after);
+    });
   }
 
   /** Returns the cores that the nodes use without load, which the other shapes lack while they are measured. */
@@ -82,6 +95,18 @@ export class RunningShape {
   async stop(): Promise<void> {
     // A clean stop would hand over leaderships by the slowed clock, for data that are then deleted.
     await Promise.all(this.nodes.map((node) => node.kill()));
+  }
+
+  #measurementOf(totals: LoadTotals, before: Counters, after: Counters): Measurement {
+    const sinceLast = increasePerOperation(this.#lastMetrics ?? before, after, 1);
+    this.#lastMetrics = after;
+    return {
+      ...totals,
+      elections: sinceLast['torc_leader_elections_total'] ?? 0,
+      leaderChanges: sinceLast['torc_leader_terms_total'] ?? 0,
+      sloppyCommands: sinceLast['torc_leader_sloppy_commands_total'] ?? 0,
+      perRequest: increasePerOperation(before, after, totals.operations),
+    };
   }
 
   async #connect(ring: Ring, row: ScaleRow): Promise<ConnectionWithKeys[]> {

@@ -5,13 +5,13 @@ import { type Cell, costTable, disturbancesText, leadershipOf, type Measurement,
 import { commonNodeCount, parseShape } from './shape.ts';
 
 function measurement(cpuUs: number, changes: Partial<Measurement> = {}): Measurement {
-  const load = { operations: 1000, errors: 0, opsPerSec: 1000, p50Ms: 1, p99Ms: 2, clientMicros: 10 };
+  const load = { operations: 1000, errors: 0, opsPerSec: 1000, clientMicros: 10 };
   const perRequest = { mainCpuUs: cpuUs - 10, otherCpuUs: 10 };
   return { ...load, elections: 0, leaderChanges: 0, sloppyCommands: 0, perRequest, ...changes };
 }
 
 function cell(row: Cell['row'], shape: string, cpuUs: readonly number[]): Cell {
-  return { row, shape, warmRounds: [measurement(9000)], rounds: cpuUs.map((us) => measurement(us)) };
+  return { row, generator: 'own', shape, warmRounds: [measurement(9000)], rounds: cpuUs.map((us) => measurement(us)) };
 }
 
 test('a shape names its rings and how they are formed', () => {
@@ -40,6 +40,7 @@ test('followers are counted for the actual leader, not for the preferred one', (
 test('a shape is compared round by round with the first shape of its workload, without the warm-up', () => {
   const table = costTable([
     cell('cluster-get', '4x3', [20, 20, 20]),
+    { ...cell('cluster-set', '4x3', [50, 50, 50]), generator: 'redis-benchmark' },
     cell('cluster-set', '4x3', [100, 200, 400]),
     cell('cluster-set', '12', [300, 300, 800]),
   ]);

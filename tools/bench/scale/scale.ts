@@ -12,6 +12,7 @@ import { perfRecord, requirePerf, runPerf } from '../profile/perf.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { machineText } from '../text.ts';
 import type { ScaleOptions, ScaleRow } from './options.ts';
+import { requireRedisBenchmark8 } from './per-node-load.ts';
 import {
   type Cell,
   costTable,
@@ -21,12 +22,14 @@ import {
   roundName,
   type ShapeSummary,
   shapeTable,
+  workloadName,
 } from './report.ts';
 import { RunningShape } from './running-shape.ts';
 
 export async function benchScale(options: ScaleOptions): Promise<void> {
   const { perfFolder } = options;
   if (perfFolder !== undefined) requirePerf();
+  if (options.generators.includes('redis-benchmark')) requireRedisBenchmark8(options.benchmarkProgram);
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
   const running = await Promise.all(
@@ -55,17 +58,19 @@ export async function benchScale(options: ScaleOptions): Promise<void> {
 }
 
 async function runRounds(shapes: readonly RunningShape[], options: ScaleOptions): Promise<Cell[]> {
-  const { rows, warmRounds, rounds } = options;
-  const table = rows.map((row) => shapes.map(({ name }): Cell => ({ row, shape: name, warmRounds: [], rounds: [] })));
+  const { generators, rows, warmRounds, rounds } = options;
+  const workloads = generators.flatMap((generator) => rows.map((row) => ({ row, generator })));
+  const table = workloads.map((workload) => shapes.map(({ name }): Cell => ({ ...workload, shape: name, warmRounds: [], rounds: [] })));
   for (let round = 0; round < warmRounds + rounds; round += 1) {
     for (const cells of table) {
       for (let step = 0; step < shapes.length; step += 1) {
         // Each round begins with another shape, so that no shape always runs first.
         const at = (round + step) % shapes.length;
         const cell = cells[at] as Cell;
-        const measurement = await (shapes[at] as RunningShape).measure(cell.row);
+        const shape = shapes[at] as RunningShape;
+        const measurement = await (cell.generator === 'own' ? shape.measure(cell.row) : shape.measurePerNodeLoad(cell.row));
         (round < warmRounds ? cell.warmRounds : cell.rounds).push(measurement);
-        const place = `${roundName(round, warmRounds)}, ${cell.row}, ${cell.shape}`;
+        const place = `${roundName(round, warmRounds)}, ${workloadName(cell)}, ${cell.shape}`;
         process.stderr.write(`${place}: ${cpuUsOf(measurement).toFixed(0)} µs\n`);
       }
     }

@@ -15,7 +15,7 @@ import { MIN_RING_NODES, type Shape } from './shape.ts';
  * The nodes run at a low priority. Otherwise the one load generator would get no more CPU time than each of them, and
  * requests would queue in the generator instead of in the nodes.
  */
-const NICENESS = 10;
+export const NICENESS = 10;
 const STATUS_INTERVAL_MS = 1000;
 
 export interface RingNode extends ServerProcess {

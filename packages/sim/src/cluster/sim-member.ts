@@ -2,7 +2,7 @@
  * One member of a simulated cluster. The object holds the state that outlives restarts of the node: its disk, the skew
  * of its clock, and its location in the network.
  */
-import { PROTOCOL, protocolFeatures } from '@torc/base/protocol';
+import { PROTOCOL } from '@torc/base/protocol';
 import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
@@ -357,9 +357,9 @@ export class SimMember {
       partitionsPerMember,
       drainMs: DRAIN_MS,
       usesRelays: () => this.usesRelays,
+      protocol: this.protocol,
       transport: (identity) => {
-        const features = [...protocolFeatures(this.protocol), ...identity.features.slice(protocolFeatures().length)];
-        const opened = network.open({ host, clock, identity: { ...identity, features } });
+        const opened = network.open({ host, clock, identity });
         const charged = overrides.cpu === undefined ? opened : chargeMessages(opened, clock, overrides.cpu);
         return overrides.wrapTransport?.(charged, this.id) ?? charged;
       },
