@@ -78,7 +78,8 @@ test('both members learn that results were lost, and repeat their commands witho
 
 test('a member whose large message occupies a slow connection does not count as down', async () => {
   const ring = await SimRing.start(OPTIONS);
-  const [leader, far] = [ring.leader('k'), ring.replicas('k').find((id) => id !== ring.leader('k')) as string];
+  const leader = ring.leader('k') as string;
+  const far = leader === 'n1' ? 'n2' : 'n1';
   ring.world.network.slow([leader], [far], { bandwidthFactor: 100 / RELIABLE_NETWORK.bytesPerMs });
   const losses = countLosses(ring, [leader, far]);
   assert.equal((await ring.write(leader, 'k', 'x'.repeat(300_000), 'quorum')).outcome, 'applied');

@@ -37,7 +37,12 @@ export const SCALE_COMMAND = defineCommand({
   flags: {
     shapes: flag('--shapes <list>', `shapes, each ${SHAPE_SYNTAX}`, listOf(parseShape), '4x3,12'),
     rows: subsetFlag('--rows <list>', 'workloads', SCALE_ROWS),
-    generators: flag('--generators <list>', `load generators: ${SCALE_GENERATORS.join(', ')}`, subsetOf(SCALE_GENERATORS), 'own'),
+    generators: flag(
+      '--generators <list>',
+      `load generators: ${SCALE_GENERATORS.join(', ')}`,
+      subsetOf(SCALE_GENERATORS),
+      'own',
+    ),
     connectionsPerNode: flag('--connections <n>', 'connections per node', integer(1, 1000), '36'),
     keysPerNode: flag('--keys <n>', 'keys per node', integer(100, 1_000_000), '5000'),
     pipeline: flag('--pipeline <n>', 'pipeline depth', integer(1, 1000), '1'),

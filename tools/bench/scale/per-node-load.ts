@@ -31,7 +31,18 @@ export async function underPerNodeLoad<T>(
   // The benchmark's own generator checks the values of its keys, so these have other names.
   const key = isCluster ? 'k:{tag}:__rand_int__' : 'k:__rand_int__';
   const command = row.endsWith('set') ? ['SET', key, 'x'.repeat(VALUE_BYTES)] : ['GET', key];
-  const flags = ['-c', connectionsPerNode, '-P', pipeline, '-r', KEYS, '-n', 1e8, '-q', ...(isCluster ? ['--cluster'] : [])];
+  const flags = [
+    '-c',
+    connectionsPerNode,
+    '-P',
+    pipeline,
+    '-r',
+    KEYS,
+    '-n',
+    1e8,
+    '-q',
+    ...(isCluster ? ['--cluster'] : []),
+  ];
   const generators = nodes.map(({ port }) => {
     const args = ['-n', NICENESS, benchmarkProgram, '-h', '127.0.0.1', '-p', port, ...flags, ...command];
     return spawn('nice', args.map(String), { stdio: 'ignore' });

@@ -73,8 +73,17 @@ export class RunningShape {
       };
       const before = await sampleAfter(CONNECTING_MS);
       const after = await sampleAfter(seconds * 1000);
-      const { torc_commands_total: operations = 0, generatorUs = 0, elapsedMs = 0 } = increasePerOperation(before, after, 1);
-      const totals = { operations, errors: 0, opsPerSec: (1000 * operations) / elapsedMs, clientMicros: generatorUs / operations };
+      const {
+        torc_commands_total: operations = 0,
+        generatorUs = 0,
+        elapsedMs = 0,
+      } = increasePerOperation(before, after, 1);
+      const totals = {
+        operations,
+        errors: 0,
+        opsPerSec: (1000 * operations) / elapsedMs,
+        clientMicros: generatorUs / operations,
+      };
       return this.#measurementOf(totals, before, after);
     });
   }

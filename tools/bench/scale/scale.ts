@@ -60,7 +60,9 @@ export async function benchScale(options: ScaleOptions): Promise<void> {
 async function runRounds(shapes: readonly RunningShape[], options: ScaleOptions): Promise<Cell[]> {
   const { generators, rows, warmRounds, rounds } = options;
   const workloads = generators.flatMap((generator) => rows.map((row) => ({ row, generator })));
-  const table = workloads.map((workload) => shapes.map(({ name }): Cell => ({ ...workload, shape: name, warmRounds: [], rounds: [] })));
+  const table = workloads.map((workload) =>
+    shapes.map(({ name }): Cell => ({ ...workload, shape: name, warmRounds: [], rounds: [] })),
+  );
   for (let round = 0; round < warmRounds + rounds; round += 1) {
     for (const cells of table) {
       for (let step = 0; step < shapes.length; step += 1) {
@@ -68,7 +70,9 @@ async function runRounds(shapes: readonly RunningShape[], options: ScaleOptions)
         const at = (round + step) % shapes.length;
         const cell = cells[at] as Cell;
         const shape = shapes[at] as RunningShape;
-        const measurement = await (cell.generator === 'own' ? shape.measure(cell.row) : shape.measurePerNodeLoad(cell.row));
+        const measurement = await (cell.generator === 'own'
+          ? shape.measure(cell.row)
+          : shape.measurePerNodeLoad(cell.row));
         (round < warmRounds ? cell.warmRounds : cell.rounds).push(measurement);
         const place = `${roundName(round, warmRounds)}, ${workloadName(cell)}, ${cell.shape}`;
         process.stderr.write(`${place}: ${cpuUsOf(measurement).toFixed(0)} µs\n`);

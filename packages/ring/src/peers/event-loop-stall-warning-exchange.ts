@@ -4,8 +4,8 @@
  * 1. A warning is written to the sockets before the work begins. It is sent on every connection to a peer, because one
  *    of them may be occupied by a large message.
  * 2. A TLS connection accepts no write until the turn after its previous one. A peer that is reached over TLS therefore
- *    gets a further connection, which carries only warnings. So does a peer with one shared connection, from this node's
- *    first warning on.
+ *    gets a further connection, which carries only warnings. So does a peer with one shared connection, from this
+ *    node's first warning on.
  * 3. A warning is withdrawn once the work has ended and its messages are sent, so that a later failure is detected at
  *    the usual speed.
  */

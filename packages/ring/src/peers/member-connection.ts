@@ -48,7 +48,12 @@ export class MemberConnection implements ConnectionHandler {
   /** Set once the connection has turned out to carry a tunnel. */
   #carrier: ConnectionHandler | undefined;
 
-  constructor(deps: MemberConnectionDeps, actor: number, origin: 'dialled' | 'accepted', connectionOf: () => Connection) {
+  constructor(
+    deps: MemberConnectionDeps,
+    actor: number,
+    origin: 'dialled' | 'accepted',
+    connectionOf: () => Connection,
+  ) {
     this.#deps = deps;
     this.#actor = actor;
     this.#origin = origin;

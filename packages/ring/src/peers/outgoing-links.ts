@@ -1,6 +1,6 @@
 /**
- * Keeps this node's *link* to each other member open: the connection on which it sends, and on which the answers return.
- * Two members of protocol 6 share one connection for both their links (`docs/internals/connections.md`).
+ * Keeps this node's *link* to each other member open: the connection on which it sends, and on which the answers
+ * return. Two members of protocol 6 share one connection for both their links (`docs/internals/connections.md`).
  *
  * 1. A link leaves its connection only by closing it, so both sides learn that messages may have been lost.
  * 2. A link opens only when this node's own dial has reached the member. If the same process already uses a connection
@@ -40,7 +40,9 @@ export interface Link {
   connection: Connection | undefined;
   /** The same object as `connection`, if that began as a tunnel. */
   tunnel?: Tunnel | undefined;
-  /** The direct connection that the peer last began to use for its own link. It equals `connection` if that is shared. */
+  /**
+   * The direct connection that the peer last began to use for its own link. It equals `connection` if that is shared.
+   */
   peersConnection?: Connection | undefined;
   /** The latest result of `connectBulk`, for statistics. A closed connection has no queue. */
   bulk?: Connection;

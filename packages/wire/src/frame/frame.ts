@@ -33,7 +33,9 @@ const SUM_AT = 8;
 
 const CHECK_BITS = 0xffffff;
 
-/** Longer payloads use XXH32, which is faster. Short ones, including handshakes, use CRC-32C, as every release expects. */
+/**
+ * Longer payloads use XXH32, which is faster. Short ones, including handshakes, use CRC-32C, as every release expects.
+ */
 const MAX_CRC_BYTES = FRAME_LIMITS.helloBytes;
 
 /** Scratch buffer for a frame's sequence number, from which the seed of the frame's checksums is computed. */
