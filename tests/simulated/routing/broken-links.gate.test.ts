@@ -67,6 +67,94 @@ for (const kind of ['stall', 'refuse'] as const) {
   }
 }
 
+/** Makes a member warn of a long turn, and withdraw the warning, twice a second. */
+function warnRepeatedly(ring: SimRing, id: string): void {
+  ring.node(id).peers.stallWarnings.announce(8 * 1024 * 1024);
+  ring.sim(id).clock.setTimer(500, () => warnRepeatedly(ring, id));
+}
+
+/** Starts a write of 2 MB to the partition of the key `k`. */
+function sendLargeValue(ring: SimRing, id: string): void {
+  const bytes = 2_000_000;
+  const command = `*3\r\n$3\r\nSET\r\n$4\r\n{k}v\r\n$${bytes}\r\n${'x'.repeat(bytes)}\r\n`;
+  ring.openSocket(id, () => {}).receive(Buffer.from(command));
+}
+
+const LARGE_WORK: Record<string, (ring: SimRing, leader: string, cut: string) => void> = {
+  'the leader sends stall warnings': (ring, leader) => warnRepeatedly(ring, leader),
+  'the follower sends stall warnings': (ring, _, cut) => warnRepeatedly(ring, cut),
+  'both send stall warnings and large values': (ring, ...ends) => {
+    for (const id of ends) for (const begin of [warnRepeatedly, sendLargeValue]) begin(ring, id);
+  },
+};
+
+const BREAKS: Record<string, (ring: SimRing, leader: string, cut: string) => void> = {
+  'in both directions': ({ world }, leader, cut) => void world.network.cut([leader], [cut]),
+  'from the leader': ({ world }, leader, cut) => void world.network.cutOneWay([leader], [cut]),
+  'to the leader': ({ world }, leader, cut) => void world.network.cutOneWay([cut], [leader]),
+  'with long bursts of loss': function loseBurst(ring, leader, cut) {
+    const [fault, { clock }] = [ring.world.network.cut([leader], [cut]), ring.sim(cut)];
+    clock.setTimer(1700, () => fault.heal());
+    clock.setTimer(1750, () => loseBurst(ring, leader, cut));
+  },
+};
+
+for (const [work, beginWork] of Object.entries(LARGE_WORK)) {
+  for (const [way, breakLink] of Object.entries(BREAKS)) {
+    test(`every member serves within 3 s after a link fails ${way}, while ${work}`, async () => {
+      const [ring, leader, cut] = await start();
+      const { scheduler } = ring.world;
+      // The second failure finds a connection for each end, because links that were relayed share none.
+      for (const connections of ['shared', 'separate']) {
+        assert.equal(ring.node(cut).peers.sharesConnection(ring.sim(leader).actor), connections === 'shared');
+        const beganMs = scheduler.nowMs();
+        breakLink(ring, leader, cut);
+        beginWork(ring, leader, cut);
+        const [reply] = await ring.pipeline(cut)('INCR k');
+        await ring.world.until(() => relays(ring).length === 2, { stepMs: 50, withinMs: 15_000 });
+        const tookMs = scheduler.nowMs() - beganMs;
+        assert.equal(typeof reply, 'number');
+        assert.ok(tookMs < SERVES_WITHIN_MS, `${connections}: ${tookMs} ms`);
+        await ring.world.pass(beganMs + SERVES_WITHIN_MS - scheduler.nowMs());
+        await assertServes(ring);
+        if (way.includes('loss')) break;
+        ring.world.network.heal();
+        await ring.world.until(() => relays(ring).length === 0, { stepMs: 250, withinMs: 15_000 });
+        await ring.world.pass(500);
+      }
+    });
+  }
+}
+
+test('long turns during a slow transfer do not end its connection', async () => {
+  const [ring, leader, near, far] = await start();
+  ring.world.network.slow([leader, near], [far], { bandwidthFactor: 1000 / RELIABLE_NETWORK.bytesPerMs });
+  let lostCount = 0;
+  for (const id of [leader, far]) ring.node(id).peers.handlers.on('lost', () => (lostCount += 1));
+  for (let turn = 0; turn < 24; turn += 1) {
+    const id = turn % 4 === 3 ? leader : far;
+    if (turn % 4 === 0) sendLargeValue(ring, leader);
+    ring.node(id).peers.stallWarnings.announce(2 * 1024 * 1024);
+    ring.sim(id).clock.block(700);
+    await ring.world.pass(720 + 13 * turn);
+  }
+  assert.deepEqual([lostCount, relays(ring)], [0, []]);
+});
+
+test('after a stall warning, a connection is kept if it answers one round after the tunnel', async () => {
+  const [ring, leader, other] = await start();
+  const { peers } = ring.node(other);
+  let lostCount = 0;
+  peers.handlers.on('lost', () => (lostCount += 1));
+  for (const id of [leader, other]) warnRepeatedly(ring, id);
+  await ring.world.pass(100);
+  const fault = ring.world.network.cut([leader], [other]);
+  await ring.world.until(() => peers.unansweredMs(ring.sim(leader).actor) > 800 || lostCount > 0, { stepMs: 10 });
+  fault.heal();
+  await ring.world.pass(1000);
+  assert.deepEqual([lostCount, relays(ring)], [0, []]);
+});
+
 test('a healed link is used again without an election, a failed write or a lost message', async () => {
   const [ring, leader, cut] = await start();
   const fault = ring.world.network.cut([leader], [cut]);

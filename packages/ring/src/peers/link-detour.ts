@@ -4,6 +4,7 @@
  *
  * 1. A tunnel replaces a connection only if the peer itself answers through the tunnel, several times, while the
  *    connection stays silent. A dead, paused or overloaded peer answers on neither, or on the connection first.
+ *    A stall warning therefore need not delay the search for a route. It only lengthens this comparison.
  * 2. If a new direct connection works too, the old one was merely stuck, and is reopened. That is tried only once.
  * 3. The connection returns once the direct link has been as fast as the tunnel throughout a probation, which doubles
  *    with each relapse.
@@ -25,6 +26,12 @@ const RESETS_WITHIN_MS = 5000;
 /** The round trips through a new tunnel, and the least time after its opening, before it replaces a connection. */
 const CONFIRMING_PINGS = 3;
 const CONFIRMING_MS = 200;
+
+/**
+ * Further round trips, one in each round, if the heartbeat may be queued behind a large message. The peer reports that
+ * message's progress only in its own rounds. It has certainly run one by the time that it answers the second ping.
+ */
+const PINGS_AFTER_WARNING = 2;
 
 /** Tunnels that are being opened at once, each along another route. */
 const MAX_CANDIDATES = 4;
@@ -128,11 +135,15 @@ export class LinkDetour {
   }
 
   #fails(nowMs: number): boolean {
+    const { askedMs, isOpen } = this.#link;
+    return !isOpen || this.#isOftenReset(nowMs) || nowMs - askedMs >= UNANSWERED_MS;
+  }
+
+  /** Whether a stall warning of either side has been in effect since the unanswered heartbeat was sent. */
+  get #hasMetWarning(): boolean {
     const { actor, askedMs, isOpen } = this.#link;
-    if (!isOpen || this.#isOftenReset(nowMs)) return true;
-    if (nowMs - askedMs < UNANSWERED_MS) return false;
-    // A large message of either side delays the answer.
-    return this.#deps.busy.waitedMs([{ node: actor }, { node: this.#deps.self }], askedMs, nowMs) >= UNANSWERED_MS;
+    const { busy, self } = this.#deps;
+    return isOpen && Math.max(busy.untilMs(actor), busy.untilMs(self)) > askedMs;
   }
 
   #isOftenReset(nowMs: number): boolean {
@@ -166,6 +177,8 @@ export class LinkDetour {
 
   #confirm({ tunnel, confirmedMs }: Candidate & { readonly confirmedMs: number }, nowMs: number): void {
     if (nowMs < confirmedMs || tunnel.relayed.pongs < CONFIRMING_PINGS) return;
+    if (this.#hasMetWarning && tunnel.relayed.pongs < CONFIRMING_PINGS + PINGS_AFTER_WARNING)
+      return tunnel.relayed.ping();
     const isRelapse = nowMs - this.#returnedMs < FORGET_AFTER_MS;
     const isDirectLinkUp = this.#probe?.isClosed === false && this.#probe.pongs > 0;
     if (isDirectLinkUp && !isRelapse && !this.#isOftenReset(nowMs)) return this.#redial(nowMs);

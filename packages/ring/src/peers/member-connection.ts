@@ -93,7 +93,7 @@ export class MemberConnection implements ConnectionHandler {
       // Reset the backoff here, not on open, or a peer that accepts and then closes would be retried without a pause.
       link.backoffMs = FIRST_BACKOFF_MS;
       // A peer that receives nothing keeps sending these. Any other message may be what an answer is queued behind.
-      if (!isProbe && kind !== 'gossip' && kind !== 'changed-keys') {
+      if (!isProbe && kind !== 'gossip' && kind !== 'changed-keys' && kind !== 'busy') {
         link.askedMs = Number.POSITIVE_INFINITY;
         link.answeredMs = nowMs;
       }
