@@ -105,7 +105,7 @@ export interface ReplicationObserver {
 
 /** Counters since startup. */
 interface ReplicationCounts {
-  /** The terms that this node has led. */
+  /** The terms that this node has led. It rises together with `overview.leads`, so that a status is consistent. */
   terms: number;
   /** The elections that this node has started, by cause. */
   readonly elections: Map<string, number>;
@@ -361,7 +361,10 @@ export class ReplicationHost {
       boot: ring.epoch * BOOTS_PER_EPOCH + node.identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
       onElection: (cause: string): void => void elections.set(cause, (elections.get(cause) ?? 0) + 1),
-      onElected: (partition: number): void => this.#observer?.onElected(partition),
+      onElected: (partition: number): void => {
+        this.counts.terms += 1;
+        this.#observer?.onElected(partition);
+      },
       onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
       compare: (request: ReplicaComparisonRequest): RunningReplicaComparison => this.antiEntropy.compare(request),
       pace: (kind: RateLimitedWorkKind, work: () => void): boolean => node.pacer.attempt(kind, work),
@@ -515,10 +518,7 @@ export class ReplicationHost {
     }
     // Use `#protocol` instead of the `leadership` getter, which is undefined after a log rollback. Events that the
     // protocol queued before the rollback are still valid, and must be delivered.
-    for (const notice of this.#protocol.takeNotices()) {
-      if (notice.type === 'serves') this.counts.terms += 1;
-      this.#observer?.onNotice(notice, nowMs);
-    }
+    for (const notice of this.#protocol.takeNotices()) this.#observer?.onNotice(notice, nowMs);
     this.#observer?.onTurnEnd(nowMs);
     this.#finishFlush();
   }

@@ -153,6 +153,14 @@ test('after a leadership transfer, the successor is elected without waiting for 
   assert.ok(group.until(() => group.serves(2)) < LEASE_MS / 10);
 });
 
+test('a successor whose disk stalls during a leadership transfer is replaced after one lease period', () => {
+  const group = RaftGroup.elected();
+  group.handOver(0, 1);
+  group.until(() => group.termOf(0) === undefined);
+  group.stalledDisks.add(1);
+  assert.ok(group.until(() => group.serves(0) || group.serves(2)) < 1.5 * LEASE_MS);
+});
+
 test('a replica that lost its disk does not vote', () => {
   const group = RaftGroup.elected();
   group.restart(2, 'lost');

@@ -106,7 +106,9 @@ function causesOf(before: NodeStatus | undefined, now: NodeStatus | undefined): 
   const risen = Object.entries(now?.ring?.leaders?.elections ?? {}).filter(
     ([cause, count]) => count !== earlier[cause],
   );
-  return risen.map(([cause]) => cause).join(', ') || `so far ${JSON.stringify(earlier)}`;
+  return (
+    risen.map(([cause]) => cause).join(', ') || `no new election; totals since its start: ${JSON.stringify(earlier)}`
+  );
 }
 
 function ownVerdictOf(status: NodeStatus | undefined): SlownessVerdict | undefined {
