@@ -11,9 +11,9 @@
  * 4. Each frame has a field `synced`, the offset up to which the file was durable when the frame was written. Data that
  *    is missing below that offset is damage.
  */
-import { readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
+import { dataViewOf, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import { xxh32, Xxh32Stream } from '@torc/base/xxh32';
+import { xxh32, Xxh32Stream, xxh32OfDataView } from '@torc/base/xxh32';
 
 export const FILE_HEADER_BYTES = 64;
 export const FRAME_HEADER_BYTES = 32;
@@ -144,7 +144,7 @@ export const CHECKSUM_COVERAGE_START_OFFSET = 4;
 
 /**
  * Writes the header and padding of the frame at `start`, whose payload is already in place after `FRAME_HEADER_BYTES`.
- * Returns the frame's end offset. The array must have space for the padding.
+ * Returns the frame's end offset. The array must have space for the padding. `words` is a view of the same memory.
  */
 export function sealFrame(
   bytes: Uint8Array,
@@ -152,12 +152,13 @@ export function sealFrame(
   fields: FrameHeader,
   seed: number,
   checksumStart: number = CHECKSUM_COVERAGE_START_OFFSET,
+  words: DataView = dataViewOf(bytes),
 ): number {
   const payloadEnd = start + FRAME_HEADER_BYTES + fields.payloadBytes;
   const end = start + paddedFrameBytes(fields.payloadBytes);
   bytes.fill(0, payloadEnd, end);
   writeFrameFields(bytes, start, fields, seed);
-  writeU32(bytes, start, xxh32(bytes, start + checksumStart, end, seed));
+  writeU32(bytes, start, xxh32OfDataView(words, start + checksumStart, end, seed));
   return end;
 }
 

@@ -3,7 +3,7 @@
  *
  * Nothing may be written while a rollover is in progress or pending, or after the log has stopped (`mayWrite`).
  */
-import { readU32 } from '@torc/base/bytes';
+import { dataViewOf, readU32 } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import { xxh32 } from '@torc/base/xxh32';
 import { runInBackground } from '../background-errors.ts';
@@ -293,7 +293,7 @@ export class SegmentWriter {
         batch: this.nextFrame,
       };
       const bytes = new Uint8Array(FRAME_HEADER_BYTES + END_OF_LOG_MARKER_BYTES);
-      this.#append(bytes, fields);
+      this.#append({ bytes, words: dataViewOf(bytes) }, fields);
       const { number: segment, endBytes } = this.#file;
       end = { segment, endBytes, nextBatch: this.nextFrame, checksum: readU32(bytes, 0) };
       this.#file.trim();
@@ -312,15 +312,15 @@ export class SegmentWriter {
   }
 
   #appendBatch(batch: BatchBuffer, fields: FrameHeader, mode: AppendMode): void {
-    if (fields.payloadBytes < this.largeBatchBytes) return this.#append(batch.bytes, fields, mode);
+    if (fields.payloadBytes < this.largeBatchBytes) return this.#append(batch, fields, mode);
     const chunks = batch.frameChunks();
     sealFrameChunks(chunks, fields, this.#file.seed, this.#checksumStart);
     this.#file.finishFrame(chunks, mode);
     this.#writtenBytes += paddedFrameBytes(fields.payloadBytes);
   }
 
-  #append(bytes: Uint8Array, fields: FrameHeader, mode?: AppendMode): void {
-    const end = sealFrame(bytes, 0, fields, this.#file.seed, this.#checksumStart);
+  #append({ bytes, words }: Pick<BatchBuffer, 'bytes' | 'words'>, fields: FrameHeader, mode?: AppendMode): void {
+    const end = sealFrame(bytes, 0, fields, this.#file.seed, this.#checksumStart, words);
     bytes.fill(0, end, end + END_OF_LOG_MARKER_BYTES);
     this.#file.append(bytes, 0, end, mode);
     this.#writtenBytes += end;
